@@ -1,9 +1,9 @@
 #: make demo    start four clusters, and create an etcd across three of them; make down stops them
-#: make test    run all tests of CI; parts: lint unit sanity newest build lab-tests etcd-tests mesh module-tests molecule
+#: make test    run all tests of CI; parts: lint unit sanity newest build lab-tests etcd-tests mesh module-tests molecule postgresql
 #: make longer  run tests that take too long for CI
 #: make cold    run make test in a new clone with empty caches
 #: make killed  kill site at each step, on a new lab each time;   make soak  start ten labs, create thirty databases
-#: make bench bench-preflight bench-endpoints bench-lab bench-failover bench-repair bench-mesh bench-mesh-dead    measure, on an idle machine
+#: make bench bench-preflight bench-endpoints bench-lab bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move    measure, on an idle machine
 #: make versions  run the playbooks with all supported versions, and update docs/versions.md
 #: make faults  add missing rows to docs/faults.md (MORE="--only FAULT --rows N --minutes M --list")
 #: make chaos   add missing days of random steps to docs/faults.md (MORE="--minutes M --seed N --steps K")
@@ -32,7 +32,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 
-.PHONY: help setup demo test longer lint unit newest build lab-tests etcd-tests mesh module-tests sanity molecule e2e killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead versions faults chaos down cold clean
+.PHONY: help setup demo test longer lint unit newest build lab-tests etcd-tests mesh module-tests sanity molecule e2e killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move postgresql versions faults chaos down cold clean
 
 help:
 	@sed -n 's/^#: //p' Makefile
@@ -52,7 +52,7 @@ demo:
 test: setup
 	@bash tests/run.sh
 
-longer lint unit newest lab-tests etcd-tests mesh module-tests sanity molecule e2e: setup
+longer lint unit newest lab-tests etcd-tests mesh module-tests sanity molecule postgresql e2e: setup
 	@bash tests/run.sh $@
 
 build: setup
@@ -87,6 +87,12 @@ bench-mesh-dead: setup
 
 bench-mesh: setup
 	@$(BENCH) bench/mesh.py
+
+bench-postgresql: setup
+	@$(BENCH) bench/postgresql.py
+
+bench-move: setup
+	@$(BENCH) bench/move.py
 
 versions: setup
 	@$(BENCH) -m versions

@@ -5,7 +5,7 @@ version: 0.1.0
 readme: README.md
 authors:
   - The kubeblocks.multicluster authors
-description: Runs one etcd across several Kubernetes clusters, with KubeBlocks
+description: Runs PostgreSQL and etcd across several Kubernetes clusters, with KubeBlocks
 license:
   - GPL-3.0-or-later
 tags:

@@ -20,7 +20,7 @@ from fault_matrix.kinds import SHORT, VICTIM
 from figures import format_median, machine, warn_if_busy
 from helpers.failover import delete_operator_pods
 
-ENGINES = ("helm", "patch")
+METHODS = ("helm", "patch")
 RUNS = 10
 LEADER_TARGET, OBSERVED_TARGET = 25, 45  # seconds
 _WITHOUT_MARK = 60.0
@@ -29,8 +29,8 @@ _TIMEOUT = 180.0
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description="Measure how long failover takes after its decision.")
-    parser.add_argument("--engine", choices=ENGINES, help="measure only this engine")
-    parser.add_argument("--runs", type=int, default=RUNS, metavar="N", help=f"runs for each engine (default: {RUNS})")
+    parser.add_argument("--method", choices=METHODS, help="measure only this method")
+    parser.add_argument("--runs", type=int, default=RUNS, metavar="N", help=f"runs for each method (default: {RUNS})")
     return parser.parse_args()
 
 
@@ -54,12 +54,12 @@ def change_continuously() -> Iterator[list[tuple[float, float]]]:
         thread.join(_TIMEOUT)
 
 
-def measure_failover(inventory: Path, engine: str) -> tuple[float, float, float]:
+def measure_failover(inventory: Path, method: str) -> tuple[float, float, float]:
     """Seconds from the decision until the new leader, and until it has observed and served its first change."""
     testbed.inject_faults((VICTIM, "partition", ""))
     with change_continuously() as changes:
-        outcome = testbed.run_playbook("failover", inventory, failover_window=SHORT, failover_engine=engine)
-        if outcome.code or outcome.result.get("engine") != engine:
+        outcome = testbed.run_playbook("failover", inventory, failover_window=SHORT, failover_method=method)
+        if outcome.code or outcome.result.get("method") != method:
             sys.exit(f"bench: unexpected result of failover:\n{outcome.errors}{outcome.result}")
         seconds = outcome.result["seconds"]
         decided_at = datetime.datetime.fromisoformat(outcome.ended_at).timestamp() - seconds["total"]
@@ -69,20 +69,20 @@ def measure_failover(inventory: Path, engine: str) -> tuple[float, float, float]
         min((times[index] for times in changes if times[index] >= leader_at), default=float("inf")) - decided_at
         for index in (0, 1)
     )
-    print(f"  {engine}: {seconds}; a change observed after {observed:.1f} s, served after {served:.1f} s", flush=True)
+    print(f"  {method}: {seconds}; a change observed after {observed:.1f} s, served after {served:.1f} s", flush=True)
     return float(seconds["leader"]), observed, served
 
 
-def compare_restarted_operator(inventory: Path, engine: str) -> str:
+def compare_restarted_operator(inventory: Path, method: str) -> str:
     """What a restarted operator does while the dead context is not marked, and with the mark."""
     testbed.inject_faults((VICTIM, "partition", ""))
     delete_operator_pods(testbed.LAB)
     time.sleep(5)  # until the old Pods have ended
     without_mark = testbed.change_canary(_WITHOUT_MARK)
-    outcome = testbed.run_playbook("failover", inventory, failover_window=SHORT, failover_engine=engine)
+    outcome = testbed.run_playbook("failover", inventory, failover_window=SHORT, failover_method=method)
     with_mark = testbed.change_canary(_TIMEOUT)
     return (
-        f"{engine}, operator restarted: without the mark a change is {_format_times(without_mark, _WITHOUT_MARK)}; "
+        f"{method}, operator restarted: without the mark a change is {_format_times(without_mark, _WITHOUT_MARK)}; "
         f"after failover (exit code {outcome.code}) it is {_format_times(with_mark, _TIMEOUT)}"
     )
 
@@ -108,18 +108,18 @@ def repair(inventory: Path) -> None:
 def main() -> None:
     options = parse_options()
     inventory = testbed.prepare_lab()
-    for engine in [options.engine] if options.engine else ENGINES:
+    for method in [options.method] if options.method else METHODS:
         warn_if_busy()
         print(machine(), flush=True)
         measurements = []
         for _ in range(options.runs):
-            measurements.append(measure_failover(inventory, engine))
+            measurements.append(measure_failover(inventory, method))
             repair(inventory)
         leader, observed, served = zip(*measurements, strict=True)
-        print(format_median(f"{engine}, decision to new leader", leader, f", target {LEADER_TARGET} s"))
-        print(format_median(f"{engine}, decision to change observed", observed, f", target {OBSERVED_TARGET} s"))
-        print(format_median(f"{engine}, decision to change served", served))
-        print(compare_restarted_operator(inventory, engine), flush=True)
+        print(format_median(f"{method}, decision to new leader", leader, f", target {LEADER_TARGET} s"))
+        print(format_median(f"{method}, decision to change observed", observed, f", target {OBSERVED_TARGET} s"))
+        print(format_median(f"{method}, decision to change served", served))
+        print(compare_restarted_operator(inventory, method), flush=True)
         repair(inventory)
 
 

@@ -66,7 +66,7 @@ def measure_demo() -> None:
 def measure_many_clusters() -> None:
     lab = Lab("tbench", range=5, data_planes=MANY, profile="servers")
     lifecycle.up(lab, lambda _text: None)
-    accept = "-e", '{"preflight_accept": ["storage.default_class"]}'
+    accept = "-e", '{"kubeblocks_accept": ["storage.default_class"]}'
     try:
         with tempfile.TemporaryDirectory() as folder:
             small_inventory = Path(shutil.copytree(lab.inventory, Path(folder) / "few"))

@@ -1,41 +1,96 @@
-"""Measures a second ``site.yml`` that changes nothing, on the lab of ``make demo``. Run: make bench"""
+"""Measures a ``site.yml`` that changes nothing beside a shell script, on the lab of ``make demo``. Run: make bench"""
 
 from __future__ import annotations
 
+import json
+import os
+import re
+import statistics
 import subprocess
 import sys
-import time
+import tempfile
 from pathlib import Path
 
 from figures import RUNS, format_median, machine, warn_if_busy
+from helpers.playbooks import ROOT, kubectl, make_command, make_environment
+from lab.build import crds
+from lab.inventory import CHARTS
+from lab.settings import Lab
 
-INVENTORY = Path("/var/lib/kubeblocks-lab/lab/inventory")
+LAB = Lab("lab")
+INVENTORY = LAB.inventory
+DATA_PLANES = [node.name for node in LAB.nodes[1:]]
+_CRD_PARTS = 4  # applied in parallel
+_NAMESPACES = ["namespace/kb-system", "namespace/etcd"]
+_ACCESS = [f"{kind}/kubeblocks-operator" for kind in ("sa", "clusterrole", "clusterrolebinding", "role", "rolebinding")]
 
 
-def measure_site() -> tuple[float, bool]:
-    """Seconds of one run, and whether it changed nothing."""
-    started = time.monotonic()
-    command = ["ansible-playbook", "-i", str(INVENTORY), "playbooks/site.yml"]
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
-    seconds = time.monotonic() - started
-    if result.returncode:
-        sys.exit(f"bench: site.yml failed:\n{result.stdout}{result.stderr}")
-    has_changes = any(f"changed={digit}" in result.stdout for digit in range(1, 10))
-    return seconds, "changed=0" in result.stdout and not has_changes
+def run(command: list[str], folder: Path = ROOT) -> str:
+    environment = make_environment(KUBECONFIG=str(LAB.kubeconfig))
+    result = subprocess.run(command, capture_output=True, text=True, check=False, cwd=folder, env=environment)
+    if result.returncode or re.search("changed=[1-9]", result.stdout):
+        sys.exit(f"bench: {command[0]} failed, or changed something:\n{result.stdout}{result.stderr}")
+    return result.stdout
+
+
+def measure(command: list[str], folder: Path = ROOT) -> tuple[float, float]:
+    """Seconds of a command, and seconds of processor time with all its child processes."""
+    before = os.times()
+    run(command, folder)
+    after = os.times()
+    processor = after.children_user + after.children_system - before.children_user - before.children_system
+    return after.elapsed - before.elapsed, processor
+
+
+def save_objects(path: Path, context: str, namespace: str, *names: str) -> None:
+    listed = json.loads(kubectl(LAB, context, "get", "--namespace", namespace, "--output", "json", *names))
+    for body in listed["items"]:
+        body.pop("status", None)
+        body["metadata"] = {key: value for key, value in body["metadata"].items() if key in ("namespace", "name")}
+    path.write_text(json.dumps(listed))
+
+
+def save_input(folder: Path) -> None:
+    """What the script applies: the objects and values of site. Again for each run, because tokens are renewed."""
+    save_objects(folder / "control.json", "control", "kb-system", *_NAMESPACES, "secret/kubeblocks-contexts")
+    save_objects(folder / "cluster.json", "control", "etcd", "clusters.apps.kubeblocks.io")
+    documents = crds.KUBEBLOCKS.file.read_text().split("\n---\n")
+    for part in range(_CRD_PARTS):
+        (folder / f"crds-{part}.yaml").write_text("\n---\n".join(documents[part::_CRD_PARTS]))
+    for context in DATA_PLANES:
+        names = (*_NAMESPACES, *_ACCESS, "clusterrole/kubeblocks-cluster-pod-role")
+        save_objects(folder / f"{context}.json", context, "kb-system", *names)
+    for release in ("kubeblocks", "kb-addon-etcd"):
+        (folder / f"{release}.json").write_text(
+            run(["helm", "get", "values", "-n", "kb-system", release, "-o", "json"])
+        )
+
+
+def measure_pair(name: str) -> tuple[float, ...]:
+    """Time and processor time of site, and the same of the script."""
+    site = measure(make_command(LAB, "playbooks/site.yml", long_timeouts=False))
+    with tempfile.TemporaryDirectory() as folder:
+        save_input(Path(folder))
+        command = ["bash", str(ROOT / "bench" / "by_hand.sh"), str(CHARTS), *DATA_PLANES]
+        script = measure(command, Path(folder))
+    time, processor = (
+        f"{own:.1f} s / {other:.1f} s = {own / other:.2f}" for own, other in zip(site, script, strict=True)
+    )
+    print(f"{name}: site / script: time {time}, processor time {processor}", flush=True)
+    return *site, *script
 
 
 def main() -> None:
     if not INVENTORY.exists():
         sys.exit("bench: the lab of make demo is not running: run make demo first")
     warn_if_busy()
-    measure_site()  # fills the caches
-    runs = [measure_site() for _ in range(RUNS)]
-    hosts = (INVENTORY / "hosts.yml").read_text().splitlines()
-    data_planes = sum(1 for line in hosts if line.strip().startswith("k8s-"))
-    is_unchanged = all(unchanged for _, unchanged in runs)
-    seconds = [seconds for seconds, _ in runs]
     print(machine())
-    print(format_median(f"site.yml again, {data_planes} data planes", seconds, f", nothing changed: {is_unchanged}"))
+    measure_pair("not counted")  # fills the caches
+    pairs = [measure_pair(f"pair {number + 1}") for number in range(RUNS)]
+    for column, name in enumerate(("time", "processor time")):
+        ratio = statistics.median(pair[column] / pair[column + 2] for pair in pairs)
+        print(format_median(f"{name} of the script", [pair[column + 2] for pair in pairs]))
+        print(format_median(f"{name} of site", [pair[column] for pair in pairs], f", median ratio {ratio:.2f}"))
 
 
 if __name__ == "__main__":

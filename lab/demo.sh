@@ -42,8 +42,8 @@ fi
 step 1 "$MAKE" --no-print-directory setup
 step 2 lab build --demo
 step 3 lab up --demo
-# On a slow machine it takes longer than the default time limits.
-step 4 ansible-playbook -i "$inventory" playbooks/site.yml -e control_plane_wait_timeout=550 -e etcd_wait_timeout=3600
+# On a slow machine it takes longer than the default time limits, and its load would look like a distance between the members.
+step 4 ansible-playbook -i "$inventory" playbooks/site.yml -e kubeblocks_wait_timeout=3600 -e etcd_heartbeat_interval=100
 step 5 python -m lab.demo --name lab
 
 cat <<TEXT

@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 import time
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -16,10 +17,23 @@ from lab import firewall
 from lab.build.store import Log
 from lab.cluster import cgroups, machine
 from lab.settings import Lab, LabError, Node, write_atomically
+from lab.system import run
 
 OBSERVER = "observer"
-KINDS = ("api", "data", "partition", "asymmetric", "slow", "freeze", "wipe", "rebuild")
-_EXCLUSIVE = {"freeze", "wipe", "rebuild"}
+KINDS = ("api", "data", "partition", "asymmetric", "slow", "freeze", "wipe", "full", "rebuild")
+_EXCLUSIVE = {"freeze", "wipe", "full", "rebuild"}
+# A file system in memory that has just room for the data. The shell's own folder is still the one below it.
+_FILL = """
+mountpoint -q "$0" && exit
+cd "$0" && size=$(du -sk --apparent-size . | cut -f 1) &&
+  mount -t tmpfs -o "size=$((2 * size + 1024))k" full "$0" || exit
+cp -a . "$0" && ! cat /dev/zero >"$0/.filling"
+"""
+# If the provisioner has emptied it, because its claim was deleted, the folder below it is emptied too.
+_MAKE_ROOM = """
+mountpoint -q "$0" || exit 0
+cd "$0" && rm -f .filling && umount --lazy "$0" && find "$0" -mindepth 1 -delete && cp -a . "$0"
+"""
 _API_FAULTS = {"api", "partition", "asymmetric", "freeze"}
 
 
@@ -67,6 +81,8 @@ def fail(lab: Lab, fault: Fault, log: Log) -> bool:
     _save(lab, [*others, fault])
     if node is not None and fault.how == "wipe":
         _wipe(node)
+    if node is not None and fault.how == "full":
+        _run_for_volumes(node, _FILL)
     if node is not None and fault.how == "rebuild":
         _rebuild(node, log)
     _save(lab, [*others, replace(fault, done=True)])
@@ -76,8 +92,8 @@ def fail(lab: Lab, fault: Fault, log: Log) -> bool:
 
 
 def _require_possible(node: Node, fault: Fault, existing: list[Fault]) -> None:
-    if fault.how == "wipe" and node.profile != "pods":
-        raise LabError(f"{node.name} has no volumes to wipe: only labs with the profile pods have them")
+    if fault.how in ("wipe", "full") and node.profile != "pods":
+        raise LabError(f"{node.name} has no volumes: only labs with the profile pods have them")
     if fault.how == "asymmetric" and fault.direction not in ("in", "out"):
         raise LabError("asymmetric needs --direction in or --direction out: the direction in which packets still pass")
     blocking = [known for known in existing if known.how in _EXCLUSIVE and known.how != fault.how]
@@ -85,16 +101,18 @@ def _require_possible(node: Node, fault: Fault, existing: list[Fault]) -> None:
         raise LabError(f"{node.name} already has the fault {blocking[0]}: run lab heal {node.name} first")
 
 
-def heal(lab: Lab, context: str | None, log: Log) -> list[Fault]:
+def heal(lab: Lab, context: str | None, log: Log, kept: Collection[Fault] = ()) -> list[Fault]:
     """Remove the faults of one context or of all, and return them. If interrupted, run it again."""
     if context not in (None, OBSERVER):
         lab.node(context)
-    healing = [fault for fault in active_faults(lab) if context in (None, fault.context)]
+    healing = [fault for fault in active_faults(lab) if context in (None, fault.context) and fault not in kept]
     remaining = [fault for fault in active_faults(lab) if fault not in healing]
     _apply(lab, remaining)
     for fault in healing:
         if fault.how == "wipe":
             _restore_volumes(lab.node(fault.context))
+        if fault.how == "full":
+            _run_for_volumes(lab.node(fault.context), _MAKE_ROOM)
         if fault.how == "rebuild":
             _restore_old_cluster(lab.node(fault.context), log)
     _save(lab, remaining)
@@ -167,13 +185,24 @@ def _restore_volumes(node: Node) -> None:
     _kill_volume_users(node)
 
 
+def _run_for_volumes(node: Node, script: str) -> None:
+    """With the mounts of the node, while its Pods stand still. Their containers then start again."""
+    enter = ["nsenter", "--mount", f"--target={machine.supervisor(node).get_pid()}"]
+    cgroups.freeze(f"{node.cgroup}/kubepods")
+    try:
+        for volume in _volumes(node):
+            run([*enter, "sh", "-c", script, str(volume)], what=f"change the size of {volume}")
+    finally:
+        _kill_volume_users(node)
+
+
 def _volumes(node: Node) -> list[Path]:
     return [path for path in node.volumes.iterdir() if path.is_dir()] if node.volumes.is_dir() else []
 
 
 def _kill_volume_users(node: Node) -> None:
     """Kill the processes that have a volume mounted: they restart and read the changed data."""
-    pattern = re.compile(re.escape(str(node.volumes)) + r"/")
+    pattern = re.compile(re.escape(str(node.volumes)) + r"/| - tmpfs full ")
     for pid in cgroups.processes(f"{node.cgroup}/kubepods"):
         with suppress(OSError):
             if pattern.search(Path(f"/proc/{pid}/mountinfo").read_text()):

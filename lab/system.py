@@ -30,8 +30,12 @@ PACKAGES = {
     "runc": "/usr/sbin/runc",
     "util-linux": "/usr/bin/unshare",
 }
-# Additional packages for Cilium: its agent compiles BPF programs and runs ipset, and its tests run Python.
-CILIUM_PACKAGES = {"clang-19": "/usr/bin/clang-19", "ipset": "/usr/sbin/ipset", "python3": "/usr/bin/pydoc3"}
+POSTGRESQL = "postgresql"
+_MORE_PACKAGES = {
+    # Its agent compiles BPF programs and runs ipset, and its tests run Python.
+    CILIUM: {"clang-19": "/usr/bin/clang-19", "ipset": "/usr/sbin/ipset", "python3": "/usr/bin/pydoc3"},
+    POSTGRESQL: {"curl": "/usr/bin/curl", "pgbouncer": "/usr/sbin/pgbouncer", "python3": "/usr/bin/pydoc3"},
+}
 # Debian runs this program before it starts the service of a new package.
 POLICY = Path("/usr/sbin/policy-rc.d")
 
@@ -110,14 +114,14 @@ def cgroup_hierarchies() -> dict[str, Path]:
     return hierarchies
 
 
-def missing_packages(network: str) -> list[str]:
-    packages = PACKAGES | (CILIUM_PACKAGES if network == CILIUM else {})
+def missing_packages(purpose: str) -> list[str]:
+    packages = PACKAGES | _MORE_PACKAGES.get(purpose, {})
     return [name for name, file in sorted(packages.items()) if not Path(file).exists()]
 
 
-def install_packages(network: str = ROUTES) -> list[str]:
-    """Install the missing Debian packages for this network; returns their names."""
-    missing = missing_packages(network)
+def install_packages(purpose: str = ROUTES) -> list[str]:
+    """Install the missing Debian packages for a network or for PostgreSQL; returns their names."""
+    missing = missing_packages(purpose)
     if not missing:
         return []
     require_root()
@@ -130,7 +134,7 @@ def install_packages(network: str = ROUTES) -> list[str]:
     command = ["apt-get", "install", "-y", "--no-install-recommends", *missing]
     with no_services_started():
         run(command, what=f"install {', '.join(missing)}", env=dict(env, RUNLEVEL="1"))
-    remaining = missing_packages(network)
+    remaining = missing_packages(purpose)
     if remaining:
         raise LabError(f"apt-get succeeded, but these packages are still missing: {', '.join(remaining)}")
     return missing

@@ -2,37 +2,33 @@
 requires_ansible: ">=2.19.0"
 action_groups:
   kubeblocks:
-    - context_health_info
-    - context_identity
-    - context_mark
-    - context_record
-    - crd_bundle
     - cluster_role_replica
+    - cluster_takeover
+    - context_health_info
+    - context_identity_info
+    - context_mark
+    - crd_bundle
+    - database_backup
+    - database_leader
+    - database_members_info
+    - database_repair
+    - database_restore
+    - deleted_clusters
     - endpoints_info
-    - etcd_backup
     - etcd_cluster
-    - etcd_leader
-    - etcd_members_info
-    - etcd_repair
+    - etcd_services
     - etcd_write_check
     - helm_release_lock
-    - etcd_restore
-    - etcd_services
-    - etcd_settings
-    - etcd_version
-    - deleted_clusters
-    - metallb_configuration
+    - lost_control_plane
     - mesh_certificates
+    - mesh_connectivity
     - mesh_info
     - mesh_peers
     - mesh_plan_info
-    - lost_control_plane
-    - cluster_copy
-    - cluster_takeover
-    - mesh_connectivity
+    - metallb_configuration
     - object_drift_info
-    - operator_kubeconfig
-    - placement_info
-    - preflight_report
-    - removed_contexts
-    - status_report
+    - operator_contexts
+    - postgresql_cluster
+    - preflight_info
+    - status_info
+    - uninstall

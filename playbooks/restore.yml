@@ -13,7 +13,5 @@
     - role: kubeblocks.multicluster.restore
     # Members in other clusters get their data from the one that is left.
     - role: kubeblocks.multicluster.repair
-      repair_namespace: "{{ restore_namespace }}"
-      repair_name: "{{ restore_name }}"
       tags: [restore]
       when: not ansible_check_mode and restore_result.given_up | default([]) | length > 0

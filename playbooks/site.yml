@@ -32,7 +32,7 @@
         __excluded_hosts: "{{ (groups.control_plane + groups.data_plane) | difference(ansible_play_hosts_all) }}"
         __excluded_roles: >-
           {{ __roles | intersect(ansible_skip_tags)
-             + (__roles | difference(ansible_run_tags) if (__roles + ['etcd', 'endpoints']) | intersect(ansible_run_tags) else []) }}
+             + (__roles | difference(ansible_run_tags) if (__roles + ['etcd', 'endpoints', 'postgresql']) | intersect(ansible_run_tags) else []) }}
       when:
         - __new_data_planes | length > 0
         - __excluded_hosts | length + __excluded_roles | length > 0
@@ -53,6 +53,11 @@
   vars:
     ansible_become: false # another user has another kubeconfig
   any_errors_fatal: true
+  pre_tasks:
+    - name: Skip this play without a mesh
+      ansible.builtin.meta: end_play
+      when: not __common_has_mesh
+      tags: [always]
   roles:
     - role: kubeblocks.multicluster.cluster_mesh
 
@@ -100,6 +105,11 @@
   vars:
     ansible_become: false # another user has another kubeconfig
   any_errors_fatal: true
+  pre_tasks:
+    - name: Skip clusters without addresses for MetalLB
+      ansible.builtin.meta: end_host
+      when: load_balancer_addresses == []
+      tags: [always]
   roles:
     - role: kubeblocks.multicluster.load_balancer
 
@@ -123,7 +133,33 @@
   roles:
     - role: kubeblocks.multicluster.endpoints
 
+- name: Create PostgreSQL across the data planes
+  hosts: control_plane
+  connection: local
+  gather_facts: false
+  strategy: ansible.builtin.linear
+  vars:
+    ansible_become: false # another user has another kubeconfig
+  roles:
+    - role: kubeblocks.multicluster.postgresql
+      when: postgresql_name | length > 0
+
+- name: Clean the data planes that were removed
+  hosts: control_plane
+  connection: local
+  gather_facts: false
+  strategy: ansible.builtin.linear
+  vars:
+    ansible_become: false # another user has another kubeconfig
+  tasks:
+    - name: Clean the data planes that were removed
+      ansible.builtin.import_role:
+        name: kubeblocks.multicluster.uninstall
+        tasks_from: data_planes
+
 - name: Show the status
   ansible.builtin.import_playbook: status.yml
   vars:
+    kubeblocks_database: "{{ __common_etcd.namespace }}/{{ __common_etcd.name }}"
+    __report_is_of_site: true
     __required_hosts: [] # with --limit, the status may be missing

@@ -11,6 +11,8 @@ from pathlib import Path
 import yaml
 
 ROOT = Path(__file__).parent.parent
+# Those with variables of their own.
+ROLES = sorted({path.parent.name for path in ROOT.glob("roles/*/defaults")} - {"common"})
 BEGIN, END = "<!-- variables: made by tests/role_readmes.py -->", "<!-- end of variables -->"
 _MARKUP = re.compile(r"\b[CVEO]\(([^()]*)\)")
 _COMPUTED = re.compile(r"^{{(?:(?!}}).)*\bdefault\(([^()]*)\)\)* }}$")
@@ -22,7 +24,12 @@ def table(role: str) -> str:
     folder = ROOT / "roles" / role
     options = yaml.safe_load((folder / "meta" / "argument_specs.yml").read_text())["argument_specs"]["main"]["options"]
     defaults = yaml.safe_load((folder / "defaults" / "main.yml").read_text())
-    rows = ["| variable | default | meaning |", "|---|---|---|"]
+    rows = [
+        "Besides the [shared variables](../../docs/variables.md):",
+        "",
+        "| variable | default | meaning |",
+        "|---|---|---|",
+    ]
     for name, option in options.items():
         meaning = _MARKUP.sub(r"`\1`", " ".join(option["description"].split())).replace("|", "\\|")
         rows.append(f"| `{name}` | {_shown(defaults[name])} | {meaning} |")
@@ -47,9 +54,9 @@ def with_table(text: str, role: str) -> str:
 
 
 def main() -> None:
-    for folder in sorted((ROOT / "roles").iterdir()):
-        path = folder / "README.md"
-        path.write_text(with_table(path.read_text(), folder.name))
+    for role in ROLES:
+        path = ROOT / "roles" / role / "README.md"
+        path.write_text(with_table(path.read_text(), role))
 
 
 if __name__ == "__main__":

@@ -37,7 +37,7 @@ newest() { PYTHONPATH=$PYTHONPATH:tests python -m versions.newest; } # sanity an
 # left some.
 lab-tests() {
   lab build
-  for name in mol tmesh; do lab --name "$name" down; done
+  for name in mol tmesh tpg; do lab --name "$name" down; done
   check lab tests/lab
 }
 module-tests() { check integration tests/integration; } # with real API servers
@@ -50,6 +50,8 @@ mesh() { lab build --network cilium && e2e-part mesh; } # real Cilium: built for
 site() { e2e-part site; }
 failover() { e2e-part load_balancers failover; }
 repair() { e2e-part repair; }
+postgresql() { e2e-part postgresql; }
+postgresql-and-molecule() { postgresql && molecule; } # their labs have the same addresses
 longer() { pytest -q -m longer tests/e2e tests/etcd; } # not in CI
 killed() { pytest -q -s tests/soak/test_killed.py; }
 soak() { pytest -q -s tests/soak/test_soak.py; }
@@ -83,7 +85,7 @@ together() {
     while [ ${#with_lab[@]} -ge "$at_once" ]; do wait_for_next; done
     [ "$failed" = 0 ] || break
     start "$stage" "$stage"
-    with_lab[$!]=yes
+    [ "$stage" = etcd-tests ] || with_lab[$!]=yes # which has none, and mostly waits for elections
   done
   while [ ${#with_lab[@]} -gt 0 ]; do wait_for_next; done
 }
@@ -94,7 +96,7 @@ everything() {
   start "lint and unit" nice -n 19 bash tests/run.sh lint unit
   start "sanity and newest" nice -n 19 bash tests/run.sh sanity newest
   together lab-tests
-  together mesh failover module-tests etcd-tests site molecule repair
+  together mesh postgresql-and-molecule etcd-tests failover module-tests site repair
   while [ ${#name[@]} -gt 0 ]; do wait_for_next; done
   rm -r "$logs"
   return "$failed"

@@ -54,7 +54,7 @@ prepare() {
   git clone --quiet . "$root/srv/demo"
   inside "$root" env HOME=/root make -C /srv/demo setup
   mkdir -p "$root$cache"
-  cp --archive "$cache/programs" "$cache/tools" "$cache/crds" "$root$cache/"
+  cp --archive "$cache/programs" "$cache/crds" "$root$cache/"
   inside "$root" env HOME=/root make -C /srv/demo build
 }
 
@@ -94,6 +94,7 @@ boot() {
   rm -f "$work/disk"
 }
 
+command -v debootstrap >/dev/null || { apt-get update -q && apt-get install -y -q debootstrap; }
 mkdir -p "$work"
 [ -e "$kernel/usr/bin/linux.uml" ] || install_kernel
 [ -e "$work/installed" ] || { install_debian && touch "$work/installed"; }

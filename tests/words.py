@@ -48,6 +48,7 @@ NAMES = {
 }
 # File and word → why it is right there.
 EXCEPTIONS = {
+    ("docs/endpoints.md", "guard"): "a part of the name WireGuard",
     ("lab/cluster/supervisor.py", "silent"): "an option of supervisord",
     ("plugins/module_utils/_failover/rules/admission_policy.py", "guard"): "name of objects in existing clusters",
     ("tests/integration/test_admission_policy.py", "guard"): "the same name",

@@ -4,7 +4,7 @@ major_changes:
 minor_changes:
   - site - saves a copy of the ``Cluster`` of each etcd in the data planes, for ``replace_control_plane``.
   - switchover - can move the leader out of a cluster that is marked as unavailable, and stops while another run changes the operator.
-  - site - the Lease of a killed run can be taken over by accepting ``lease.held`` in ``preflight_accept``. The finding ``release.in_progress`` has this name now, too.
+  - site - the Lease of a killed run can be taken over by accepting ``lease.held`` in ``kubeblocks_accept``. The finding ``release.in_progress`` has this name now, too.
   - preflight - downloads and checks the CRDs if the control plane does not have them yet.
   - preflight, status - say if a ``failover`` was interrupted before it changed the operator, because ``site`` does not complete it.
   - repair - if a member cannot be repaired, room is made in a full database all the same.

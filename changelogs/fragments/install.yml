@@ -6,6 +6,5 @@ major_changes:
   - All playbooks verify the identity of a cluster before they write to it, and refuse a context that suddenly leads to another cluster.
 minor_changes:
   - Data planes that share a machine, a zone or a storage system count as one failure domain. Declare others with the host variable ``failure_domain``.
-  - Module ``placement_info`` - analyzes which failures a placement of members survives, and suggests the smallest change that makes it safe.
   - The control plane's cluster can also be a data plane, with ``kubeblocks_control_plane_is_data_plane``.
   - A new data plane in the inventory does not move members of an existing etcd.

@@ -12,7 +12,6 @@ breaking_changes:
     module                       member_services                        etcd_services
     module                       mesh_test                              mesh_connectivity
     variable                     ``cluster_mesh_test_*``                ``cluster_mesh_connectivity_*``
-    variable                     control_plane_seen                     control_plane_verified_contexts
     variable                     failover_accept_risks                  failover_accept
     variable                     failover_drill_cut                     failover_drill_break_command
     variable                     failover_drill_mend                    failover_drill_repair_command

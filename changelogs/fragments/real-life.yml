@@ -1,6 +1,6 @@
 ---
 minor_changes:
-  - etcd_write_check - new option ``credentials_secret`` for an etcd with authentication. For a drill, set ``failover_drill_credentials_secret``.
+  - etcd_write_check - new option ``credentials_secret`` for an etcd with authentication. For a drill, set ``kubeblocks_credentials_secret``.
   - Contexts can have any name in the kubeconfig, such as ``kubernetes-admin@kubernetes`` or the ARN of an EKS cluster. KubeBlocks gets the name of the inventory host, or ``kubeblocks_name``. Existing installations keep their names.
   - etcd_cluster - the option ``contexts`` replaces ``data_planes``.
   - failover, failback - a person can take over the Lease of another run by accepting ``lease.held``.
@@ -44,7 +44,7 @@ bugfixes:
   - failover - a host that knows the dead cluster by another address than the host that ran ``site`` can mark it. If its CA cannot prove that it is the same cluster, ``failover.other_address`` must be accepted.
   - failover, context_health_info - Pods query the recorded addresses of the API servers, not those in the kubeconfig of this host, which they may not reach.
   - site - the operator keeps the address of a cluster while it works, also if another host runs ``site`` with another address in its kubeconfig. Before, this restarted the operator.
-  - drill - if a real drill dies, the process that undoes it gets all variables of the run. Before, some that were given with ``-e`` were missing, such as ``failover_kubeconfig``.
+  - drill - if a real drill dies, the process that undoes it gets all variables of the run. Before, some that were given with ``-e`` were missing, such as ``kubeblocks_kubeconfig``.
   - failover - more than about 1,190 databases with members in a cluster no longer prevent that it is marked. The limit is now about 9,000.
   - failover, failback - if another cluster did not respond and was not marked, the operator could be down for seven minutes before the mark was restored. Now this is refused before anything is changed.
   - failover, failback - the verdict ``UNKNOWN`` says why this host could not check the cluster, such as an invalid credential.

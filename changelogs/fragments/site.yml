@@ -1,6 +1,6 @@
 ---
 minor_changes:
-  - removed_contexts - new module that deletes marks and credentials of data planes that were removed from the inventory. ``site`` runs it.
+  - operator_contexts - deletes marks and credentials of data planes that were removed from the inventory. ``site`` runs it.
   - preflight - refuses to install KubeBlocks beside another release of it, and to replace a newer version.
   - preflight - names a running ``site`` that changes a release, instead of the advice to clear the release.
 bugfixes:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from lab.build import cilium, images, kubernetes, packages
+from lab.build import cilium, images, kubernetes, packages, postgresql
 from lab.build.charts import build_charts
 from lab.build.crds import KUBEBLOCKS, SNAPSHOTS
 from lab.build.oci import build_image
-from lab.build.programs import build_programs
+from lab.build.programs import build_programs, has_only_demo
 from lab.build.store import Log, reporting
 from lab.build.unpacked import unpack
 from lab.settings import CILIUM, KUBERNETES, ROUTES
@@ -26,6 +26,9 @@ def build_everything(log: Log, network: str = ROUTES, version: str = KUBERNETES,
             needed.install(log)
     kubernetes.prepare(version, log)
     build_programs(network, log, for_demo=for_demo)
+    if not has_only_demo():
+        with reporting(log, "installing PostgreSQL and Patroni", 30):
+            postgresql.install(log)
     with reporting(log, "creating container images", 20):
         if network == CILIUM:
             cilium.build_sources(log)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from lab.build import cilium
+from lab.build import cilium, postgresql
 from lab.build.debian import BASH, busybox, libraries, python
 from lab.build.oci import NOBODY, Image, archive_path
 from lab.build.packages import KUBECTL
@@ -55,6 +55,7 @@ ALL = (
 )
 
 _NOT_IN_DEMO = (
+    *postgresql.IMAGES,
     Image(f"coreos/etcd:v{OLDER_ETCD_VERSION}", lambda: _etcd("etcd35")),
     Image(
         f"metallb/controller:v{METALLB_VERSION}",

@@ -22,10 +22,12 @@ _KUBECTL = f"kubernetes-client =={KUBERNETES_RELEASES[KUBERNETES]}"
 
 @dataclass(frozen=True)
 class Packages:
-    """Packages that are installed together in a folder. ``specs``: names and versions, as conda writes them."""
+    """Packages that are installed together in a folder. ``specs``: names and versions, as conda writes them.
+    ``prefix``: where an image will have this folder."""
 
     name: str
     specs: tuple[str, ...]
+    prefix: str = ""
 
     @property
     def programs(self) -> Path:
@@ -39,7 +41,9 @@ class Packages:
         async def install() -> None:
             system = rattler.VirtualPackage.detect()
             records = await rattler.solve(["conda-forge"], list(self.specs), virtual_packages=system)
-            await rattler.install(records, target_prefix=folder, show_progress=False)
+            # Python contains the path of its folder, which is renamed afterwards.
+            prefix = Path(self.prefix or self.programs.parent)
+            await rattler.install(records, folder, alternative_target_prefix=prefix, show_progress=False)
 
         try:
             asyncio.run(install())

@@ -14,12 +14,12 @@ from pathlib import Path
 from lab.settings import cache_root
 
 Log = Callable[[str], None]
-_REPORT_INTERVAL = 15.0
+_REPORT_INTERVAL = 9.0  # two blocks can follow each other, and 20 s without a line are long
 
 
 @contextmanager
 def reporting(log: Log, what: str, usual_seconds: int, progress: Callable[[], str] = str) -> Iterator[None]:
-    """While the block runs, log every 15 s what it does, how far it is, and how long it usually takes."""
+    """While the block runs, log regularly what it does, how far it is, and how long it usually takes."""
     ended, started = threading.Event(), time.monotonic()
 
     def report() -> None:

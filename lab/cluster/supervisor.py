@@ -84,6 +84,9 @@ class Supervisor:
             return None
         return {record["name"]: record for record in records}
 
+    def get_pid(self) -> int:
+        return int(self._call().getPID())
+
     def set_running(self, process: str, running: bool) -> None:
         """Start or stop one process. Does nothing if it is already in this state."""
         call = self._call().startProcess if running else self._call().stopProcess

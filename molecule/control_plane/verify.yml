@@ -71,11 +71,8 @@
       no_log: true
 
     - name: Create new tokens in another Secret
-      kubeblocks.multicluster.operator_kubeconfig:
-        kubeconfig: "{{ kubeblocks_kubeconfig }}"
-        context: "{{ inventory_hostname }}"
-        contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
-        name: molecule-contexts
+      kubeblocks.multicluster.operator_contexts:
+        secret: molecule-contexts
         token_seconds: 600
       diff: true
       register: verify_renewed
@@ -91,7 +88,7 @@
       ansible.builtin.assert:
         that:
           - verify_renewed.tokens | map(attribute='renewed') | list == [true] * (groups["data_plane"] | length)
-          - verify_renewed.diff.after.data | sort == verify_secret.resources[0].data | sort
+          - verify_renewed.diff[0].after.data | sort == verify_secret.resources[0].data | sort
           - verify_renewed | to_json is not search("eyJ|ZXlK")
 
 - name: Verify the data planes through the operator's own credentials

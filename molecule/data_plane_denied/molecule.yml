@@ -9,7 +9,7 @@ provisioner:
       all:
         kubeblocks_namespace: denied-system
         etcd_namespace: denied-etcd
-        data_plane_service_account: denied-operator
+        kubeblocks_service_account: denied-operator
         denied_admin_kubeconfig: "{{ hostvars[groups['control_plane'][0]].kubeblocks_kubeconfig }}"
     host_vars:
       k8s-2:

@@ -8,4 +8,4 @@ provisioner:
         endpoints_client_exposure: node_port
         endpoints_render: [env]
         endpoints_deadline: 60
-        endpoints_request_timeout: 10
+        kubeblocks_request_timeout: 10

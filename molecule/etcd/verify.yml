@@ -4,7 +4,7 @@
   gather_facts: false
   tasks:
     - name: Query every member
-      kubeblocks.multicluster.etcd_members_info:
+      kubeblocks.multicluster.database_members_info:
         contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
         namespace: etcd
         name: etcd
@@ -25,5 +25,5 @@
           - members[0].leader_id in members | map(attribute="member_id")
           - voters | map(attribute="id") | sort == members | map(attribute="member_id") | sort
       vars:
-        members: "{{ verify_etcd.etcd_members }}"
+        members: "{{ verify_etcd.members }}"
         voters: "{{ members | map(attribute='members') | flatten | rejectattr('learner') }}"

@@ -9,8 +9,9 @@
       ansible.builtin.assert:
         that:
           - report_result.status_report.problems == []
-          - report_result.table[1:] | map("split") | map("first") == groups["control_plane"] + groups["data_plane"]
-          - report_result.table[1] is search("operator ready, Cluster Running")
+          - report_result.table[2:6] | map("split") | map("first") == groups["control_plane"] + groups["data_plane"]
+          - report_result.table[2] is search("control +ready +- +Cluster Running")
+          - report_result.table[0] is search("3 of 3 members vote")
 
 - name: Compare the rows with the members' own status
   hosts: data_plane
@@ -30,7 +31,7 @@
     - name: Check its row
       ansible.builtin.assert:
         that:
-          - row is search("in use +etcd-etcd-[0-9] Running +" ~ "%x" | format(status.header.member_id) ~ " ")
+          - row is search("in use +etcd-etcd-[0-9] +(leader|follower) +[0-9.]+ MiB")
           - (row is search("  leader  ")) == (status.header.member_id == status.leader)
       vars:
         status: "{{ (verify_status.stdout | from_json)[0].Status }}"

@@ -9,3 +9,4 @@ from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action im
 class ActionModule(InProcess):
     ARGUMENT_SPEC = ARGUMENT_SPEC
     RUN = run
+    IS_PART_OF_SITE = True

@@ -10,7 +10,7 @@ options:
   contexts:
     description:
       - All contexts, in the order of the inventory.
-      - The filter P(kubeblocks.multicluster.contexts#filter) makes this list from the inventory.
+      - If the task does not set it, P(kubeblocks.multicluster.contexts#filter) makes it from the inventory.
     type: list
     elements: dict
     required: true
@@ -39,6 +39,9 @@ options:
         choices: [control, data]
       server:
         description: Address of the API server that the control plane uses, if it differs from the kubeconfig.
+        type: str
+      expected_uid:
+        description: UID of the namespace C(kube-system) when preflight ran. Nothing is written if it has changed.
         type: str
       failure_domain:
         description: Failure domain of this context, if several contexts can fail together.

@@ -1,5 +1,5 @@
-# Private to this collection. Keep in sync with DATABASE_OPTIONS in plugins/module_utils/_etcd/member_pods.py.
-"""Options of modules that run etcdctl in the members of an etcd."""
+# Private to this collection. Keep in sync with DATABASE_OPTIONS in plugins/module_utils/_kubeblocks/members.py.
+"""Options of modules that run commands in the members of a database."""
 
 from __future__ import annotations
 
@@ -16,13 +16,16 @@ options:
     type: str
     required: true
   component:
-    description: Name of the component with the members.
+    description: The component with the members. By default the one named after its engine, such as V(etcd).
     type: str
-    default: etcd
   operator_namespace:
     description: Namespace of the operator, which has the record of marked contexts.
     type: str
     default: kb-system
+"""
+
+    CREDENTIALS = r"""
+options:
   credentials_secret:
     description:
       - Secret with C(username) and C(password), if etcd has authentication enabled.

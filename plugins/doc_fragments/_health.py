@@ -23,9 +23,8 @@ options:
         type: str
         required: true
       component:
-        description: Name of the component with the members.
+        description: The component with the members. By default the one named after its engine, such as V(etcd).
         type: str
-        default: etcd
   operator_namespace:
     description: Namespace of the operator.
     type: str

@@ -1,4 +1,4 @@
-# Private to this collection. Keep in sync with LEASE_OPTIONS in plugins/module_utils/_helm/lock.py.
+# Private to this collection. Keep in sync with LEASE_OPTIONS in plugins/module_utils/_run_lock.py.
 """Options of modules that hold the Lease."""
 
 from __future__ import annotations

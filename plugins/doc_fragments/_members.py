@@ -1,5 +1,5 @@
-# Private to this collection. Keep in sync with MEMBERS_OPTIONS in plugins/module_utils/_etcd/members.py.
-"""Options that select an etcd."""
+# Private to this collection. Keep in sync with MEMBERS_OPTIONS in plugins/module_utils/_kubeblocks/members.py.
+"""Options that select a database."""
 
 from __future__ import annotations
 
@@ -16,13 +16,8 @@ options:
     type: str
     required: true
   component:
-    description: Name of the component with the members.
+    description: The component with the members. By default the one named after its engine, such as V(etcd).
     type: str
-    default: etcd
-  container:
-    description: Name of the container in which etcdctl runs.
-    type: str
-    default: etcd
   replicas:
     description: Expected number of voting members.
     type: int

@@ -32,7 +32,12 @@ def contexts(hostvars: Mapping[str, Any], groups: Mapping[str, list[str]]) -> li
     """The hosts of ``control_plane`` and ``data_plane`` as contexts, in the order of the inventory."""
     planes = [(name, "control") for name in groups.get("control_plane", [])]
     planes += [(name, "data") for name in groups.get("data_plane", [])]
-    return [_make_context(name, plane, hostvars[name]) for name, plane in planes]
+    variables = {name: hostvars[name] for name, _plane in planes}
+    # With --limit, only some hosts have the result of preflight.
+    result: Any = next((each["preflight_result"] for each in variables.values() if "preflight_result" in each), {})
+    facts = result.get("preflight_report", {}).get("contexts", {})
+    uids = {name: {"expected_uid": facts[name]["uid"]} for name in facts if facts[name].get("uid")}
+    return [_make_context(name, plane, variables[name]) | uids.get(name, {}) for name, plane in planes]
 
 
 def _make_context(name: str, plane: str, variables: Mapping[str, Any]) -> dict[str, Any]:
@@ -41,8 +46,8 @@ def _make_context(name: str, plane: str, variables: Mapping[str, Any]) -> dict[s
         value = variables.get(f"kubeblocks_{variable}")
         if value:
             context[option] = value
-    if variables.get("failure_domain"):
-        context["failure_domain"] = variables["failure_domain"]
+    if variables.get("failure_domain") not in (None, ""):  # 0 is a name
+        context["failure_domain"] = str(variables["failure_domain"])
     if variables.get("cluster_mesh_id"):
         context["mesh"] = {
             option: variables[f"cluster_mesh_{option}"]

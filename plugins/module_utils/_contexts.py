@@ -26,6 +26,7 @@ CONTEXTS_OPTION: dict[str, Any] = {
         "kubeconfig": {"type": "path"},
         "plane": {"type": "str", "required": True, "choices": ["control", "data"]},
         "server": {"type": "str"},
+        "expected_uid": {"type": "str"},
         "failure_domain": {"type": "str"},
         "pools": {"type": "list", "elements": "str", "default": []},
         "clients": {
@@ -121,7 +122,7 @@ def _find_recorded_names(params: Mapping[str, Any], warn: Callable[[str], None])
         return {}
     may_write = "context" in params
     timeout = max(params["request_timeout"], _CONTROL_TIMEOUT) if may_write else params["request_timeout"]
-    namespace = params.get("operator_namespace") or params["namespace"]
+    namespace = params["operator_namespace"]
 
     def read(_name: str) -> dict[str, str]:
         return read_recorded_names(Client(make_client_config(control, timeout)), namespace)

@@ -6,7 +6,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass
-from typing import Any
+from typing import Any, ClassVar
 
 # Bearer tokens, keys and passwords in URLs never belong in a result, wherever they come from.
 _SECRET_PATTERN = re.compile(
@@ -15,25 +15,11 @@ _SECRET_PATTERN = re.compile(
     r"(?<=//)[^/\s@\"']+:[^/\s@\"']+(?=@)"
 )
 _MIN_SECRET = 6  # characters; shorter values are words such as "true"
+SECRETS: set[str] = set()  # see remember_secrets
+_MIN_TOKEN = 16  # characters; a shorter secret could also be a part of a name or a path
+_MAX_CELL = 60  # characters
 FAIL, WARN, INFO = "fail", "warn", "info"
 DAY = 86400  # seconds
-# Nobody may accept these: the run would write to the wrong cluster or to none, or write something unreadable.
-NEVER_ACCEPTED = frozenset(
-    {"access.credential", "api.unreachable", "context.missing", "inventory.server"}
-    | {"exposure.one_load_balancer", "exposure.vke_subnet"}
-    | {"failback.credential", "failback.empty_disk", "failback.identity", "failback.orphans", "failback.member"}
-    | {"failback.not_alive", "failover.context_duplicate", "failover.identity", "failover.no_data_plane_left"}
-    | {"failover.not_dead", "failover.operation_in_progress", "failover.release_differs", "failover.unknown_context"}
-    | {"identity.changed", "identity.control_plane_marked", "identity.duplicate", "identity.other_control_plane"}
-    | {"identity.record", "inventory.both_planes", "inventory.context_duplicate", "inventory.context_name"}
-    | {"inventory.context_renamed"}
-    | {"inventory.control_plane", "inventory.data_planes", "mesh.ca", "mesh.ca_differs", "mesh.endpoints", "mesh.id"}
-    | {"mesh.id_duplicate", "mesh.max_clusters", "mesh.name", "mesh.name_duplicate", "mesh.nodes", "mesh.pod_cidr"}
-    | {"mesh.unreachable", "mesh.version", "placement.changed", "placement.duplicate", "placement.marked"}
-    | {"restore.majority", "restore.names", "restore.no_survivor", "restore.not_marked", "restore.quorum"}
-    | {"restore.member_missing", "restore.not_empty", "restore.unclear"}
-    | {"placement.replicas", "placement.unknown", "values.multi_cluster", "values.multi_cluster_set"}
-)
 
 
 @dataclass(frozen=True)
@@ -46,10 +32,7 @@ class Finding:
     impact: str
     remediation: str
     severity: str = FAIL
-
-    @property
-    def acceptable(self) -> bool:
-        return self.id not in NEVER_ACCEPTED
+    acceptable: ClassVar[bool] = True
 
     def as_dict(self) -> dict[str, Any]:
         return {**asdict(self), "acceptable": self.acceptable}
@@ -60,10 +43,16 @@ class Finding:
         return f"{self.context}: {message} {impact}. {self.remediation}. [{self.id}]"
 
 
+class FatalFinding(Finding):
+    """Nobody may accept it: the run would write to the wrong cluster or to none, or write something unreadable."""
+
+    acceptable = False
+
+
 def select_blocking(findings: Iterable[Finding], accept: Iterable[str]) -> list[Finding]:
     """The findings that stop a run: each ``fail`` that was not accepted, or that nobody may accept."""
-    accepted = set(accept) - NEVER_ACCEPTED  # `accept` could be a string, which would match substrings
-    return [finding for finding in findings if finding.severity == FAIL and finding.id not in accepted]
+    accepted = set(accept)  # `accept` could be a string, which would match substrings
+    return [each for each in findings if each.severity == FAIL and not (each.acceptable and each.id in accepted)]
 
 
 def shorten_list(names: Sequence[str], shown: int = 3) -> str:
@@ -82,10 +71,37 @@ def describe_duration(seconds: float) -> str:
     return f"{seconds / 3600:.1f} hours" if seconds >= 3600 else f"{seconds / 60:.0f} minutes"
 
 
-def format_table(rows: Sequence[Sequence[str]]) -> list[str]:
-    """Rows of equal length as lines of text, with aligned columns."""
+def format_table(rows: Sequence[Sequence[str]], columns: int = 0) -> list[str]:
+    """Rows of equal length as lines of text, with aligned columns. With ``columns``, the widest cells lose their
+    middle."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
+    while 0 < columns < sum(widths) + 2 * (len(widths) - 1):
+        widths[widths.index(max(widths))] -= 1
+    return ["  ".join(_fit(cell, width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
+
+
+def _fit(cell: str, width: int) -> str:
+    end = width // 3  # names often differ only there
+    return cell.ljust(width) if len(cell) <= width else f"{cell[: width - end - 1]}…{cell[len(cell) - end :]}"
+
+
+def shorten(cell: str) -> str:
+    """An error for a cell of a table, which must not stretch it."""
+    cell = " ".join(hide_secrets(cell, SECRETS).split())  # nobody would recognize half a secret later
+    return cell if len(cell) <= _MAX_CELL else f"{cell[: _MAX_CELL - 1]}…"
+
+
+def remember_secrets(values: Iterable[str]) -> None:
+    """Tokens and passwords that this process uses. They may have any form, and errors of libraries contain them."""
+    SECRETS.update(value for value in values if len(value) >= _MIN_SECRET)
+
+
+def hide_result_secrets(result: dict[str, Any]) -> dict[str, Any]:
+    """The result of a module without secrets. One that succeeds can report errors too, but later tasks use its names
+    and paths."""
+    known = {text for text in SECRETS.copy() if result.get("failed") or len(text) >= _MIN_TOKEN}
+    texts = ("warnings", "problems", "table")
+    return {key: hide_secrets(value, SECRETS if key in texts else known) for key, value in result.items()}
 
 
 def hide_secrets(value: Any, values: Any = None) -> Any:
@@ -105,6 +121,10 @@ def _list_strings(values: Any) -> Iterator[str]:
     """The strings in nested values that may be secrets."""
     if isinstance(values, str) and len(values) >= _MIN_SECRET:
         yield values
-    elif isinstance(values, (dict, list)):
-        for entry in values.values() if isinstance(values, dict) else values:
+    elif isinstance(values, (dict, list, set)):
+        for entry in values.values() if isinstance(values, dict) else values.copy():  # other threads may add some
             yield from _list_strings(entry)
+
+
+def format_size(size: int) -> str:
+    return f"{size / 2**30:.1f} GiB" if size >= 2**30 else f"{size / 2**20:.1f} MiB"

@@ -17,9 +17,13 @@ description:
   - Returns the differences in words.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
+  contexts:
+    required: false
+    default: []
   source_context:
     description: Context of the control plane.
     type: str
@@ -50,12 +54,13 @@ differences:
 
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import make_client_config
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import Change, object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.permissions import POD_ROLE
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
@@ -98,6 +103,7 @@ def run(module: Module) -> dict[str, Any]:
         return {"changed": False, "differences": []}
     desired["rules"] = source_role["rules"]
     differences = find_differences(observed, desired)
+    module.display(*(f"{client.context}: ClusterRole {params['name']}: {line}" for line in differences))
     if differences and not module.check_mode:
         _apply(client, observed, desired)
     change = Change(observed, desired)

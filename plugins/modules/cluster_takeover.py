@@ -11,7 +11,7 @@ version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
-  - Creates the Clusters of running etcds again, from the copies that M(kubeblocks.multicluster.cluster_copy) has saved
+  - Creates the Clusters of running etcds again, from the copies that M(kubeblocks.multicluster.etcd_cluster) has saved
     in the data planes.
   - Then makes this control plane the owner of all their objects. Members are not restarted.
   - Databases without a copy are listed. They are taken over as soon as somebody has created their Cluster.
@@ -61,6 +61,7 @@ problems:
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.takeover import (
     create_clusters,
     delete_stand_ins,
@@ -69,7 +70,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import CLUSTER_OPTIONS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,

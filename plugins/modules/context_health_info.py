@@ -86,6 +86,7 @@ table:
 from dataclasses import asdict
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.observe import (
     HEALTH_OPTIONS,
     HealthReport,
@@ -94,7 +95,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ob
     require_long_observation,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules import verdict as rules
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 
 ARGUMENT_SPEC: dict[str, Any] = {**HEALTH_OPTIONS, "request_timeout": {"type": "float", "default": 3.0}}
 

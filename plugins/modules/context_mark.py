@@ -60,6 +60,8 @@ options:
     type: str
     default: failure
     choices: [failure, maintenance]
+  command: {description: Beginning of the next command that is shown after a refusal., type: str, default: ansible-playbook}
+  drill: {description: Whether the record says that this is a drill., type: bool, default: false}
   reason:
     description: The reason, for the record.
     type: str
@@ -82,7 +84,7 @@ options:
     type: list
     elements: str
     default: []
-  engine:
+  method:
     description:
       - V(helm) upgrades the release from its own record, without hooks. V(patch) changes the two Deployments, so that
         the release is outdated until Helm runs again. V(auto) uses V(helm) if nothing else would change.
@@ -168,7 +170,7 @@ refused:
   description: Whether a refusal was not accepted.
   returned: always
   type: bool
-engine:
+method:
   description: How the list was written (V(helm) or V(patch)).
   returned: success
   type: str
@@ -234,6 +236,7 @@ table:
 
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.mark import mark_contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.operator_update import AUTO, HELM, PATCH
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.plan import MARKED, UNMARKED
@@ -241,7 +244,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.unmark import ORPHAN_ACTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.unmark import unmark_contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.observe import HEALTH_OPTIONS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
 __all__ = ["ARGUMENT_SPEC", "run"]
 
@@ -259,11 +262,13 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "names": {"type": "list", "elements": "str", "default": []},
     "simulate": {"type": "bool", "default": False},
     "purpose": {"type": "str", "default": FAILURE, "choices": [FAILURE, MAINTENANCE]},
+    "command": {"type": "str", "default": "ansible-playbook"},
+    "drill": {"type": "bool", "default": False},
     "reason": {"type": "str", "default": ""},
     "accept": {"type": "list", "elements": "str", "default": []},
     "orphans": {"type": "str", "default": ORPHAN_ACTIONS[0], "choices": list(ORPHAN_ACTIONS)},
     "delete_claims": {"type": "list", "elements": "str", "default": []},
-    "engine": {"type": "str", "default": AUTO, "choices": [AUTO, HELM, PATCH]},
+    "method": {"type": "str", "default": AUTO, "choices": [AUTO, HELM, PATCH]},
     "helm_binary": {"type": "str", "default": "helm"},
     "secret": {"type": "str", "default": "kubeblocks-contexts", "no_log": False},
     "watch_timeout": {"type": "int", "default": 420},

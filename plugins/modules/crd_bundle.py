@@ -17,9 +17,13 @@ description:
   - CRDs that are no longer in the file are kept.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
+  contexts:
+    required: false
+    default: []
   source:
     description: File, directory or URL with the CRDs of a KubeBlocks release.
     type: str
@@ -56,6 +60,7 @@ import json
 import time
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.crd_source import (
     RECORD_CONFIG_MAP,
@@ -65,7 +70,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.crd_
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,

@@ -13,6 +13,7 @@ author:
 description:
   - When a Cluster is deleted, KubeBlocks keeps its Services, ConfigMaps and Secrets in the data planes, also load
     balancers. A new Cluster with the same name would use them.
+  - Of a PostgreSQL it also deletes the proxies, the passwords, and its keys and user in etcd.
   - Deletes nothing of a Cluster that still has a Pod or a PersistentVolumeClaim in any data plane, and nothing at all if
     a data plane is marked as unavailable.
   - Fails if a data plane does not respond and the Cluster O(name) is still to be created.
@@ -20,8 +21,16 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._auth
   - kubeblocks.multicluster._contexts
   - kubeblocks.multicluster._cluster
+  - kubeblocks.multicluster._database.credentials
+  - kubeblocks.multicluster._lease
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
+options:
+  kept:
+    description: PostgreSQLs that this run would create again, as namespace/name. What they have left shows that the name was in use.
+    type: list
+    elements: str
+    default: []
 """
 
 EXAMPLES = r"""
@@ -40,10 +49,13 @@ deleted:
   type: dict
 """
 
+from functools import partial
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import DATABASE_LABEL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import open_store
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.orphans import (
     delete_orphans,
     list_kubeblocks_objects,
@@ -63,27 +75,46 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     CLUSTERS,
     cluster_path,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
+    CREDENTIALS_SECRET_OPTION,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import DATABASE_LABEL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
 
 _DEADLINE = 60.0
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
     **CLUSTER_OPTIONS,
+    **LEASE_OPTIONS,
     "contexts": CONTEXTS_OPTION,
+    "credentials_secret": CREDENTIALS_SECRET_OPTION,
+    "kept": {"type": "list", "elements": "str", "default": []},
 }
 
 
 def run(module: Module) -> dict[str, Any]:
     """Raises ApiError if an object cannot be deleted."""
-    contexts = Contexts(module.params)
+    contexts, control = Contexts(module.params), module.client()
+    # Before the first installation, KubeBlocks' CRDs are missing.
+    if control.get(CLUSTERS) is None or read_unavailable_contexts(control, module.params["operator_namespace"]):
+        return {"changed": False, "deleted": {}}
+    verb = "would delete" if module.check_mode else "delete"
     remains = _read_remains(module, contexts)
     for name, orphans in remains.items():
-        verb = "would delete" if module.check_mode else "delete"
         module.display(f"{name}: {verb} what deleted Clusters have left: {', '.join(map(str, orphans))}")
         if not module.check_mode:
             delete_orphans(contexts.client(name), orphans, ())
-    return {"changed": bool(remains), "deleted": {name: list(map(str, orphans)) for name, orphans in remains.items()}}
+    stores = partial(open_store, module, control)
+    others = [
+        key
+        for engine in ENGINES
+        for key in engine.delete_remains(module, control, stores, lambda name: name not in module.params["kept"])
+    ]
+    module.display(*(f"{key}: {verb} what else it has left" for key in others))
+    deleted = {name: list(map(str, orphans)) for name, orphans in remains.items()}
+    return {"changed": bool(remains or others), "deleted": deleted}
 
 
 def _read_remains(module: Module, contexts: Contexts) -> dict[str, list[Orphan]]:
@@ -92,9 +123,6 @@ def _read_remains(module: Module, contexts: Contexts) -> dict[str, list[Orphan]]
     params, control = module.params, module.client()
     key = f"{params['namespace']}/{params['name']}"
     workload = f"{key}-etcd"
-    # Before the first installation, KubeBlocks' CRDs are missing.
-    if control.get(CLUSTERS) is None or read_unavailable_contexts(control, params["operator_namespace"]):
-        return {}
     # Each deleted Cluster leaves Services. Usually there are none, and one request to each data plane is enough.
     objects, errors = query_all(contexts.data, lambda name: _list_services(contexts.client(name)), _DEADLINE)
     remains = {} if errors else find_remains(objects, read_clusters(control), workload)

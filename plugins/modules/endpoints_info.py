@@ -98,6 +98,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+engine: {description: V(etcd) or V(postgresql)., returned: success, type: str}
 endpoints:
   description:
     - "The members in the order in which clients should try them. C(member), C(context), C(leader), C(learner),
@@ -133,11 +134,7 @@ table:
   elements: str
 """
 
-import re
-import time
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
@@ -146,30 +143,44 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints
     get_protocol,
     probe_addresses,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.render import FORMATS, RenderSettings
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.render import (
+    make_render_settings,
+    render_formats,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.rules import addresses as rules
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.members import (
-    MEMBERS_OPTIONS,
-    read_member_list,
-    read_members,
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    choose_database,
+    get_engine,
+    guess_databases,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.services import (
-    list_client_services,
-    list_peer_services,
-    read_operator_view,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import read_cluster_uid
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.networks import format_host_port
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import (
+    find_copied_cluster,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import (
+    MEMBERS_OPTIONS,
+    read_members,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.operator import (
     get_pod_settings,
     list_operator_deployments,
+    read_disabled_contexts,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import (
+    Engine,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import select_members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.services import (
+    list_client_services,
+    list_peer_services,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_table
 
 ARGUMENT_SPEC: dict[str, Any] = {
@@ -179,7 +190,12 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "in_cluster": {"type": "str", "default": "always", "choices": ["always", "members"]},
     "probe_image": {"type": "str", "default": ""},
     "pull_secrets": {"type": "list", "elements": "str", "default": [], "no_log": False},
-    "render": {"type": "list", "elements": "str", "default": [], "choices": list(FORMATS)},
+    "render": {
+        "type": "list",
+        "elements": "str",
+        "default": [],
+        "choices": ["env", "haproxy", "envoy", "dns", "kubernetes"],
+    },
     "vantage": {"type": "str", "default": ""},
     "zone": {"type": "str", "default": "etcd.internal"},
     "zone_file": {"type": "path"},
@@ -187,9 +203,6 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "request_timeout": {"type": "float", "default": 5.0},
     "deadline": {"type": "float", "default": 10.0},
 }
-_SERIAL = re.compile(r"^@ IN SOA \S+ \S+ (\d+) ", re.MULTILINE)
-
-
 _HEADER = ("CONTEXT", "MEMBER", "LEADER", "ADDRESS", "KIND", "REACHED FROM", "PROTOCOL")
 _PLUGIN_SECONDS = 10.0
 ClusterFacts = dict[str, dict[str, Any]]
@@ -202,10 +215,15 @@ def run(module: Module) -> dict[str, Any]:
     clusters = _query_clusters(contexts, params)
     control_plane = clusters.get(contexts.control, {})
     data_planes = {context: clusters[context] for context in contexts.data}
-    database = control_plane.get("database") or Database(params["namespace"], params["name"], params["component"])
+    cluster = control_plane.get("cluster") or find_copied_cluster(contexts, params["namespace"], params["name"])
+    database = choose_database(cluster, params)
+    engine = get_engine(database.definition)
     marked = [context for context in control_plane.get("marked", []) if context in data_planes]
-    _complete_member_list(contexts, data_planes, params)
-    members = rules.collect_members(database, data_planes)
+    for entry in data_planes.values():  # another Pod could also report wrong addresses of the members
+        entry.update(entry.get("by_engine", {}).get(engine, {}))
+        entry["samples"] = select_members(database, entry.get("samples", []))[0]
+    _complete_member_list(contexts, data_planes, params, engine)
+    members = rules.collect_members(database, data_planes, engine.client_port)
     vantages, protocols = probe_addresses(
         module, contexts, clusters, [member for member in members if member["context"] not in marked]
     )
@@ -217,6 +235,7 @@ def run(module: Module) -> dict[str, Any]:
     )
     result: dict[str, Any] = {
         "endpoints": [_make_endpoint_result(member, protocols) for member in sorted_members],
+        "engine": engine.name,
         "vantages": vantages,
         "left_out": marked,
         "problems": problems,
@@ -227,7 +246,9 @@ def run(module: Module) -> dict[str, Any]:
     # The control plane has no addresses of members, so it may be down.
     unanswered = [context for context, entry in data_planes.items() if entry["error"] and context not in marked]
     endpoints = rules.select_endpoints(sorted_members, params["vantage"])
-    return result | {"rendered": _render_formats(params, endpoints, result, unanswered)}
+    if engine.shown_format and endpoints:
+        module.display(*engine.formats[engine.shown_format](endpoints, make_render_settings(params)).splitlines())
+    return result | {"rendered": render_formats(engine, params, endpoints, result, unanswered)}
 
 
 def _query_clusters(contexts: Contexts, params: Mapping[str, Any]) -> ClusterFacts:
@@ -249,25 +270,28 @@ def _read_control_plane(client: Client, params: Mapping[str, Any]) -> dict[str, 
     record = read_record(client, params["operator_namespace"]) or {}
     operator_pod = get_pod_settings(list_operator_deployments(client, params["operator_namespace"]))
     facts = {"error": "", "uid": read_cluster_uid(client), "record": record, "operator_pod": operator_pod}
-    return facts | read_operator_view(client, params)
+    marked = read_disabled_contexts(client, params["operator_namespace"], params["operator_release"])
+    return facts | {"marked": marked, "cluster": client.get(cluster_path(params["namespace"], params["name"]))}
 
 
 def _read_data_plane(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
-    database = Database(params["namespace"], params["name"], params["component"])
-    return {
-        "error": "",
-        "uid": read_cluster_uid(client),
-        "own": list(list_client_services(client, database).values()),
-        "peers": list_peer_services(client, database),
-        "samples": read_members(client, params, timeout=params["deadline"] / 4),
+    uid = read_cluster_uid(client)
+    by_engine = {
+        engine: {
+            "engine": engine,
+            "own": list(list_client_services(client, database).values()),
+            "peers": list_peer_services(client, database, engine.peer_port),
+            "samples": read_members(client, database, engine.name, engine.read_member, params["deadline"] / 4),
+        }
+        for engine, database in guess_databases(params).items()
     }
+    return {"error": "", "uid": uid, "by_engine": by_engine}
 
 
 def _complete_member_list(
-    contexts: Contexts, data_planes: Mapping[str, dict[str, Any]], params: Mapping[str, Any]
+    contexts: Contexts, data_planes: Mapping[str, dict[str, Any]], params: Mapping[str, Any], engine: Engine
 ) -> None:
-    """If the leader did not respond, there is no member list yet. Then the first member that responds is queried for
-    it."""
+    """If the leader did not respond, get the member list from the first member that does."""
     answering = [
         (context, sample["pod"])
         for context, entry in data_planes.items()
@@ -277,8 +301,8 @@ def _complete_member_list(
     if not answering or any(sample["members"] for entry in data_planes.values() for sample in entry.get("samples", [])):
         return
     context, pod = answering[0]
-    data_planes[context]["member_list"] = read_member_list(
-        contexts.client(context), params, pod, params["deadline"] / 4
+    data_planes[context]["member_list"] = engine.read_member_list(
+        contexts.client(context), params["namespace"], pod, params["deadline"] / 4
     )
 
 
@@ -287,70 +311,6 @@ def _find_control_plane_problems(clusters: Mapping[str, Mapping[str, Any]], cont
     if not control or not clusters[control]["error"]:
         return []
     return [f"{control}: {clusters[control]['error']}; it is unknown whether contexts are marked as unavailable"]
-
-
-def _render_formats(
-    params: Mapping[str, Any],
-    endpoints: Sequence[Mapping[str, Any]],
-    result: Mapping[str, Any],
-    unanswered: Sequence[str] = (),
-) -> dict[str, str]:
-    """Configuration for clients. Raises ModuleError if it would lead nowhere, or if addresses are unknown, so that
-    clients keep what they have. ``unanswered``: contexts that did not respond and are not marked."""
-    if not params["render"]:
-        return {}
-    problem = _find_render_problem(params, endpoints, unanswered)
-    if problem:
-        raise ModuleError(
-            (
-                f"cannot render the endpoints of {params['namespace']}/{params['name']}: {problem} Files that were "
-                "rendered before are unchanged."
-            ),
-            **result,
-        )
-    settings = RenderSettings(params["name"], params["namespace"], params["zone"], int(time.time()), params["bind"])
-    rendered = {kind: FORMATS[kind](endpoints, settings) for kind in params["render"]}
-    if "dns" in rendered:
-        earlier = Path(params["zone_file"]) if params["zone_file"] else None
-        rendered["dns"] = render_zone(earlier.read_text() if earlier and earlier.exists() else "", endpoints, settings)
-    return rendered
-
-
-def _find_render_problem(
-    params: Mapping[str, Any], endpoints: Sequence[Mapping[str, Any]], unanswered: Sequence[str]
-) -> str:
-    """Why the endpoints cannot be rendered, and what to do. Empty if they can."""
-    vantages = [rules.HOST, *(context["context"] for context in params["contexts"])]
-    if params["vantage"] and params["vantage"] not in vantages:
-        return f"vantage {params['vantage']!r} does not exist. Use one of {', '.join(vantages)}."
-    if not params["bind"].rpartition(":")[2].isdigit():
-        return f"bind is {params['bind']!r}, without a port. Set it to host:port."
-    if unanswered:
-        return (
-            f"{', '.join(unanswered)} did not respond in time, so addresses may be missing. Run again, or increase "
-            "endpoints_deadline. If a data plane is dead, mark it with failover first."
-        )
-    if not endpoints:
-        return "no member has an address. See problems in the result, and run again when a member is reachable."
-    if not any(endpoint["reached"] for endpoint in endpoints):
-        return (
-            f"no member is reachable from {params['vantage'] or 'any vantage'}. See vantages and problems in the "
-            "result."
-        )
-    return ""
-
-
-def render_zone(earlier: str, endpoints: Sequence[Mapping[str, Any]], settings: RenderSettings) -> str:
-    """The zone file. Keeps the serial of the earlier one if nothing else differs, and increases it otherwise."""
-    match = _SERIAL.search(earlier)
-    if match is None:
-        return FORMATS["dns"](endpoints, settings)
-    unchanged = FORMATS["dns"](endpoints, replace(settings, serial=int(match[1])))
-    return (
-        unchanged
-        if unchanged == earlier
-        else FORMATS["dns"](endpoints, replace(settings, serial=max(settings.serial, int(match[1]) + 1)))
-    )
 
 
 def _make_endpoint_result(member: rules.Member, protocols: Mapping[str, str]) -> dict[str, Any]:

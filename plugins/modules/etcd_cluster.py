@@ -18,9 +18,20 @@ description:
     Cluster is deleted, because backups refer to it.
   - Refuses to change the placement or the number of members of an existing etcd, because that does not move, add or
     remove etcd members correctly across clusters.
+  - Refuses to create an etcd while one of O(contexts) has a volume or a copy of an earlier Cluster with this name, until
+    V(cluster.name_taken=ID) is accepted. The message has the ID.
+  - Without O(contexts), only these objects are written. The other steps need the data planes.
+  - For another O(version), creates the Pods again one after the other, the leader last. Refuses versions that the data
+    does not allow. An interrupted update is continued.
+  - Waits until the members form one etcd, and fails if they do not.
+  - Chooses heartbeat interval and election timeout by the round trips between the members, and sets quota and retention.
+    If something changes, the members restart one after the other.
+  - Before each restart all members must be healthy. None restarts while a context with members is marked as unavailable.
+  - Saves a copy of the Cluster in each data plane with members, for M(kubeblocks.multicluster.cluster_takeover).
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
   - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._lease
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
@@ -40,15 +51,8 @@ options:
     elements: str
     default: []
   contexts:
-    description:
-      - All contexts, to check O(placement). Empty to skip that.
-      - The filter P(kubeblocks.multicluster.contexts#filter) makes this list from the inventory.
     required: false
     default: []
-  operator_namespace:
-    description: Namespace of the operator, which has the record of contexts.
-    type: str
-    default: kb-system
   replicas:
     description: Number of members.
     type: int
@@ -110,10 +114,33 @@ options:
     type: list
     elements: str
     default: []
-  wait_timeout:
-    description: Seconds to wait for the definition.
+  heartbeat_interval:
+    description: In milliseconds. V(0) chooses it by the distance.
     type: int
-    default: 120
+    default: 0
+  election_timeout:
+    description: In milliseconds, at least five times O(heartbeat_interval). V(0) uses ten times as much.
+    type: int
+    default: 0
+  quota:
+    description:
+      - Size of the database, such as V(4Gi), at which etcd refuses writes. V(0) is etcd's default of 2 GiB.
+      - Empty to keep the present one.
+    type: str
+    default: ""
+  retention:
+    description:
+      - How long old versions of keys are kept, in hours or as V(30m). Empty to keep the present one.
+    type: str
+    default: ""
+  wait_timeout:
+    description: Seconds for each step, such as until a member works again.
+    type: int
+    default: 300
+  operator_release:
+    description: Name of the operator's Helm release.
+    type: str
+    default: kubeblocks
 """
 
 EXAMPLES = r"""
@@ -142,66 +169,74 @@ cluster:
   description: Namespace and name of the Cluster.
   returned: success
   type: dict
+version:
+  description: The version of the Cluster, or what it would be in check mode. Empty if it does not exist.
+  returned: with O(contexts)
+  type: str
+updated:
+  description: The members whose Pods were created again. Empty in check mode.
+  returned: with O(contexts)
+  type: list
+  elements: str
+settings:
+  description: The settings that the members have, or would have in check mode. Empty if this module cannot change them.
+  returned: with O(contexts)
+  type: dict
+round_trip:
+  description: The longest typical round trip between two members in milliseconds. 0 if it is unknown.
+  returned: with O(contexts)
+  type: float
+restarted:
+  description: The members that were restarted, or would be in check mode.
+  returned: with O(contexts)
+  type: list
+  elements: str
+copies:
+  description: Contexts where the copy was missing or outdated.
+  returned: with O(contexts)
+  type: list
+  elements: str
 """
 
-import secrets
-from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.cluster_changes import (
-    require_safe_change,
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import (
+    hold_dependents,
+    require_closed_start,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.cluster_object import (
-    keep_other_settings,
-    make_cluster,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.configuration import (
-    make_config_map,
-    make_reference,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.placement import (
-    check_placement_names,
-    check_replicas,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.update import get_component
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.admission_policy import (
-    NAME_ACCEPTED_ANNOTATION,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import apply_cluster
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.configured import apply_settings
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.update import update_version
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import check_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import (
     CLOUDS,
     INTERNAL,
-    LOAD_BALANCER,
     MESH,
     PEER_EXPOSURES,
     SCOPES,
-    check_load_balancers,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import (
-    Change,
-    object_path,
-    plan_changes,
-    summarize_steps,
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import (
+    save_copies,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.definitions import (
-    require_version,
-    wait_for_definition,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import (
-    PLACEMENT_ANNOTATION,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.former_members import NAME_TAKEN
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
 
+_SETTINGS: dict[str, Any] = {
+    "heartbeat_interval": {"type": "int", "default": 0},
+    "election_timeout": {"type": "int", "default": 0},
+    "quota": {"type": "str", "default": ""},
+    "retention": {"type": "str", "default": ""},
+}
+_WAIT = {"component": "etcd", "wait": True, "wait_phase": True, "wait_sleep": 2.0}
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
+    **LEASE_OPTIONS,
+    **_SETTINGS,
     "namespace": {"type": "str", "required": True},
     "name": {"type": "str", "required": True},
     "placement": {"type": "list", "elements": "str", "default": []},
-    "contexts": {**CONTEXTS_OPTION, "required": False, "default": []},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
     "replicas": {"type": "int", "default": 3},
     "version": {"type": "str", "default": ""},
     "definition": {"type": "str", "default": "etcd-3"},
@@ -213,96 +248,31 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "peer_clouds": {"type": "list", "elements": "str", "default": [], "choices": list(CLOUDS)},
     "peer_scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},
     "peer_annotations": {"type": "dict"},
-    "accept": {"type": "list", "elements": "str", "default": []},
-    "wait_timeout": {"type": "int", "default": 120},
+    "wait_timeout": {"type": "int", "default": 300},
+    "operator_release": {"type": "str", "default": "kubeblocks"},
 }
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Create or update the Cluster, when its ComponentDefinition is available."""
-    params, client = module.params, module.client()
-    observed = client.get(object_path(make_cluster(params)))
-    data_planes = Contexts(params).data
-    desired = make_cluster({**params, "placement": _choose_placement(params, data_planes, observed)})
-    _require_safe_exposure(params)
-    require_safe_change(client.context, observed, desired)
-    if observed is None and data_planes:
-        placement = _choose_placement(params, data_planes, None)
-        findings = check_placement_names(placement, data_planes) + check_replicas(params["replicas"])
-        if findings:
-            raise ModuleError("\n".join(str(finding) for finding in findings))
-    _keep_resolved_definition(observed, desired)
-    if observed is None:
-        desired["spec"]["componentSpecs"][0]["configs"] = [make_reference(params["name"])]
-    keep_other_settings(observed, desired)
-    if observed is None and NAME_TAKEN in params["accept"]:
-        desired["metadata"]["annotations"][NAME_ACCEPTED_ANNOTATION] = "true"
-    changes, settings = (
-        plan_changes([observed], [desired]),
-        _plan_configuration(client, params, observed, desired),
-    )
-    result = summarize_steps([*changes, *settings]) | {
-        "cluster": {"namespace": params["namespace"], "name": params["name"]}
-    }
-    if module.check_mode:
-        return result
-    if changes:
-        wait_for_definition(module, client, params["definition"], params["wait_timeout"])
-        if params["version"]:
-            require_version(client, params["definition"], params["version"])
-    # The Cluster is written last. If the run is killed before that, the next one creates a new token, and the operator
-    # never reads an old one.
-    for change in [*settings, *changes]:
-        client.apply(object_path(change.desired), change.desired)
-    return result
-
-
-def _plan_configuration(
-    client: Client, params: Mapping[str, Any], observed: Mapping[str, Any] | None, desired: Mapping[str, Any]
-) -> list[Change]:
-    """Creates etcd's own configuration. If a deleted Cluster of the same name left one, it is replaced, because with
-    its token the members of both would join the same etcd."""
-    metadata = desired["metadata"]
-    config_maps = [each.get("configMap") for each in get_component(desired)[1].get("configs", [])]
-    if make_reference(metadata["name"])["configMap"] not in config_maps:
-        return []
-    token = f"{metadata['name']}-{secrets.token_hex(8)}"
-    body = make_config_map(metadata["namespace"], metadata["name"], token, params["storage"])
-    existing = client.get(object_path(body))
-    return [Change(existing, body)] if observed is None or existing is None else []
-
-
-def _choose_placement(
-    params: Mapping[str, Any], data_planes: list[str], observed: Mapping[str, Any] | None
-) -> list[str]:
-    """The requested placement. Otherwise the Cluster's current one, so that a new data plane moves no member. Otherwise
-    all data planes."""
-    existing = (observed or {}).get("metadata", {}).get("annotations", {}).get(PLACEMENT_ANNOTATION, "")
-    requested: list[str] = params["placement"] or [context for context in existing.split(",") if context]
-    if not requested and not data_planes:
+    """The version comes first. If it were changed in the Cluster, KubeBlocks would restart the members itself."""
+    params = module.params
+    key = f"{params['namespace']}/{params['name']}"
+    if not params["contexts"]:
+        if requested := [option for option in _SETTINGS if params[option]]:
+            raise ModuleError(f"{key}: cannot set {', '.join(requested)}: the members are unknown. Set contexts.")
+        return apply_cluster(module)
+    require_closed_start(module, module.client(), key)
+    applied = join_results(update_version(module), apply_cluster(module))
+    members = check_members(module, params | _WAIT)
+    if not (members["healthy"] or module.check_mode):
         raise ModuleError(
-            f"cannot create Cluster {params['namespace']}/{params['name']}: it has no placement, and KubeBlocks "
-            "would choose a random one. Set placement or contexts."
+            f"The etcd {key} does not work after {members['waited']} s: {'; '.join(members['problems'])}. Check the "
+            "logs and events of the Pods in these contexts, then run again. The run continues from here. If a member "
+            "has lost its disk, run repair.",
+            changed=applied["changed"],
         )
-    return requested or data_planes
-
-
-def _require_safe_exposure(params: Mapping[str, Any]) -> None:
-    if params["peer_exposure"] != LOAD_BALANCER:
-        return
-    settings = (params["peer_clouds"], params["peer_scope"], params["peer_annotations"] or {})
-    findings = check_load_balancers(f"Cluster {params['namespace']}/{params['name']}", *settings, params["accept"])
-    if findings:
-        raise ModuleError("\n".join(str(finding) for finding in findings))
-
-
-def _keep_resolved_definition(observed: Mapping[str, Any] | None, desired: dict[str, Any]) -> None:
-    """The operator replaces the given prefix by the full name of the ComponentDefinition."""
-    component = desired["spec"]["componentSpecs"][0]
-    for existing in (observed or {}).get("spec", {}).get("componentSpecs", []):
-        resolved = existing.get("componentDef", "")
-        if existing["name"] == component["name"] and resolved.startswith(component["componentDef"]):
-            component["componentDef"] = resolved
+    held = {"changed": False} if module.check_mode else hold_dependents(module, module.client(), key)
+    return join_results(applied, held, apply_settings(module), save_copies(module))
 
 
 def main() -> None:

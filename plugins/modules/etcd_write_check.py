@@ -219,20 +219,20 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gate
     Gateway,
     RequestError,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway_options import (
-    CREDENTIALS_SECRET_OPTION,
-    make_gateway,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway_options import make_gateway
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules import write_history as rules
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.write_history import WriteHistory
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.writer import (
     NumberedWriter,
     StopReason,
     make_progress_callback,
     make_unique_prefix,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
+    CREDENTIALS_SECRET_OPTION,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 
 ARGUMENT_SPEC: dict[str, Any] = {
     "endpoints": {"type": "list", "elements": "str", "required": True},
@@ -369,7 +369,7 @@ def _delete_keys(module: Module, writer: NumberedWriter) -> bool:
 
 
 def _make_result(
-    writer: NumberedWriter, history: WriteHistory, run_info: Mapping[str, str] | None = None
+    writer: NumberedWriter, history: rules.WriteHistory, run_info: Mapping[str, str] | None = None
 ) -> dict[str, Any]:
     names = [str(endpoint) for endpoint in writer.gateway.endpoints]
     return {

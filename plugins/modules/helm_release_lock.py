@@ -20,10 +20,14 @@ description:
   - The Lease itself does not count as a change.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
   - kubeblocks.multicluster._lease
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
+  contexts:
+    required: false
+    default: []
   namespace:
     description: Namespace of the releases and of the Lease. It must exist.
     type: str
@@ -33,15 +37,27 @@ options:
     type: list
     elements: str
     default: []
+  charts:
+    description: With O(state=held), what the releases should be, to compare it with Helm's records.
+    type: list
+    elements: dict
+    default: []
+    suboptions:
+      release: {description: Name of the release., type: str, required: true}
+      ref: {description: 'Name, directory or URL of the chart.', type: str, required: true}
+      version: {description: Version of the chart., type: str}
+      values: {description: Values of the release., type: dict, default: {}}
   duration:
     description: Seconds after which another run may take the Lease, if it cannot tell whether this run still exists.
     type: int
     default: 1200
   state:
-    description: Whether to acquire or to release the Lease.
+    description:
+      - V(locked) acquires the Lease, and V(held) fails if this run has lost it since.
+      - V(released) releases it, and fails if another run holds it.
     type: str
     default: locked
-    choices: [locked, released]
+    choices: [locked, held, released]
 """
 
 EXAMPLES = r"""
@@ -53,6 +69,15 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+identity:
+  description: For tasks of kubernetes.core, as from M(kubeblocks.multicluster.context_identity_info).
+  returned: with O(contexts) and O(state=locked)
+  type: dict
+outdated:
+  description: Releases of O(charts) that Helm may have to change. The others have this chart and these values.
+  returned: with O(charts) and O(state=held)
+  type: list
+  elements: str
 cleared:
   description: Releases of an interrupted run that were cleared.
   returned: when O(state=locked)
@@ -73,34 +98,49 @@ import datetime
 from collections.abc import Mapping
 from typing import Any, NoReturn
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.lock import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.outdated import list_outdated
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.releases import (
+    list_releases,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.unfinished import clear_unfinished
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.identity import describe_identity
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_contexts_to_disable
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_run_id
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import (
     LEASE_OPTIONS,
     LEASE_SECONDS,
     acquire_lease,
     find_interrupted_releases,
     list_unfinished,
+    make_lost_lease_error,
     read_lease,
     release_lease,
     require_free_lease,
     wait_for_helm,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.releases import (
-    list_releases,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.run_id import get_run_id
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.unfinished import clear_unfinished
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_contexts_to_disable
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
 
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
     **LEASE_OPTIONS,
     "namespace": {"type": "str", "default": "kb-system"},
     "releases": {"type": "list", "elements": "str", "default": []},
+    "charts": {
+        "type": "list",
+        "elements": "dict",
+        "default": [],
+        "options": {
+            "release": {"type": "str", "required": True},
+            "ref": {"type": "str", "required": True},
+            "version": {"type": "str"},
+            "values": {"type": "dict", "default": {}, "no_log": True},
+        },
+    },
     "duration": {"type": "int", "default": LEASE_SECONDS},
-    "state": {"type": "str", "default": "locked", "choices": ["locked", "released"]},
+    "state": {"type": "str", "default": "locked", "choices": ["locked", "held", "released"]},
 }
 
 
@@ -108,15 +148,19 @@ def run(module: Module) -> dict[str, Any]:
     """Acquire or release the Lease for these releases. Clearing an interrupted release counts as a change."""
     client, namespace = module.client(), module.params["namespace"]
     run_id = module.params["run_id"] or str(get_run_id())
-    if module.params["state"] == "released":
+    if module.params["state"] != "locked":
         if not module.check_mode:
-            release_lease(client, namespace, run_id, list_unfinished(client, namespace, module.params["releases"]))
-        return {"releases": {}, "marked_contexts": []}
+            _check_or_release(module, client, namespace, run_id)
+        charts = module.params["charts"]
+        outdated = {"outdated": list_outdated(client, namespace, charts)} if charts else {}
+        return {"releases": {}, "marked_contexts": [], **outdated}
+    identity = {"identity": describe_identity(module)} if module.params["contexts"] else {}
     cleared = _lock(module, client, namespace, module.params["releases"], run_id)
     records = {record["name"]: record for record in list_releases(client, namespace)}
     requested = [records[name] for name in module.params["releases"] if name in records]
     fields = ("status", "revision")
     return {
+        **identity,
         "changed": bool(cleared),
         "cleared": [f"{record['name']} revision {record['revision']} ({record['status']})" for record in cleared],
         "releases": {record["name"]: {key: record[key] for key in fields} for record in requested},
@@ -126,6 +170,16 @@ def run(module: Module) -> dict[str, Any]:
             "after": {record["name"]: "cleared" for record in cleared},
         },
     }
+
+
+def _check_or_release(module: Module, client: Client, namespace: str, run_id: str) -> None:
+    """Raises ModuleError if the Lease was taken over while Helm worked."""
+    holder = (read_lease(client, namespace) or {"spec": {}})["spec"].get("holderIdentity")
+    is_needed = module.params["state"] == "held"
+    if holder != run_id and (holder or is_needed):
+        raise make_lost_lease_error(client, namespace, holder or "nobody")
+    if not is_needed:
+        release_lease(client, namespace, run_id, list_unfinished(client, namespace, module.params["releases"]))
 
 
 def _lock(module: Module, client: Client, namespace: str, releases: list[str], run_id: str) -> list[dict[str, Any]]:

@@ -24,10 +24,6 @@ options:
     description: The lost control plane, as the UID of its namespace C(kube-system). The error without it tells this UID.
     type: str
     default: ""
-  operator_namespace:
-    description: Namespace of the operator.
-    type: str
-    default: kb-system
   service_account:
     description: Name of the operator's ServiceAccount in the data planes.
     type: str
@@ -54,6 +50,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import check_identity_itself, run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.orphans import KINDS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.takeover import (
     find_renamed_contexts,
@@ -76,18 +73,18 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     CONTROL_PLANE_ANNOTATION,
     check_lost_control_plane,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
     "contexts": CONTEXTS_OPTION,
     "uid": {"type": "str", "default": ""},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
     "service_account": {"type": "str", "default": "kubeblocks-operator"},
 }
 _SECONDS = 30.0
 
 
+@check_identity_itself
 def run(module: Module) -> dict[str, Any]:
     """Detach the data planes that still belong to the lost control plane."""
     params, contexts = module.params, Contexts(module.params)

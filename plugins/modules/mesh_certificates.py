@@ -12,8 +12,8 @@ version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
-  - The CA of the mesh is the Secret C(cilium-ca) of the control plane. If it does not exist, the CA of a cluster in the
-    mesh is copied. If no cluster has one, a new CA is created, valid for ten years.
+  - The CA of the mesh is the Secret C(cilium-ca) of the control plane. If it does not exist, the CA that most data
+    planes of the mesh have is copied. If no cluster has one, a new CA is created, valid for ten years.
   - The cluster gets the same Secret. If it already has another CA, the module fails and writes nothing.
   - With O(managed), only the control plane has the private key of the CA. It is removed from other clusters.
   - With O(managed), the four certificates of the mesh API are signed. They are replaced if they were signed by another
@@ -31,14 +31,9 @@ options:
     description: Namespace of Cilium, in every cluster.
     type: str
     default: kube-system
-  operator_namespace:
-    description: Namespace of the operator, which has the record of contexts.
-    type: str
-    default: kb-system
   control_plane_uid:
-    description: The UID of the control plane, as M(kubeblocks.multicluster.context_identity) returned it.
+    description: Expected UID of the control plane. By default that of the one in O(contexts).
     type: str
-    required: true
   cluster:
     description: Name of the cluster in the mesh.
     type: str
@@ -60,6 +55,11 @@ options:
     description: How many days before their expiry certificates are replaced.
     type: int
     default: 60
+  accept:
+    description: Use V(mesh.existing_ca=ID) for a CA that most data planes do not have. The message has the ID.
+    type: list
+    elements: str
+    default: []
 """
 
 EXAMPLES = r"""
@@ -93,6 +93,7 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.collect import CA_SECRET
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import (
     CertificateSpec,
     check_ca,
@@ -117,14 +118,20 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import OWN_LABELS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.agreement import (
+    choose_version,
+    list_versions,
+    select_accepted,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
+_RISK = "mesh.existing_ca"
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
     "contexts": CONTEXTS_OPTION,
+    "accept": {"type": "list", "elements": "str", "default": []},
     "namespace": {"type": "str", "default": "kube-system"},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-    "control_plane_uid": {"type": "str", "required": True},
+    "control_plane_uid": {"type": "str"},
     "cluster": {"type": "str", "required": True},
     "managed": {"type": "bool", "default": False},
     "server_names": {"type": "list", "elements": "str", "default": []},
@@ -142,6 +149,7 @@ def run(module: Module) -> dict[str, Any]:
     """Raises ModuleError and writes nothing if the CAs differ or cannot sign."""
     require_cryptography()
     params, client = module.params, module.client()
+    params["control_plane_uid"] = params["control_plane_uid"] or module.uids.get(Contexts(params).control, "")
     ca, ca_changes = _read_or_create_ca(module, client)
     own_ca = read_secret(client, params["namespace"], CA_SECRET)
     if own_ca and own_ca.get("ca.crt", b"").strip() != ca["ca.crt"].strip():
@@ -210,7 +218,10 @@ def _read_or_create_ca(module: Module, client: Client) -> tuple[SecretData, list
     """The CA of the mesh, and the changes that store it in the control plane."""
     namespace, control_plane = module.params["namespace"], _make_control_plane_client(module)
     existing = read_secret(control_plane, namespace, CA_SECRET)
-    ca = existing or _find_existing_ca(module, client) or create_ca(_COMMON_NAME)
+    others = {} if existing else _read_cas(module, client)
+    # Another host of this run may have created it meanwhile, and copied it to its own cluster.
+    existing = existing or read_secret(control_plane, namespace, CA_SECRET)
+    ca = existing or _choose_ca(module.params, others) or create_ca(_COMMON_NAME)
     problem = check_ca(ca.get("ca.crt", b""), ca.get("ca.key", b""))["problem"]
     if problem:
         raise ModuleError(
@@ -263,11 +274,11 @@ def _make_control_plane_client(module: Module) -> Client:
     return control_plane
 
 
-def _find_existing_ca(module: Module, client: Client) -> SecretData:
-    """The CA that clusters of the mesh already have. All clusters must respond before a new CA may be created."""
+def _read_cas(module: Module, client: Client) -> dict[str, SecretData]:
+    """The CA of each data plane in the mesh, empty if it has none. All must respond before one may be created."""
     params = module.params
     contexts = Contexts(params, by="name")
-    members = [name for name, entry in contexts.items() if (entry.get("mesh") or {}).get("id")]
+    members = [name for name in contexts.data if (contexts[name].get("mesh") or {}).get("id")]
 
     def query(name: str) -> SecretData:
         other = client if contexts[name]["context"] == params["context"] else contexts.client(name)
@@ -278,13 +289,27 @@ def _find_existing_ca(module: Module, client: Client) -> SecretData:
         lines = "\n".join(f"  {name}: {problem}" for name, problem in problems.items())
         reason = "these clusters do not respond, and may already have one"
         raise ModuleError(f"{params['context']}: cannot create the CA of the mesh: {reason}:\n{lines}")
+    return answers
+
+
+def _choose_ca(params: Mapping[str, Any], answers: Mapping[str, SecretData]) -> SecretData:
+    """The CA that the data planes have. Empty if there is none. Raises ModuleError if one of them would decide whom all
+    clusters trust."""
     cas = {name: ca for name, ca in answers.items() if ca}
-    if len({ca.get("ca.crt", b"").strip() for ca in cas.values()}) > 1:
+    versions = list_versions({name: ca.get("ca.crt", b"").strip().decode(errors="replace") for name, ca in cas.items()})
+    if len(versions) > 1:
         raise ModuleError(
             f"{params['context']}: cannot choose the CA of the mesh: {' and '.join(cas)} have different ones. Use "
             "the same Secret cilium-ca in every cluster. Where one is in use, rotate it with tls.caBundle."
         )
-    return next((ca for ca in cas.values() if "ca.key" in ca), next(iter(cas.values()), {}))
+    if versions and not choose_version(versions, len(answers), select_accepted(params["accept"], _RISK)):
+        raise ModuleError(
+            f"{params['context']}: cannot choose the CA of the mesh: Secret {params['namespace']}/{CA_SECRET} only "
+            f"exists in {', '.join(cas)}, so somebody could have created it there. If all clusters may trust it, add "
+            f"{_RISK}={versions[0].id} to kubeblocks_accept:\n{versions[0].content}"
+        )
+    chosen = next((ca for ca in cas.values() if "ca.key" in ca), next(iter(cas.values()), {}))
+    return {name: content for name, content in chosen.items() if name in ("ca.crt", "ca.key")}
 
 
 def _make_secret(namespace: str, name: str, files: SecretData, *, kind: str = "Opaque") -> dict[str, Any]:

@@ -29,10 +29,6 @@ attributes:
   idempotent:
     details: It deletes everything that it creates.
 options:
-  operator_namespace:
-    description: Namespace of the operator, where the Pods and Services are created.
-    type: str
-    default: kb-system
   image:
     description: Image of the Pods. It needs C(python3) 3.10 or newer.
     type: str
@@ -109,6 +105,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     connectivity as mesh_checks,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import require_cluster_uid
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
@@ -131,12 +128,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     PodSettings,
     adapt_pod_settings,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
     "contexts": CONTEXTS_OPTION,
-    "operator_namespace": {"type": "str", "default": "kb-system"},
     "image": {"type": "str", "default": "docker.io/library/python:3.13-alpine"},
     "pull_secrets": {"type": "list", "elements": "str", "default": [], "no_log": False},
     "start_timeout": {"type": "float", "default": 60.0},

@@ -118,10 +118,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     make_links,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError, get_reason
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.wait import wait_until
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_table
 
 ARGUMENT_SPEC: dict[str, Any] = {

@@ -23,6 +23,7 @@ description:
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
   - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._lease
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
@@ -34,10 +35,6 @@ options:
     type: str
     default: disconnected
     choices: [disconnected, connected]
-  operator_namespace:
-    description: Namespace of the operator, which has the records of contexts and marks.
-    type: str
-    default: kb-system
   assume_dead:
     description: Contexts to treat as marked and dead in check mode. Ignored otherwise.
     type: list
@@ -102,6 +99,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules import peers as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    prepare_return,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import require_cluster_uid
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
@@ -116,18 +117,15 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.former_members import (
     stop_former_members,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.given_up import (
-    require_finished_restores,
-    set_old_data_aside,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
 
 DISCONNECTED = "disconnected"
 CONNECTED = "connected"
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
+    **LEASE_OPTIONS,
     "contexts": CONTEXTS_OPTION,
-    "operator_namespace": {"type": "str", "default": "kb-system"},
     "state": {"type": "str", "default": DISCONNECTED, "choices": [DISCONNECTED, CONNECTED]},
     "assume_dead": {"type": "list", "elements": "str", "default": []},
     "deadline": {"type": "float", "default": 20.0},
@@ -181,8 +179,7 @@ def run(module: Module) -> dict[str, Any]:
         # Before members are connected again: otherwise they would respond to clients with old data.
         clients = Contexts(params).clients()
         stop_former_members(module, control_plane, clients)
-        require_finished_restores(module, control_plane, clients)
-        aside = set_old_data_aside(module, control_plane, clients)
+        aside = prepare_return(module, control_plane, clients)
     disconnected, returned = find_disconnected(
         control_plane, params["operator_namespace"], contexts, names, assume_dead
     )

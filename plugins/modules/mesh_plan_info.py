@@ -113,7 +113,7 @@ first_was_updated:
   returned: success
   type: bool
 findings:
-  description: Findings, as in M(kubeblocks.multicluster.preflight_report).
+  description: Findings, as in M(kubeblocks.multicluster.preflight_info).
   returned: always
   type: list
   elements: dict
@@ -157,9 +157,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     parse_release_minor,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import select_blocking
 
 ARGUMENT_SPEC: dict[str, Any] = {

@@ -20,9 +20,13 @@ description:
   - Deletes objects of this collection that are no longer needed.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
+  contexts:
+    required: false
+    default: []
   namespace:
     description: Namespace of MetalLB.
     type: str
@@ -133,10 +137,8 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import (
-    get_load_balancer_addresses,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import FIELD_MANAGER, Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.metallb import (
     V1,
@@ -153,12 +155,16 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
     summarize_steps,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import (
+    FIELD_MANAGER,
     OWN_LABELS,
     describe_foreign_object,
     is_own_object,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.wait import wait_until
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import (
+    get_load_balancer_addresses,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
 _PEER_OPTIONS: dict[str, Any] = {
     "name": {"type": "str", "required": True},

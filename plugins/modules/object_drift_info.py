@@ -15,9 +15,13 @@ description:
   - So the following task needs to apply only the objects that differ.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
 options:
+  contexts:
+    required: false
+    default: []
   definitions:
     description:
       - The desired objects. Supported are Namespace, Secret, ConfigMap, Service, ServiceAccount, ClusterRole,
@@ -25,6 +29,11 @@ options:
     type: list
     elements: dict
     required: true
+  name_control_plane:
+    description: Whether the definition of the operator's namespace gets the UID of the control plane in O(contexts), as
+      an annotation. Other control planes refuse this data plane then.
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""
@@ -40,6 +49,10 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+identity:
+  description: For tasks of kubernetes.core, as from M(kubeblocks.multicluster.context_identity_info).
+  returned: with O(contexts)
+  type: dict
 drifted:
   description: The definitions whose object is missing or different.
   returned: success
@@ -61,6 +74,7 @@ differences:
 
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import (
     KINDS,
@@ -69,17 +83,25 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
     plan_changes,
     select_applicable,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.identity import describe_identity
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.context_record import (
+    CONTROL_PLANE_ANNOTATION,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
     "definitions": {"type": "list", "elements": "dict", "required": True},
+    "name_control_plane": {"type": "bool", "default": False},
 }
 
 
 def run(module: Module) -> dict[str, Any]:
     """Compare each definition with the object in the cluster."""
     client, definitions = module.client(), module.params["definitions"]
+    identity = describe_identity(module) if module.params["contexts"] else {}
+    if module.params["name_control_plane"] and (uid := identity.get("control_plane_uid")):
+        definitions = [_name_control_plane(body, module.params["operator_namespace"], uid) for body in definitions]
     for body in definitions:
         if (body.get("apiVersion"), body.get("kind")) not in KINDS:
             raise ModuleError(
@@ -96,7 +118,14 @@ def run(module: Module) -> dict[str, Any]:
         "drifted": drifted,
         "applicable": select_applicable(changes, missing),
         "differences": [_describe_difference(change.observed, change.desired) for change in changes],
-    }
+    } | ({"identity": identity} if identity else {})
+
+
+def _name_control_plane(body: dict[str, Any], namespace: str, uid: str) -> dict[str, Any]:
+    if body.get("kind") != "Namespace" or body["metadata"]["name"] != namespace:
+        return body
+    annotations = body["metadata"].get("annotations", {}) | {CONTROL_PLANE_ANNOTATION: uid}
+    return body | {"metadata": body["metadata"] | {"annotations": annotations}}
 
 
 def _binds_another_role(change: Change) -> bool:

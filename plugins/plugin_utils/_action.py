@@ -1,4 +1,5 @@
-"""Runs modules inside the ansible-playbook process instead of a new process for each task and host."""
+"""Runs modules inside the ansible-playbook process instead of a new process for each task and host, and gives
+them what the inventory knows."""
 
 from __future__ import annotations
 
@@ -9,13 +10,26 @@ from typing import Any, ClassVar
 
 from ansible import constants
 from ansible.plugins.action import ActionBase
+from ansible.template import trust_as_template
 from ansible.utils.display import Display
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.run_id import get_run_id
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, RunFunction, execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import OUTPUT, RunFunction, execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_run_id
 
 _IN_PROCESS = "kubeblocks_in_process"
 _PR_SET_PDEATHSIG = 1
+_CONTEXTS = trust_as_template("hostvars | kubeblocks.multicluster.contexts(groups)")
+# Option → its variable. Never namespace and name: a task that restores or deletes must say which database it means.
+_SHARED_OPTIONS = {
+    "operator_namespace": "kubeblocks_namespace",
+    "operator_release": "kubeblocks_release",
+    "service_account": "kubeblocks_service_account",
+    "helm_binary": "kubeblocks_helm_binary",
+    "pull_secrets": "kubeblocks_pull_secrets",
+    "request_timeout": "kubeblocks_request_timeout",
+    "wait_timeout": "kubeblocks_wait_timeout",
+}
 
 
 class InProcess(ActionBase):  # type: ignore[misc]
@@ -24,6 +38,8 @@ class InProcess(ActionBase):  # type: ignore[misc]
 
     ARGUMENT_SPEC: ClassVar[dict[str, Any]]
     RUN: ClassVar[RunFunction]
+    # Only these get kubeblocks_accept. What a person accepts in an emergency counts for that run alone.
+    IS_PART_OF_SITE: ClassVar[bool] = False
 
     _requires_connection = False
     _supports_check_mode = True
@@ -31,17 +47,40 @@ class InProcess(ActionBase):  # type: ignore[misc]
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         result: dict[str, Any] = super().run(tmp, task_vars)
+        if "contexts" in self.ARGUMENT_SPEC:
+            self._task.args.update(self._read_inventory(task_vars or {}))
         if not self._belongs_here(task_vars or {}):
             arguments = dict(self._task.args)
             if "run_id" in self.ARGUMENT_SPEC:  # on another host the module cannot find the ID of this run
                 arguments.setdefault("run_id", str(get_run_id()))
             returned = self._execute_module(module_args=arguments, task_vars=task_vars, wrap_async=self._task.async_val)
+            for line in returned.pop(OUTPUT, []):
+                Display().display(line)
             return {**result, **returned}
         _end_with_playbook()
         params = self.validate_argument_spec(self.ARGUMENT_SPEC)[1]
         module = Module(params, self._task.check_mode, self._task.diff, Display().display)
         module.private_folder = constants.DEFAULT_LOCAL_TMP
         return {**result, **execute(type(self).RUN, module)}
+
+    def _read_inventory(self, task_vars: dict[str, Any]) -> dict[str, Any]:
+        """The options that the task does not set, and that the inventory has a value for."""
+        missing = self.ARGUMENT_SPEC.keys() - self._task.args.keys()
+        variables = _SHARED_OPTIONS | ({"accept": "kubeblocks_accept"} if self.IS_PART_OF_SITE else {})
+        values = {option: task_vars.get(name) for option, name in variables.items()}
+        # Both or neither: in the kubeconfig of this host, the task's own context could lead to another cluster.
+        if "context" in missing and {"control_plane", "data_plane"} & {*task_vars["group_names"]}:
+            values["context"] = (
+                self._templar.template(task_vars.get("kubeblocks_context")) or task_vars["inventory_hostname"]
+            )
+            values["kubeconfig"] = task_vars.get("kubeblocks_kubeconfig")
+        options = {option: self._templar.template(values[option]) for option in missing & values.keys()}
+        if "contexts" in missing:
+            contexts = self._templar.evaluate_expression(_CONTEXTS)
+            # A task may also work on a cluster that the inventory does not have.
+            if self._task.args.get("context") in (None, *(each["context"] for each in contexts)):
+                options["contexts"] = contexts
+        return {option: value for option, value in options.items() if value}
 
     def _belongs_here(self, task_vars: dict[str, Any]) -> bool:
         """Whether the task runs on the controller, as the same user, and not async."""

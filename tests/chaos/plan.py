@@ -6,7 +6,6 @@ import random
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.quorum import quorum
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import (
     MULTIPLE,
     WEAK_EVIDENCE,
@@ -15,6 +14,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     OTHER_UNREACHABLE,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.unmark import NOT_ALIVE
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import quorum
 from fault_matrix.kinds import INTACT
 
 CUT, FREEZE, DRAIN, HEAL = "cut", "freeze", "drain", "heal"

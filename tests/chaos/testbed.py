@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import STAND_IN_LABEL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import STAND_IN_LABEL
 from chaos.plan import State
 from helpers.etcd_clients import etcdctl
 from helpers.failover import (

@@ -12,15 +12,15 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup import snapshot
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.snapshot import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd import snapshot
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcdctl import MemberPod
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.snapshot import (
     delete_old_files,
     save_snapshot,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcdctl import MemberPod
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway import Credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.volume import read_sizes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 from helpers.local_etcd import FirstMember, IsolatedEtcd, run_command, wait_until
 from lab.build.programs import program
 

@@ -8,15 +8,18 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd import configured
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.configured import ConfiguredEtcd
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.settings import (
+    EACH_WRITE,
     HEARTBEAT,
     QUOTA,
+    SNAPSHOTS,
     read_settings,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from helpers.local_control_plane import LocalControlPlane
+from helpers.local_control_plane import NAMESPACE, LocalControlPlane
 from helpers.local_etcd import TIMEOUT
 from helpers.local_pods import LocalPods
 
@@ -66,6 +69,24 @@ def test_members_restart_one_after_the_other(pods: LocalPods, monkeypatch: pytes
     assert all(pod.container is not previous[pod.name] for pod in pods.pods)
     assert read_settings(etcd.read_source()) == settings
     assert etcd.restart(settings, TIMEOUT) == []
+
+
+def test_killed_update_leaves_nothing_behind(pods: LocalPods, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The etcd has no configuration of its own. An update was killed, and nobody has run it again."""
+    control: Any = LocalControlPlane(pods.clients)
+    etcd = ConfiguredEtcd(Module({}, output=print), control, pods.clients, pods.database)
+    before = read_settings(pods.configuration)
+    temporary = {**before, SNAPSHOTS: EACH_WRITE}
+    etcd.write(temporary, copies_only=True)
+    etcd.restart(temporary, TIMEOUT)
+    monkeypatch.setattr(configured, "find_etcd", lambda *_: (etcd, ""))
+    options = {"operator_namespace": NAMESPACE, "operator_release": "kubeblocks", "accept": [], "run_id": "a run"}
+    module = Module({**options, "namespace": "db", "name": "one", "wait_timeout": TIMEOUT}, output=print)
+    ended = configured.apply_settings(module)
+    assert (ended["changed"], len(ended["restarted"])) == (True, 3)
+    assert [read_settings(pod.template.read_text()) for pod in pods.pods] == 3 * [before]
+    assert {str(used) for used in etcd.read_members()[0].values()} == {str(before)}
+    assert not configured.apply_settings(module)["changed"]
 
 
 def test_no_member_restarts_while_another_is_away(pods: LocalPods) -> None:

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcdctl import MemberPod
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway import Credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 from helpers.local_etcd import FirstMember, IsolatedEtcd
 from lab.cluster import pki
 from lab.settings import Lab

@@ -9,24 +9,29 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway import Credentials
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.leader import LeaderMove
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.member_status import MARKED
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair import repair as repair_module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.observe import Observer
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.repair import Repair, await_quorum
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.rules.report import find_open_problems
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.rules.steps import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.leader import EtcdLeaderMove
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair import repair as repair_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.observe import Observer
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.repair import Repair, await_quorum
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.rules.report import (
+    find_open_problems,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.rules.steps import (
     ADD,
     DESCRIPTIONS,
     PROMOTE,
     PROTECT,
     REMOVE,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.space import free_space
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.space import free_space
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import find_alarms
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.running import RunningEtcd
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.leader import MARKED
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.interrupted_runs import REPAIR_CHANGES
+from helpers.local_control_plane import LocalControlPlane
 from helpers.local_etcd import TIMEOUT, wait_until
 from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each
 
@@ -262,18 +267,18 @@ def test_leader_moves_away(start: Start) -> None:
         return next(pod for pod in etcd.pods if pod.is_leader())
 
     before = get_leader()
-    move = LeaderMove(etcd.clients, etcd.database, avoided=[before.context])
+    move = EtcdLeaderMove(etcd.clients, etcd.database, avoided=[before.context])
     after = move.apply(move.choose()).leader
     assert after and after.pod == get_leader().name != before.name
     assert move.choose().target is None
-    back = LeaderMove(etcd.clients, etcd.database, requested=before.name)
+    back = EtcdLeaderMove(etcd.clients, etcd.database, requested=before.name)
     back.apply(back.choose())
     assert get_leader() is before
     # It leaves a marked cluster, and does not return there.
-    out = LeaderMove(etcd.clients, etcd.database, marked=[before.context], avoided=[before.context])
+    out = EtcdLeaderMove(etcd.clients, etcd.database, marked=[before.context], avoided=[before.context])
     out.apply(out.choose())
     assert get_leader() is not before
-    back = LeaderMove(etcd.clients, etcd.database, marked=[before.context], requested=before.name)
+    back = EtcdLeaderMove(etcd.clients, etcd.database, marked=[before.context], requested=before.name)
     assert back.choose().problem == f"{before.name} ({before.context}) cannot lead: {MARKED}"
 
 
@@ -287,6 +292,9 @@ def test_full_database(start: Start) -> None:
         )
 
     wait_until(is_full, "it is full")
+    control: Any = LocalControlPlane(etcd.clients)
+    running = RunningEtcd(Module({}, output=print), control, etcd.clients, etcd.database)
+    assert [line.partition(" is active")[0] for line in find_alarms(running.read_samples()[0])] == ["alarm NOSPACE"]
     module, observer = Module({}, output=print), Observer(etcd.clients, etcd.database, ())
     observation = await_quorum(module, observer)
     assert observation.is_full
@@ -294,3 +302,4 @@ def test_full_database(start: Start) -> None:
     assert len(lines) == 3
     assert not is_full()
     assert not await_quorum(module, observer).is_full
+    assert find_alarms(running.read_samples()[0]) == []

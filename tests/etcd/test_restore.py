@@ -5,38 +5,38 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils import _contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd import etcdctl
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd import etcdctl, snapshot
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcdctl import MemberPod
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway import Credentials
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair import repair as repair_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.given_up import (
+    require_finished_restores,
+    set_old_data_aside,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.observe import Observer
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.open_log import read_open_log
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.repair import Repair, await_quorum
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore import from_backup, view
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.continue_alone import continue_alone
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.database import RestoredDatabase
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.from_backup import restore_backup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.restores import (
     read_restores,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair import repair as repair_module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.given_up import (
-    require_finished_restores,
-    set_old_data_aside,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.observe import Observer
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.open_log import read_open_log
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.repair import Repair, await_quorum
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._restore import from_backup, view
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._restore.continue_alone import continue_alone
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._restore.database import RestoredDatabase
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._restore.from_backup import restore_backup
-from ansible_collections.kubeblocks.multicluster.plugins.modules import etcd_backup
+from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.interrupted_runs import RESTORE_CHANGES
 from helpers.local_control_plane import CLUSTER_UID, NAMESPACE, LocalControlPlane
 from helpers.local_etcd import TIMEOUT, wait_until
-from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each
+from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each, killed_after
 
 Start = Callable[..., LocalPods]
 DATABASE = {"namespace": "db", "name": "one", "component": "etcd", "operator_namespace": NAMESPACE}
@@ -83,7 +83,7 @@ def make_target(
     control.objects[path] = {"data": {"marks": json.dumps(marks)}}
     client: Any = control
     return RestoredDatabase(
-        Module({**PARAMS, **params}, output=print), client, clients, etcd.database, NAMESPACE, CLUSTER_UID
+        Module({**PARAMS, **params}, output=print), client, clients, etcd.database, NAMESPACE, CLUSTER_UID, ()
     )
 
 
@@ -163,6 +163,33 @@ def test_repair_keeps_the_data_of_members_that_were_given_up(start: Start) -> No
     repair(etcd, read_restores(control, NAMESPACE)[etcd.database.key]["new_id"])
     assert all(etcd.can_read(pod) for pod in etcd.pods)
     assert [len(list(pod.folder.glob("*.before-*/member/wal"))) for pod in etcd.pods] == [1, 1, 1]
+
+
+def test_repair_keeps_the_newer_data_of_a_member_that_restarts(start: Start) -> None:
+    """The record of the restore is lost, the lost members work again, and the survivor's etcd is just restarting."""
+    etcd = start(3)
+    survivor, *lost = etcd.pods
+    connect_others(etcd, are_connected=False)
+    control = LocalControlPlane(etcd.clients)
+    continue_alone(make_target(etcd, control, [survivor], give_up=[pod.name for pod in lost]))
+    survivor.etcdctl("put", "newer", "it")
+    for pod in lost:
+        etcd.set_connected(pod, is_connected=True)
+    wait_until(lambda: all(etcd.can_read(pod) for pod in lost), "the old members elect a leader")
+    survivor.pause = 10 * TIMEOUT
+    survivor.restart()
+    wait_until(lambda: not survivor.is_running, "it has ended")
+    with pytest.raises(ModuleError, match="data of 2 different etcds") as error:
+        repair(etcd)
+    assert f"{survivor.name} (does not respond)" in str(error.value)
+    # A person chooses the former etcd. The newer data is still only renamed.
+    former = etcd.pods[1].etcdctl("endpoint", "status", "--write-out=json")
+    module, cluster_id = Module({}, output=print), str(json.loads(former)[0]["Status"]["header"]["cluster_id"])
+    observer = Observer(etcd.clients, etcd.database, (), cluster_id=cluster_id)
+    observation = await_quorum(module, observer)
+    Repair(module, observer, observation, observation, TIMEOUT).run()
+    assert all(etcd.can_read(pod) for pod in etcd.pods)
+    assert len(list(survivor.folder.glob("*.before-*/member/wal"))) == 2, "of the restore, and with the newer key"
 
 
 @pytest.mark.parametrize("has_users", [False, True])
@@ -320,24 +347,14 @@ def test_lost_members_return_before_etcd_uses_the_new_data(start: Start, event: 
         repair(etcd, read_restores(client, NAMESPACE)[etcd.database.key]["cluster_id"])
         assert [read_all(pod) for pod in etcd.pods] == 3 * [["later"]]
         return
+    other = Path(f"{survivor.data}.before-29990101T000000Z/member/wal")  # the clock was wrong in an earlier restore
+    other.mkdir(parents=True)
+    (other / "0.wal").write_text("other data")
     assert continue_alone(make_target(etcd, control))["changed"]
+    assert other.exists(), "other data was put in place"
     survivor.restart()
     wait_until(lambda: etcd.can_read(survivor), "it has started again")
     assert [read_all(pod) for pod in etcd.pods] == 3 * [["later"]]
-
-
-@contextmanager
-def killed_after(owner: Any, name: str) -> Iterator[None]:
-    """The run ends when this function of the collection has ended."""
-    function = getattr(owner, name)
-
-    def kill(*arguments: Any) -> None:
-        function(*arguments)
-        raise KilledRun
-
-    with pytest.MonkeyPatch.context() as patch, pytest.raises(KilledRun):
-        patch.setattr(owner, name, kill)
-        yield
 
 
 def test_backup_is_restored_into_a_new_etcd(start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -347,13 +364,13 @@ def test_backup_is_restored_into_a_new_etcd(start: Start, tmp_path: Path, monkey
     user = enable_users(old.pods[0])
     clients = {**old.clients, "control": LocalControlPlane(old.clients)}
     monkeypatch.setattr(_contexts.Contexts, "client", lambda _contexts, key, _timeout=None: clients[key])
-    monkeypatch.setattr(etcd_backup, "read_credentials", lambda _secret: Credentials("root", PASSWORD))
+    monkeypatch.setattr(snapshot, "read_credentials", lambda _secret: Credentials("root", PASSWORD))
     contexts = [{"context": key, "plane": "control" if key == "control" else "data"} for key in clients]
     store: dict[str, Any] = {"folder": str(tmp_path / "backups")}
     params = {**PARAMS, **store, "contexts": contexts, "keep": 1, "keep_days": 0.0, "restore_test": True}
-    results = [etcd_backup.run(Module(params, output=print))]
+    results = [database_backup.run(Module(params, output=print))]
     time.sleep(1)  # the order of backups depends on their second
-    results.append(etcd_backup.run(Module(params, output=print)))
+    results.append(database_backup.run(Module(params, output=print)))
     assert results[1]["deleted"] == [results[0]["backup"]["name"]]
     assert results[1]["backup"]["revision"] == 2
     assert len(list((tmp_path / "backups").iterdir())) == 2

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.observe import Observer
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.repair import Repair, await_quorum
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.update import EtcdUpdate
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.observe import Observer
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._repair.repair import Repair, await_quorum
 from helpers.local_control_plane import LocalControlPlane
 from helpers.local_etcd import TIMEOUT, wait_until
 from helpers.local_pods import LocalPods

@@ -58,7 +58,7 @@ def describe_outcome(outcome: Outcome) -> str:
     if not result.get("changed"):
         return "changed nothing" if result.get("marked") else "marked nothing"
     reason = f", because {result['why_not_helm']}" if result.get("why_not_helm") else ""
-    return f"marked {', '.join(result['marked'])} by {result['engine']}{reason}"
+    return f"marked {', '.join(result['marked'])} by {result['method']}{reason}"
 
 
 def _describe_error(errors: str) -> str:

@@ -9,10 +9,10 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import STAND_IN_LABEL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules import mark, unmark
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import UNKNOWN
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.lock import LEASE
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import STAND_IN_LABEL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE
 from fault_matrix import testbed
 from fault_matrix.kinds import INTACT, ISOLATED, VICTIM, Kind
 from fault_matrix.outcome import Outcome, describe_outcome
@@ -26,7 +26,7 @@ from lab.settings import LabError
 _WITHOUT_MARK = 30.0  # seconds in which a working operator would have served a change
 _ROLLOUT_TIMEOUT = 90  # seconds until the marks of an operator that does not start are removed again
 _ACCEPT = {"two dead": [mark.MULTIPLE]}
-_NO_SOURCES = {"kubeblocks_chart_ref": "/nowhere", "failover_probe_image": "lab.invalid/nowhere:1"}
+_NO_SOURCES = {"kubeblocks_chart_ref": "/nowhere", "kubeblocks_probe_image": "lab.invalid/nowhere:1"}
 
 
 @dataclass

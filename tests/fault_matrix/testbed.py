@@ -14,12 +14,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import STAND_IN_LABEL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.unmark import (
     EMPTY_DISK,
     MEMBER_PROBLEM,
     NOT_ALIVE,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import STAND_IN_LABEL
 from fault_matrix import ROOT
 from fault_matrix.kinds import INTACT
 from fault_matrix.outcome import Outcome, parse_output
@@ -163,7 +163,7 @@ def list_problems() -> list[str]:
 
 
 def _get_member_problem() -> str:
-    result = call_module("etcd_members_info", {"contexts": make_contexts(LAB), **ETCD, "replicas": REPLICAS})
+    result = call_module("database_members_info", {"contexts": make_contexts(LAB), **ETCD, "replicas": REPLICAS})
     return "" if result.get("healthy") else str(result.get("msg") or result.get("problems"))
 
 

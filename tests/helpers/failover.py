@@ -98,7 +98,7 @@ def await_canary_update(lab: Lab, timeout: float = 600) -> bool:
 
 def is_healthy(lab: Lab, database: dict[str, str]) -> bool:
     """Whether all members are voters of one etcd and answer linearizable reads."""
-    return bool(call_module("etcd_members_info", {"contexts": make_contexts(lab), **database})["healthy"])
+    return bool(call_module("database_members_info", {"contexts": make_contexts(lab), **database})["healthy"])
 
 
 def can_read(lab: Lab, context: str, pod: str, namespace: str) -> bool:
@@ -216,8 +216,10 @@ def is_too_early(result: PlaybookResult) -> bool:
     """Whether failback was refused because the cluster has not been healthy for long enough or a member could not be
     read yet, or failed because of a late response."""
     refusals = get_refusals(result)
-    late = re.search("no answer within|timeout after|does not (answer|respond yet)", result.output)
-    return bool(late or (refusals and refusals <= {NOT_ALIVE, MEMBER_PROBLEM}))
+    late = re.search("no answer within|no output for|timeout after|does not (answer|respond yet)", result.output)
+    return bool(
+        late or "does not follow a primary" in result.output or (refusals and refusals <= {NOT_ALIVE, MEMBER_PROBLEM})
+    )
 
 
 def retry_until_unmarked(failback: Callable[[], PlaybookResult], timeout: float = 900) -> None:
@@ -230,10 +232,11 @@ def retry_until_unmarked(failback: Callable[[], PlaybookResult], timeout: float 
 
 @contextmanager
 def inject_faults(lab: Lab, *injected: faults.Fault) -> Iterator[None]:
-    """Faults that last until the ``with`` block ends."""
+    """Faults that last until the ``with`` block ends. A cluster that was replaced before stays the new one."""
+    rebuilt = [fault for fault in faults.active_faults(lab) if fault.how == "rebuild"]
     for fault in injected:
         faults.fail(lab, fault, print)
     try:
         yield
     finally:
-        faults.heal(lab, None, print)
+        faults.heal(lab, None, print, rebuilt)

@@ -8,6 +8,25 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
 
+# Nobody may accept these: the run would write to the wrong cluster or to none, or write something unreadable.
+NEVER_ACCEPTED = frozenset(
+    {"access.credential", "api.unreachable", "context.missing", "inventory.server"}
+    | {"exposure.one_load_balancer", "exposure.vke_subnet"}
+    | {"failback.credential", "failback.empty_disk", "failback.identity", "failback.orphans", "failback.member"}
+    | {"failback.not_alive", "failover.context_duplicate", "failover.identity", "failover.no_data_plane_left"}
+    | {"failover.not_dead", "failover.operation_in_progress", "failover.release_differs", "failover.unknown_context"}
+    | {"identity.changed", "identity.control_plane_marked", "identity.duplicate", "identity.other_control_plane"}
+    | {"identity.record", "inventory.both_planes", "inventory.context_duplicate", "inventory.context_name"}
+    | {"inventory.context_renamed"}
+    | {"inventory.control_plane", "inventory.data_planes", "mesh.ca", "mesh.ca_differs", "mesh.endpoints", "mesh.id"}
+    | {"mesh.id_duplicate", "mesh.max_clusters", "mesh.name", "mesh.name_duplicate", "mesh.nodes", "mesh.pod_cidr"}
+    | {"mesh.unreachable", "mesh.version", "placement.changed", "placement.duplicate", "placement.marked"}
+    | {"restore.majority", "restore.names", "restore.no_survivor", "restore.not_marked", "restore.quorum"}
+    | {"restore.member_missing", "restore.not_empty", "restore.unclear"}
+    | {"placement.replicas", "placement.unknown", "values.multi_cluster", "values.multi_cluster_set"}
+    | {f"postgresql.{name}" for name in ("changed", "domains", "etcd", "image", "option", "orphans")}
+)
+
 Summary = list[tuple[str, str, str]]  # id, context, severity
 # Name → a check with its facts, and the expected findings.
 Cases = Mapping[str, tuple[Callable[[], Sequence[Finding]], Summary]]

@@ -14,16 +14,14 @@ CALLBACKS = str(Path(__file__).parent / "callbacks")
 KILL_POINTS = [
     ("data_plane : Objects | Apply what differs", ""),
     ("control_plane : Objects | Apply what differs", ""),
-    ("Prepare | Record which cluster each context leads to", ""),
-    ("Prepare | Apply KubeBlocks' CRDs", ""),
-    ("Prepare | Update the operator's credentials for the data planes", ""),
+    ("Record the contexts, and update the operator's credentials", ""),
+    ("Apply KubeBlocks' CRDs", ""),
     ("Releases | Lock the Helm releases", ""),
-    ("Releases | Install the operator", "5"),
-    ("Releases | Install the operator", ""),
-    ("Releases | Install the etcd addon", "0.8"),
-    ("Releases | Install the etcd addon", ""),
+    ("Releases | Install kubeblocks", "5"),
+    ("Releases | Install kb-addon-etcd", "0.8"),
+    ("Releases | Release the Helm lock", ""),
     ("Pod role | Copy the ClusterRole of database Pods from the control plane", ""),
-    ("Create or update the Cluster", ""),
+    ("Create or update the etcd, and wait until it works", "3"),
 ]
 
 

@@ -17,6 +17,8 @@ from functools import reduce
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcdctl import MEMBER_FOLDER
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.configuration import make_config_map
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
@@ -62,6 +64,20 @@ def kill_after_each(pods: Sequence[LocalPod], changes: Sequence[str]) -> list[st
     for pod in pods:
         pod.on_command = kill
     return killed
+
+
+@contextmanager
+def killed_after(owner: Any, name: str) -> Iterator[None]:
+    """The run ends when this function of the collection has ended."""
+    function = getattr(owner, name)
+
+    def kill(*arguments: Any) -> None:
+        function(*arguments)
+        raise KilledRun
+
+    with pytest.MonkeyPatch.context() as patch, pytest.raises(KilledRun):
+        patch.setattr(owner, name, kill)
+        yield
 
 
 def get_uid(context: str) -> str:
@@ -205,7 +221,8 @@ class LocalPod:
             {"name": "etcd", "state": state, "restartCount": self.restarts},
             {"name": "kbagent", "state": {"running": {}}},
         ]
-        metadata = {"namespace": "db", "name": self.name, "uid": str(self.pods_created)}
+        owners = [{"kind": "InstanceSet", "name": "one-etcd"}]
+        metadata = {"namespace": "db", "name": self.name, "uid": str(self.pods_created), "ownerReferences": owners}
         spec = {"containers": [{"name": "etcd", "image": self.module}]}
         return [{"metadata": metadata, "spec": spec, "status": {"containerStatuses": statuses}}]
 

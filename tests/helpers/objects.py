@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -12,10 +13,10 @@ from lab.settings import Lab
 
 
 @contextmanager
-def create_objects(lab: Lab, context: str, *bodies: dict[str, Any]) -> Iterator[None]:
-    """Create objects, and delete them when the ``with`` block ends."""
+def create_objects(lab: Lab, context: str, *bodies: dict[str, Any], verb: str = "apply") -> Iterator[None]:
+    """Create objects, and delete them when the ``with`` block ends. ``verb``: large ones need create."""
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": list(bodies)})
-    kubectl(lab, context, "apply", "-f", "-", stdin=text)
+    kubectl(lab, context, verb, "-f", "-", stdin=text)
     try:
         yield
     finally:
@@ -34,7 +35,10 @@ def create_node(lab: Lab, context: str, *, labels: dict[str, str] | None = None,
     info |= {"operatingSystem": "x", "osImage": "x", "systemUUID": context}
     info |= {"bootID": status.get("boot", f"boot of {context}"), "machineID": status.get("machine", context)}
     reported = {"nodeInfo": info, "addresses": [{"type": "InternalIP", "address": status.get("address", "192.0.2.1")}]}
-    reported["conditions"] = [{"type": "Ready", "status": "True"}]
+    # Kubernetes remembers the last heartbeat of a deleted Node with this name. Without a newer one, it would declare
+    # this one lost within seconds.
+    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    reported["conditions"] = [{"type": "Ready", "status": "True", "lastHeartbeatTime": now}]
     if "address" not in status:
         reported["addresses"] = []
     with create_objects(lab, context, body):

@@ -27,17 +27,7 @@ BIN = Path(sys.executable).parent
 _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 USER = "lab-admin"
 # For a machine that runs several labs at once, where responses may be slow.
-LONG_TIMEOUTS = {
-    "preflight_request_timeout": 30,
-    "preflight_deadline": 120,
-    "endpoints_request_timeout": 10,
-    "endpoints_deadline": 20,
-    "cluster_mesh_wait_timeout": 900,
-    "control_plane_wait_timeout": 550,
-    "endpoints_wait_timeout": 900,
-    "etcd_wait_timeout": 900,
-    "load_balancer_wait_timeout": 900,
-}
+LONG_TIMEOUTS = {"preflight_deadline": 180, "endpoints_deadline": 20, "kubeblocks_wait_timeout": 900}
 
 
 def make_environment(**extra: str) -> dict[str, str]:
@@ -146,7 +136,8 @@ def call_module(name: str, options: dict[str, Any], *, check: bool = False, log:
     # Imported here because the lab's own tests run without the collection.
     from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
-    from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, execute
+    from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
+    from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 
     plugin = import_module(f"ansible_collections.kubeblocks.multicluster.plugins.action.{name}").ActionModule
     validation = ArgumentSpecValidator(plugin.ARGUMENT_SPEC).validate(options)
@@ -274,7 +265,7 @@ def make_contexts(
 
 
 def make_preflight_options(contexts: list[dict[str, Any]], **changed: Any) -> dict[str, Any]:
-    """The options of the module preflight_report that its role sets, without charts."""
+    """The options of the module preflight_info that its role sets, without charts."""
     return {
         "contexts": contexts,
         "operator_namespace": "kb-system",
@@ -287,6 +278,7 @@ def make_preflight_options(contexts: list[dict[str, Any]], **changed: Any) -> di
         "manage_access": True,
         "service_account": "kubeblocks-operator",
         "placement": [],
+        "definition": "etcd",
         "replicas": 3,
         "storage_class": "",
         "member_resources": {},

@@ -1,4 +1,4 @@
-"""Runs the module preflight_report on a lab, and prepares the lab so that it has findings."""
+"""Runs the module preflight_info on a lab, and prepares the lab so that it has findings."""
 
 from __future__ import annotations
 
@@ -7,8 +7,9 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, execute
-from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_report as _preflight
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
 from helpers.kubeblocks import make_client
 from helpers.objects import create_objects
 from helpers.playbooks import make_contexts, make_preflight_options

@@ -20,6 +20,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.rbac
     get_chart_permissions,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.permissions import (
+    get_budget_permissions,
     get_control_plane_permissions,
     get_data_plane_permissions,
 )
@@ -61,8 +62,9 @@ def list_control_plane_permissions() -> list[Permission]:
 
 
 def list_data_plane_permissions(*, manage_access: bool = True) -> list[Permission]:
-    """The permissions that the roles need on a data plane."""
-    return get_data_plane_permissions(["etcd"], "kb-system", manage_access=manage_access)
+    """The permissions that the roles need on a data plane that has all members."""
+    needed = get_data_plane_permissions(["etcd"], "kb-system", manage_access=manage_access)
+    return sorted(needed + get_budget_permissions(["etcd"]))
 
 
 def make_roles(permissions: Iterable[Permission], subject: dict[str, str], name: str = USER) -> list[dict[str, Any]]:

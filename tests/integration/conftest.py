@@ -35,7 +35,7 @@ def check_refusal(api_lab: Lab) -> Callable[..., None]:
 
     def check(expected: list[str], *words: str, inventory: Path | None = None) -> None:
         audit = AuditLog(api_lab)
-        accepted = '{"preflight_accept": ["storage.default_class"]}'
+        accepted = '{"kubeblocks_accept": ["storage.default_class"]}'
         result = run_playbook(api_lab, "playbooks/site.yml", "-e", accepted, *words, inventory=inventory)
         assert result.code != 0
         noun = "finding" if len(expected) == 1 else "findings"

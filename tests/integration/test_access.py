@@ -22,7 +22,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     get_operator_rules,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_report as _preflight
+from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
 from helpers.kubeblocks import make_client
 from helpers.objects import create_node
 from helpers.playbooks import AuditLog, kubectl, make_preflight_options, run_playbook
@@ -186,7 +186,7 @@ def replace_rules(client: Client, name: str, permissions: list[Permission], chan
 
 def run_site(lab: Lab, path: Path, **variables: Any) -> tuple[int, str]:
     """Run ``site.yml`` as the limited user. Returns its exit code, and its output on one line."""
-    defaults = {"kubeblocks_kubeconfig": str(path), "preflight_accept": ["storage.default_class"]}
+    defaults = {"kubeblocks_kubeconfig": str(path), "kubeblocks_accept": ["storage.default_class"]}
     result = run_playbook(lab, "playbooks/site.yml", "-e", json.dumps(defaults | variables))
     return result.code, " ".join(result.output.split())
 

@@ -11,12 +11,12 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover import admission_policy as _policy
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.admission_policy import (
     ALLOW_ANNOTATION,
-    NAME_ACCEPTED_ANNOTATION,
     make_policy,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import former_members
 from helpers.kubeblocks import (
     APPS,
     OPERATIONS,
@@ -272,7 +272,7 @@ NEW = {
     "new-similar-name": ("k8s-1,k8s-22", {}, False),
     "new-unplaced": ("", {}, True),
     "new-former": (WITHOUT_MARKED, {}, True),
-    "new-accepted": (WITHOUT_MARKED, {NAME_ACCEPTED_ANNOTATION: "true"}, False),
+    "new-accepted": (WITHOUT_MARKED, {former_members.NAME_ACCEPTED_ANNOTATION: "true"}, False),
 }
 
 

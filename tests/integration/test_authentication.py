@@ -9,28 +9,22 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.reach import parse_endpoint_health
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway import (
-    Credentials,
-    Endpoint,
-    Gateway,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.members import (
-    read_member_list,
-    read_members,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import MemberSample
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.member_probe import make_member_command
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.member_probe import (
-    parse_member_view,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway import Endpoint, Gateway
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.members import read_member, read_member_list
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.probe import make_member_command
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.reach import parse_endpoint_health
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.probe import parse_member_view
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import read_members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import MemberSample
 from helpers.local_etcd import FirstMember, IsolatedEtcd, LocalEtcd, SteadyEtcd, wait_until
 from helpers.playbooks import call_module, kubectl
 from lab.settings import Lab
 
 VERSIONS = ["etcd35", "etcd"]
 PASSWORD, PREFIX = "s3cret", "kubeblocks.multicluster/write-check/"
-PARAMS = {"namespace": "etcd", "name": "one", "component": "etcd", "container": "etcd"}
+DATABASE = Database("etcd", "one", "etcd")
 
 
 @pytest.fixture(params=VERSIONS)
@@ -44,7 +38,7 @@ def test_members_need_no_user(etcd: IsolatedEtcd) -> None:
     client: Any = FirstMember(etcd)
 
     def read_sample() -> MemberSample:
-        (sample,) = read_members(client, PARAMS, 3)
+        (sample,) = read_members(client, DATABASE, "etcd", read_member, 3)
         sample.pop("size", None)  # grows with each user
         return sample
 
@@ -83,7 +77,7 @@ def test_members_need_no_user(etcd: IsolatedEtcd) -> None:
     view = read_view()
     assert (view["reads"], view["by_quorum"], view["peers"]) == (False, False, {"1": False, "2": False})
     assert sorted(view["voters"]) == ["0", "1", "2"]
-    assert {member["name"] for member in read_member_list(client, PARAMS, "0", 3)} == {"0", "1", "2"}
+    assert {member["name"] for member in read_member_list(client, DATABASE.namespace, "0", 3)} == {"0", "1", "2"}
 
 
 @pytest.fixture(scope="module")

@@ -35,14 +35,14 @@ def make_options(lab: Lab, store: LocalEtcd | None = None) -> dict[str, dict[str
     contexts."""
     control = {"kubeconfig": str(lab.kubeconfig), "context": "control"}
     data = {"kubeconfig": str(lab.kubeconfig), "context": "k8s-1"}
-    account = {"service_account": "default", "service_account_namespace": "two"}
+    account = {"service_account": "default", "operator_namespace": "two"}
     return {
-        "context_identity": {**data, "contexts": make_contexts(lab), "operator_namespace": "two"},
+        "context_identity_info": {**data, "contexts": make_contexts(lab), "operator_namespace": "two"},
         "object_drift_info": {
             **data,
             "definitions": [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "three"}}],
         },
-        "preflight_report": {
+        "preflight_info": {
             "contexts": make_contexts(lab),
             "placement": ["k8s-1", "k8s-2", "k8s-3"],
             "helm_binary": "helm",
@@ -51,7 +51,6 @@ def make_options(lab: Lab, store: LocalEtcd | None = None) -> dict[str, dict[str
             "charts": [{"ref": str(CHARTS / "etcd")}],
             **LONG,
         },
-        "placement_info": {"placement": ["k8s-1", "k8s-2", "k8s-3"], "replicas": 4},
         "context_health_info": {"contexts": make_contexts(lab), "databases": [CLUSTER], **SHORT},
         # Writes nothing, because no context is dead. tests/e2e/failover/test_2_failover.py tests it with an operator.
         "context_mark": {
@@ -61,12 +60,10 @@ def make_options(lab: Lab, store: LocalEtcd | None = None) -> dict[str, dict[str
             "in_cluster": "members",
             **SHORT,
         },
-        "context_record": {**control, "namespace": "two", "contexts": make_contexts(lab)},
         "crd_bundle": {**control, "source": str(crds.KUBEBLOCKS.file), "namespace": "two", "request_timeout": 60.0},
         "helm_release_lock": {**control, "namespace": "two", "releases": ["one"]},
-        "operator_kubeconfig": {**control, "namespace": "two", "contexts": make_contexts(lab), **account},
+        "operator_contexts": {**control, "contexts": make_contexts(lab), **account},
         "cluster_role_replica": {**data, "source_context": "control", "source_kubeconfig": str(lab.kubeconfig)},
-        "cluster_copy": {**control, "contexts": make_contexts(lab), **CLUSTER, "operator_namespace": "two"},
         "cluster_takeover": {**control, "contexts": make_contexts(lab), **CLUSTER, "operator_namespace": "two"},
         "etcd_cluster": {**control, **CLUSTER, "placement": ["k8s-1", "k8s-2", "k8s-3"]},
         "etcd_services": {**data, "contexts": make_contexts(lab), **CLUSTER, "exposure": "node_port"},
@@ -87,21 +84,17 @@ def make_options(lab: Lab, store: LocalEtcd | None = None) -> dict[str, dict[str
             "namespace": "two",
         },
         "endpoints_info": {"contexts": make_contexts(lab), **CLUSTER, "operator_namespace": "two", **LONG},
-        "etcd_members_info": {"contexts": make_contexts(lab), **CLUSTER},
-        "etcd_settings": {**control, "contexts": make_contexts(lab), **CLUSTER},
+        "database_members_info": {"contexts": make_contexts(lab), **CLUSTER},
         "deleted_clusters": {**control, "contexts": make_contexts(lab), **CLUSTER},
-        "etcd_version": {**control, "contexts": make_contexts(lab), **CLUSTER},
         "etcd_write_check": {"endpoints": [f"127.0.0.1:{port}" for port in (store.clients if store else [])]},
-        "removed_contexts": {**control, "namespace": "two"},
-        "status_report": {"contexts": make_contexts(lab), **CLUSTER, "request_timeout": 30.0},
+        "status_info": {"contexts": make_contexts(lab), **CLUSTER, "request_timeout": 30.0},
     }
 
 
 MODULES = list(make_options(Lab("x")))
 WRITERS = (
-    "context_record",
     "crd_bundle",
-    "operator_kubeconfig",
+    "operator_contexts",
     "cluster_role_replica",
     "etcd_cluster",
     "etcd_services",
@@ -148,6 +141,7 @@ def remove_variable_parts(result: dict[str, Any]) -> dict[str, Any]:
     """The result without times, random names, and keys that Ansible adds."""
     ignored = {"waited", "invocation", "warnings", "_ansible_no_log", "action"}
     stable = {key: value for key, value in result.items() if key not in ignored and not key.startswith("_ansible")}
+    stable.get("identity", {}).pop("environment", None)  # has a random folder
     if "cluster" in stable:  # a new etcd gets a random cluster token
         stable["diff"] = re.sub(r"two-[0-9a-f]{16}", "two-random", json.dumps(stable.get("diff")))
     for each in [*stable.get("samples", []), *stable.get("verdicts", {}).values()]:
@@ -203,17 +197,19 @@ def test_modules_that_only_read(prepared_lab: Lab) -> None:
 
 # Modules that need members in Pods. tests/e2e/repair runs them with an operator.
 REPAIRS: dict[str, dict[str, Any]] = {
-    "etcd_backup": {"folder": "none-such"},
-    "etcd_leader": {"avoid": ["k8s-1"]},
-    "etcd_repair": {},
-    "etcd_restore": {"folder": "none-such"},
+    "database_backup": {"folder": "none-such"},
+    "database_leader": {"avoid": ["k8s-1"]},
+    "database_repair": {},
+    "database_restore": {"folder": "none-such"},
 }
 
 
 def test_modules_for_repairs_without_a_database(prepared_lab: Lab) -> None:
     common = {"contexts": make_contexts(prepared_lab), "operator_namespace": "two", **CLUSTER}
     control = {"kubeconfig": str(prepared_lab.kubeconfig), "context": "control"}
-    calls = [(name, common | options | ({} if name == "etcd_backup" else control)) for name, options in REPAIRS.items()]
+    calls = [
+        (name, common | options | ({} if name == "database_backup" else control)) for name, options in REPAIRS.items()
+    ]
     action, module = ([result["msg"] for result in run_modules(prepared_lab, calls, plugin=each)] for each in PLUGINS)
     assert action == module
     assert [message for message in action if "two/two: " not in message] == []
@@ -267,9 +263,11 @@ def is_served(client: Client, path: str) -> bool:
 
 # Module → kubectl commands that delete what it has written.
 UNDO = {
-    "context_record": [["delete", "configmap", "-n", "two", "kubeblocks-multicluster-contexts"]],
     "crd_bundle": [["delete", "configmap", "-n", "two", "kubeblocks-multicluster-crds"], ["delete", "crd", "--all"]],
-    "operator_kubeconfig": [["delete", "secret", "-n", "two", "kubeblocks-contexts"]],
+    "operator_contexts": [
+        ["delete", "secret", "-n", "two", "kubeblocks-contexts"],
+        ["delete", "configmap", "-n", "two", "kubeblocks-multicluster-contexts"],
+    ],
     "cluster_role_replica": [["delete", "clusterrole", "kubeblocks-cluster-pod-role"]],
     "etcd_services": [["delete", "services", "-n", "two", "-l", "kubeblocks.multicluster/clients-of"]],
     "etcd_cluster": [
@@ -295,7 +293,7 @@ def remove_token_expiry(results: Results) -> Results:
     return stable
 
 
-@pytest.mark.parametrize("names", [WRITERS[:4], WRITERS[4:]], ids=["operator", "database"])
+@pytest.mark.parametrize("names", [WRITERS[:3], WRITERS[3:]], ids=["operator", "database"])
 def test_modules_that_write(prepared_lab: Lab, names: Sequence[str]) -> None:
     if "etcd_cluster" in names:
         make_definition_available(prepared_lab)
@@ -323,8 +321,8 @@ def test_tokens_are_hidden(prepared_lab: Lab) -> None:
             )
             result = run_module(
                 prepared_lab,
-                "operator_kubeconfig",
-                make_options(prepared_lab)["operator_kubeconfig"],
+                "operator_contexts",
+                make_options(prepared_lab)["operator_contexts"],
                 plugin=plugin,
                 check=check,
             )
@@ -339,7 +337,9 @@ def test_keys_are_not_left_on_disk(
     """The lab's kubeconfig contains the keys, but OpenSSL reads them only from files."""
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     assert "client-key-data" in prepared_lab.kubeconfig.read_text()
-    result = run_module(prepared_lab, "context_identity", make_options(prepared_lab)["context_identity"], plugin=plugin)
+    result = run_module(
+        prepared_lab, "context_identity_info", make_options(prepared_lab)["context_identity_info"], plugin=plugin
+    )
     assert result["identity"]["uid"]
     assert list(tmp_path.iterdir()) == []
 

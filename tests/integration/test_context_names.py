@@ -64,13 +64,10 @@ def get_options(contexts: list[dict[str, Any]]) -> dict[str, Any]:
 
 def install(contexts: list[dict[str, Any]], *, check: bool = False) -> dict[str, bool]:
     """Record the contexts and create the operator's credentials. Returns which of the two changed."""
-    common = get_options(contexts)
-    results = {
-        "record": call_module("context_record", common, check=check),
-        "credentials": call_module("operator_kubeconfig", {**common, "service_account": "default"}, check=check),
-    }
-    assert not [result["msg"] for result in results.values() if "failed" in result]
-    return {name: result["changed"] for name, result in results.items()}
+    result = call_module("operator_contexts", {**get_options(contexts), "service_account": "default"}, check=check)
+    assert "failed" not in result, result["msg"]
+    kinds = [diff["after"]["kind"] for diff in result["diff"]]
+    return {"record": "ConfigMap" in kinds, "credentials": "Secret" in kinds}
 
 
 def read_names(lab: Lab) -> tuple[list[str], list[str]]:
@@ -97,17 +94,17 @@ def test_new_installation(prepared_lab: Lab, tmp_path: Path) -> None:
     assert install(contexts) == {"record": False, "credentials": False}
     assert summarize_findings(get_findings(options)) == set()
 
-    identity = call_module("context_identity", get_options(contexts))["identity"]
+    identity = call_module("context_identity_info", get_options(contexts))["identity"]
     assert identity["context"] == KUBEADM  # for modules that only know the kubeconfig
     assert identity["data_planes"] == list(DATA_PLANES)
     copied = str(shutil.copy(contexts[1]["kubeconfig"], tmp_path / "copied"))
-    identity = call_module("context_identity", {**get_options(contexts), "kubeconfig": copied})["identity"]
+    identity = call_module("context_identity_info", {**get_options(contexts), "kubeconfig": copied})["identity"]
     assert identity["control_plane_uid"] == get_control_plane_uid(lab) != identity["uid"]
     health = call_module("context_health_info", {"contexts": contexts, **OBSERVATION})
     assert [sample["views"]["host"] for sample in health["samples"]] == [
         {name: {"api": True, "data": None} for name in ["control", *DATA_PLANES]}
     ] * 3
-    status = call_module("status_report", {"contexts": contexts, "namespace": "etcd", "name": "etcd", **LONG})
+    status = call_module("status_info", {"contexts": contexts, "namespace": "etcd", "name": "etcd", **LONG})
     assert {name: state["error"] for name, state in status["status_report"]["contexts"].items()} == dict.fromkeys(
         ["control", *DATA_PLANES], ""
     )
@@ -117,7 +114,9 @@ def write_old_record(lab: Lab, names: dict[str, str]) -> None:
     """What older versions recorded: the names in the kubeconfig, and no hosts."""
     record = {}
     for entry in make_contexts(lab):
-        identity = call_module("context_identity", {key: entry[key] for key in ("context", "kubeconfig")})["identity"]
+        identity = call_module("context_identity_info", {key: entry[key] for key in ("context", "kubeconfig")})[
+            "identity"
+        ]
         record[names[entry["name"]]] = {key: identity[key] for key in ("uid", "server", "ca_hash")}
     metadata = {"namespace": "kb-system", "name": CONFIG_MAP}
     data = {"contexts": json.dumps(record, indent=1, sort_keys=True)}
@@ -143,7 +142,7 @@ def test_older_installation(prepared_lab: Lab, tmp_path: Path) -> None:
 
     (tmp_path / "dead").mkdir()
     dead = make_renamed_contexts(lab, tmp_path / "dead", names, k8s_1="https://127.0.0.1:9")
-    assert call_module("context_identity", get_options(dead))["identity"]["data_planes"] == old_names
+    assert call_module("context_identity_info", get_options(dead))["identity"]["data_planes"] == old_names
     health = call_module("context_health_info", {"contexts": dead, **OBSERVATION})
     assert {name: verdict["verdict"] == "ALIVE" for name, verdict in health["verdicts"].items()} == {
         "north": False,
@@ -152,7 +151,7 @@ def test_older_installation(prepared_lab: Lab, tmp_path: Path) -> None:
     }
     # Without the control plane the record cannot be read. Only modules that do not write work with other names.
     dead = make_renamed_contexts(lab, tmp_path / "dead", names, control="https://127.0.0.1:9")
-    status = call_module("status_report", {"contexts": dead, "namespace": "etcd", "name": "etcd", **LONG})
+    status = call_module("status_info", {"contexts": dead, "namespace": "etcd", "name": "etcd", **LONG})
     assert list(status["status_report"]["contexts"]) == ["control", *DATA_PLANES]
     assert "control: cannot read the names of the contexts in KubeBlocks" in status["warnings"][0]
     refused = call_module("etcd_services", {**get_options(dead), "namespace": "etcd", "name": "etcd"})
@@ -167,6 +166,6 @@ def test_name_of_a_recorded_cluster_cannot_be_changed(prepared_lab: Lab, tmp_pat
     renamed = [{**entry, **({"operator_name": "north"} if entry["name"] == "k8s-1" else {})} for entry in contexts]
     options = make_preflight_options(renamed, storage_class="standard", charts=LAB_CHARTS)
     assert summarize_findings(get_findings(options)) == {("inventory.context_renamed", "k8s-1", "fail")}
-    refused = call_module("context_identity", get_options(renamed))
+    refused = call_module("context_identity_info", get_options(renamed))
     assert "KubeBlocks knows this cluster as 'k8s-1'" in refused["msg"]
     assert "Set kubeblocks_name to k8s-1, or remove it. [inventory.context_renamed]" in refused["msg"]

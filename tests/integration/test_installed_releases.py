@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.lock import acquire_lease
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import acquire_lease
 from helpers.kubeblocks import make_client
 from helpers.playbooks import kubectl
 from lab.settings import Lab
@@ -82,7 +82,7 @@ def make_operator(release: str, version: str) -> dict[str, Any]:
             "1.0.1",
             "KubeBlocks 1.0.1 is already installed here, as Helm release kb-system/databases. Both operators would "
             "manage the same databases, and the CRDs of the other one would be replaced. Set kubeblocks_namespace to "
-            "kb-system and control_plane_release to databases to update that one. Otherwise uninstall it first. "
+            "kb-system and kubeblocks_release to databases to update that one. Otherwise uninstall it first. "
             "[operator.other_release]",
         ),
         (

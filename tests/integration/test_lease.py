@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm import lock as _lock
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.run_id import read_command_line
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils import _run_lock as _lock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import read_command_line
 from helpers.load_balancers import wait_until
 from helpers.playbooks import BIN, AuditLog, call_module, kubectl, make_contexts, make_environment
 from helpers.processes import list_children
@@ -48,7 +48,8 @@ def test_only_one_run_holds_the_lease(api_lab: Lab) -> None:
         )
         refused = lock(api_lab, OTHER)
         assert refused["failed"] and f"run {ONE} holds it" in refused["msg"] and "within 35 minutes" in refused["msg"]
-        lock(api_lab, OTHER, state="released")
+        assert "failed" not in lock(api_lab, ONE, state="held")
+        assert f"is held by {ONE} now" in lock(api_lab, OTHER, state="released")["msg"]
         assert read_lease(api_lab, ".spec.holderIdentity") == ONE  # only its holder can release it
         assert f"[lease.held={ONE}]" in refused["msg"]
         assert "failed" in lock(api_lab, OTHER, accept=["lease.held", "lease.held=host/b00t/1/11/4026531836"])
@@ -56,7 +57,11 @@ def test_only_one_run_holds_the_lease(api_lab: Lab) -> None:
         assert read_lease(api_lab, ".spec.holderIdentity") == OTHER
         lock(api_lab, OTHER, state="released")
         assert read_lease(api_lab, ".spec.holderIdentity") == ""
+        assert "was taken over" in lock(api_lab, ONE, state="held")["msg"]
         assert "failed" not in lock(api_lab, OTHER)
+        control = {"context": "control", "kubeconfig": str(api_lab.kubeconfig), "operator_namespace": NAMESPACE}
+        recorded = call_module("operator_contexts", {**control, "contexts": make_contexts(api_lab)})
+        assert f"run {OTHER} holds it" in recorded["msg"]
     finally:
         kubectl(api_lab, "control", "delete", "namespace", NAMESPACE, "--wait=false")
 
@@ -99,9 +104,35 @@ def test_runs_that_begin_at_the_same_time(api_lab: Lab) -> None:
         kubectl(api_lab, "control", "delete", "namespace", NAMESPACE_OF_MANY, "--wait=false")
 
 
+def test_run_that_has_lost_its_lease_writes_nothing_more(api_lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Somebody was wrong when he confirmed that it had ended."""
+    monkeypatch.setattr(_lock, "_CHECK_SECONDS", 60)  # a busy machine must not look like a dead control plane
+    auth = {"context": "control", "kubeconfig": str(api_lab.kubeconfig), "request_timeout": 60}
+    module = Module({**auth, "run_id": ONE, "accept": []})
+    client, namespace = module.client(), "lost-lease-test"
+    path = f"/api/v1/namespaces/{namespace}/configmaps/x"
+    kubectl(api_lab, "control", "create", "namespace", namespace)
+
+    def write(number: int) -> None:
+        metadata = {"namespace": namespace, "name": "x"}
+        client.apply(path, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"x": str(number)}})
+
+    try:
+        with (
+            pytest.raises(ModuleError, match=f"is held by {OTHER} now"),
+            _lock.hold_lock(module, client, namespace, []),
+        ):
+            write(0)
+            assert "failed" not in lock(api_lab, OTHER, namespace=namespace, accept=[f"lease.held={ONE}"])
+            write(1)
+        assert read_lease(api_lab, ".spec.holderIdentity", namespace) == OTHER
+        assert client.get(path)["data"] == {"x": "0"}
+    finally:
+        kubectl(api_lab, "control", "delete", "namespace", namespace, "--wait=false")
+
+
 def test_module_renews_the_lease_while_it_works(api_lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_lock, "RENEW_SECONDS", 0.1)
-    monkeypatch.setattr(_lock, "_CHECK_SECONDS", 0.1)
     auth = {"context": "control", "kubeconfig": str(api_lab.kubeconfig), "request_timeout": 60}
     module = Module({**auth, "run_id": ONE, "accept": []})
     kubectl(api_lab, "control", "create", "namespace", NAMESPACE_OF_MODULE)
@@ -111,6 +142,8 @@ def test_module_renews_the_lease_while_it_works(api_lab: Lab, monkeypatch: pytes
             deadline = time.monotonic() + 60
             while read_lease(api_lab, ".spec.renewTime", NAMESPACE_OF_MODULE) == acquired:
                 assert time.monotonic() < deadline
+            with _lock.hold_lock(module, module.client(), NAMESPACE_OF_MODULE, []):
+                pass
             assert read_lease(api_lab, ".spec.holderIdentity", NAMESPACE_OF_MODULE) == ONE
         assert read_lease(api_lab, ".spec.holderIdentity", NAMESPACE_OF_MODULE) == ""
         with pytest.raises(KeyError), _lock.hold_lock(module, module.client(), NAMESPACE_OF_MODULE, [RELEASE]):

@@ -11,7 +11,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import certificates as signing
 from helpers.mesh_nodes import CA, NAMESPACE, create_mesh_nodes, make_mesh_contexts, make_node, store_ca
-from helpers.objects import create_objects
+from helpers.objects import create_node, create_objects
 from helpers.playbooks import AuditLog, kubectl, run_module
 from lab.build.packages import tools
 from lab.inventory import CHARTS
@@ -68,7 +68,13 @@ def test_returned_cluster_with_old_data_is_no_peer(lab_with_nodes: Lab) -> None:
             planned = plan(lab_with_nodes, make_mesh_contexts(lab_with_nodes), operator_namespace=NAMESPACE)["plan"]
         return [entry["name"] for entry in planned["k8s-1"]["helm_values"]["clustermesh"]["config"]["clusters"]]
 
-    assert list_peers(finished=True) == ["control"]
+    assert list_peers(finished=True) == ["control", "k8s-2"], "nobody can respond with old data"
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "db"}}
+    account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"namespace": "db", "name": "default"}}
+    containers = [{"name": "etcd", "image": "lab.invalid/nothing:1"}]
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "db", "name": "one-etcd-1"}}
+    with create_objects(lab_with_nodes, "k8s-2", namespace, account, pod | {"spec": {"containers": containers}}):
+        assert list_peers(finished=True) == ["control"]
     assert list_peers(finished=False) == ["control", "k8s-2"], "its data may be the only one"
     assert list_peers(finished=True, emptied=["one-etcd-1"]) == ["control", "k8s-2"]
 
@@ -247,3 +253,9 @@ def test_cluster_with_unmanaged_cilium(lab_with_nodes: Lab) -> None:
         kubectl(lab_with_nodes, "k8s-1", "delete", "configmap", "-n", "kube-system", "cilium-config")
     assert get_finding_ids(managed) == {"mesh.no_helm_release"}
     assert not unmanaged.get("failed"), unmanaged.get("msg")
+
+
+def test_network_with_an_unknown_name(lab_with_nodes: Lab) -> None:
+    """Such as those of RKE2, k3s or MicroK8s. Without any, a node is not ready."""
+    with create_node(lab_with_nodes, "k8s-1"):
+        assert "[mesh.other_network]" in plan(lab_with_nodes, make_mesh_contexts(lab_with_nodes)).get("msg", "")

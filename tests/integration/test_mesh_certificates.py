@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -100,14 +101,25 @@ def test_second_run_writes_nothing_and_keys_are_hidden(clean_lab: Lab) -> None:
         assert base64.b64encode(key).decode()[:40] not in output
 
 
-def test_existing_ca_of_one_cluster_is_used(clean_lab: Lab) -> None:
-    """The user may have created it, or an earlier Cilium."""
+def test_existing_ca_of_one_cluster_is_used_if_accepted(clean_lab: Lab) -> None:
+    """The user may have created it, an earlier Cilium, or somebody who has broken into this cluster."""
     existing = signing.create_ca("existing")
     store_ca(clean_lab, "k8s-2", existing)
-    result = run_certificates(clean_lab, "k8s-1")
+    refused = run_certificates(clean_lab, "k8s-1")
+    assert read_secrets(clean_lab, "control") == read_secrets(clean_lab, "k8s-1") == {}
+    result = run_certificates(clean_lab, "k8s-1", accept=re.findall(r"mesh\.existing_ca=\w+", refused["msg"]))
     assert result["fingerprint"] == signing.get_fingerprint(existing["ca.crt"])
     assert read_ca(clean_lab, "control") == existing
     assert read_ca(clean_lab, "k8s-1") == {"ca.crt": existing["ca.crt"]}
+
+
+def test_existing_ca_of_most_clusters_is_used(clean_lab: Lab) -> None:
+    """As after the control plane was replaced."""
+    existing = signing.create_ca("existing")
+    store_ca(clean_lab, "k8s-1", {**existing, "more": b"of one cluster"})
+    store_ca(clean_lab, "k8s-2", existing)
+    assert "failed" not in run_certificates(clean_lab, "control")
+    assert read_ca(clean_lab, "control") == existing
 
 
 def test_secrets_of_another_helm_release_are_kept(clean_lab: Lab) -> None:

@@ -6,6 +6,7 @@ import base64
 import json
 from collections.abc import Iterator
 from contextlib import ExitStack
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -50,6 +51,14 @@ def make_pod(program: str) -> dict[str, Any]:
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 
 
+def make_lease(holder: str) -> dict[str, Any]:
+    """Of a run on another host."""
+    metadata = {"name": "kubeblocks-multicluster", "namespace": NAMESPACE}
+    now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    spec = {"holderIdentity": holder, "leaseDurationSeconds": 1200, "renewTime": now}
+    return {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata, "spec": spec}
+
+
 def read_uid(lab: Lab, context: str) -> str:
     return kubectl(lab, context, "get", "namespace", SYSTEM, "-o", "jsonpath={.metadata.uid}")
 
@@ -88,7 +97,7 @@ def write_marks(lab: Lab, **entry: str) -> None:
 
 def write_record(lab: Lab, **changed: str) -> None:
     uids = {context: changed.get(context.replace("-", "_"), read_uid(lab, context)) for context in MEMBERS}
-    entries = {context: {"uid": uid, "server": "", "ca_hash": ""} for context, uid in uids.items()}
+    entries = {context: {"uid": uid, "server": "", "ca_hash": ""} for context, uid in uids.items() if uid}
     body = make_config_map("kubeblocks-multicluster-contexts", contexts=entries)
     kubectl(lab, "control", "apply", "-f", "-", stdin=json.dumps(body))
 
@@ -215,9 +224,12 @@ def test_another_cluster_with_the_same_name_stays_disconnected(peers_lab: Lab) -
 
 def test_peers_of_unrecorded_cluster_are_not_changed(peers_lab: Lab, unreachable: str) -> None:
     write_record(peers_lab, k8s_1="another")
+    assert "context k8s-1 was another" in update_peers(peers_lab, unreachable)["msg"]
+    assert is_restored(peers_lab), "with a wrong cluster, nothing is written"
+    write_record(peers_lab, k8s_1="")
     result = update_peers(peers_lab, unreachable)
     assert result["failed"]
-    assert "k8s-1: cannot change its peer list: this context was cluster another" in result["msg"]
+    assert "k8s-1: cannot change its peer list: this context was cluster unknown" in result["msg"]
     assert read_peers(peers_lab, "k8s-1") == {name: make_entries("k8s-1", name) for name in PEER_SECRETS}
     assert DEAD not in read_peers(peers_lab, "control")[PEER_SECRETS[0]], "the other clusters are updated"
 
@@ -247,18 +259,43 @@ def test_state_connected_never_disconnects(peers_lab: Lab, unreachable: str) -> 
 
 
 def test_returned_cluster_with_old_data_stays_disconnected(peers_lab: Lab, unreachable: str) -> None:
-    """It has a member that was given up in a restore. failback connects it, because the database was deleted since."""
+    """It has a member that was given up in a restore, and that could answer clients. failback connects it, because the
+    database was deleted since."""
     restore = {"uid": "a Cluster", "finished": True, "given_up": {"one-etcd-1": DEAD}, "source": "one-etcd-0"}
     restores = {"db/one": {**restore, "cluster_id": "1", "new_id": "2"}}
     body = make_config_map("kubeblocks-multicluster-restores", restores=restores)
-    with create_objects(peers_lab, "control", body):
+    pod = {**make_pod("one-etcd"), "metadata": {"name": "one-etcd-1", "namespace": "db"}}
+    account = {**ACCOUNT, "metadata": {"name": "cilium", "namespace": "db"}}
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "db"}}
+    with create_objects(peers_lab, "control", body), create_objects(peers_lab, DEAD, namespace, account, pod):
         update_peers(peers_lab, unreachable)
         still = update_peers(peers_lab)
         assert (still["changed"], still["disconnected"]) == (False, [DEAD])
         assert DEAD not in read_peers(peers_lab, "control")[PEER_SECRETS[0]]
+        with create_objects(peers_lab, "control", make_lease("host/b00t/1/10/4026531836")):
+            refused = update_peers(peers_lab, state="connected")
+            assert "run host/b00t/1/10/4026531836 holds it" in refused["msg"], "it could change the same records"
         assert update_peers(peers_lab, state="connected")["changed"]
         assert is_restored(peers_lab)
         assert not update_peers(peers_lab)["changed"], "a connected cluster stays connected"
+
+
+@pytest.mark.parametrize("phase", ["", "Failed"])
+def test_cluster_returns_if_the_old_member_has_no_pod(peers_lab: Lab, unreachable: str, phase: str) -> None:
+    """Or was evicted. It responds to nobody, and members of other databases there have to catch up."""
+    restore = {"uid": "a Cluster", "finished": True, "given_up": {"one-etcd-1": DEAD}, "source": "one-etcd-0"}
+    body = make_config_map("kubeblocks-multicluster-restores", restores={"db/one": {**restore, "new_id": "2"}})
+    pod = {**make_pod("one-etcd"), "metadata": {"name": "one-etcd-1", "namespace": "db"}}
+    account = {**ACCOUNT, "metadata": {"name": "cilium", "namespace": "db"}}
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "db"}}
+    with create_objects(peers_lab, "control", body), create_objects(peers_lab, DEAD, namespace, account):
+        update_peers(peers_lab, unreachable)
+        if phase:
+            kubectl(peers_lab, DEAD, "apply", "-f", "-", stdin=json.dumps(pod))
+            status = json.dumps({"status": {"phase": phase}})
+            kubectl(peers_lab, DEAD, "patch", "pod", "one-etcd-1", "-n", "db", "--subresource=status", "-p", status)
+        assert update_peers(peers_lab)["returned"] == [DEAD]
+        assert is_restored(peers_lab)
 
 
 def test_peer_list_of_returned_cluster_is_restored(peers_lab: Lab) -> None:

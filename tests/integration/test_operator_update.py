@@ -103,7 +103,7 @@ def make_plan(lab: Lab, *, responded: bool, purpose: str = FAILURE) -> FailoverP
 def apply_plan(plan: FailoverPlan, interfere: Callable[[], object] = lambda: None) -> None:
     """``interfere``: what somebody else does after the check."""
     method = plan.release.choose_method(AUTO, plan.marked_after)
-    assert method.engine == HELM, method.reason
+    assert method.name == HELM, method.reason
     interfere()
     _apply(plan, method, _Update(StandInPlan([], [], []), [], True, {}, True), MARK)
 

@@ -45,18 +45,19 @@ def run_site_modules(lab: Lab, kubeconfig: Path) -> tuple[list[bool], list[str]]
     """Whether the record and the operator's credentials changed, and the address of k8s-2 in both."""
     auth = {"context": "control", "kubeconfig": str(kubeconfig), "request_timeout": 60}
     contexts = [{**entry, "kubeconfig": str(kubeconfig)} for entry in make_contexts(lab)]
-    options: dict[str, Any] = {**auth, "namespace": NAMESPACE, "contexts": contexts}
-    account = {"service_account": "default", "service_account_namespace": "default"}
-    record = call_module("context_record", options)
-    credentials = call_module("operator_kubeconfig", {**options, **account})
-    assert "failed" not in record and "failed" not in credentials, (record, credentials)
-    servers = {token["context"]: token["server"] for token in credentials["tokens"]}
-    return [record["changed"], credentials["changed"]], [record["contexts"][CONTEXT]["server"], servers[CONTEXT]]
+    options: dict[str, Any] = {**auth, "operator_namespace": NAMESPACE, "contexts": contexts}
+    result = call_module("operator_contexts", options)
+    assert "failed" not in result, result
+    servers = {token["context"]: token["server"] for token in result["tokens"]}
+    kinds = [diff["after"]["kind"] for diff in result["diff"]]
+    return ["ConfigMap" in kinds, "Secret" in kinds], [result["contexts"][CONTEXT]["server"], servers[CONTEXT]]
 
 
 def test_operator_keeps_its_address_while_it_works(api_lab: Lab, tmp_path: Path) -> None:
     own, other = api_lab.node(CONTEXT).server, tmp_path / "kubeconfig"
-    kubectl(api_lab, "control", "create", "namespace", NAMESPACE)
+    for node in api_lab.nodes:
+        kubectl(api_lab, node.name, "create", "namespace", NAMESPACE)
+        kubectl(api_lab, node.name, "create", "serviceaccount", "-n", NAMESPACE, "kubeblocks-operator")
     try:
         with open_other_address(api_lab) as server:
             other.write_text(api_lab.kubeconfig.read_text().replace(own, server))
@@ -64,4 +65,5 @@ def test_operator_keeps_its_address_while_it_works(api_lab: Lab, tmp_path: Path)
             assert run_site_modules(api_lab, api_lab.kubeconfig) == ([False, False], [server, server])
         assert run_site_modules(api_lab, api_lab.kubeconfig) == ([True, True], [own, own])
     finally:
-        kubectl(api_lab, "control", "delete", "namespace", NAMESPACE, "--wait=false")
+        for node in api_lab.nodes:
+            kubectl(api_lab, node.name, "delete", "namespace", NAMESPACE, "--wait=false")

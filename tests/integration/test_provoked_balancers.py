@@ -11,7 +11,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_report as _preflight
+from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
 from helpers.kubeblocks import await_paths, make_client
 from helpers.objects import create_node, create_objects
 from helpers.playbooks import make_contexts
@@ -87,6 +87,19 @@ def install_metallb(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]
     return change_contexts(lab, k8s_1={"pools": [POOL]})
 
 
+def run_controller(name: str, **environment: str) -> Setup:
+    """A Pod of another controller for load balancers."""
+
+    def enter(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
+        settings = [{"name": key, "value": value} for key, value in environment.items()]
+        spec = {"containers": [{"name": "one", "image": "lab.invalid/one:1", "env": settings}]}
+        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "default", "name": name}, "spec": spec}
+        stack.enter_context(create_objects(lab, "k8s-1", pod))
+        return change_contexts(lab, k8s_1={"pools": [POOL]})
+
+    return enter
+
+
 def use_ipvs(*, strict_arp: bool) -> Setup:
     """The configuration of kube-proxy, as kubeadm writes it."""
 
@@ -154,6 +167,9 @@ CASES: dict[str, tuple[Setup, set[tuple[str, str, str]]]] = {
         set(),
     ),
     "Cilium has a pool": (create_cilium_pool, OTHER_CONTROLLER),
+    "kube-vip": (run_controller("kube-vip-ds-x", svc_enable="true"), OTHER_CONTROLLER),
+    "kube-vip only for the API server": (run_controller("kube-vip-node", cp_enable="true"), set()),
+    "OpenELB": (run_controller("openelb-controller-x"), OTHER_CONTROLLER),
     "another MetalLB": (install_metallb, {("load_balancer.other_metallb", "k8s-1", "fail")}),
     "kube-proxy answers for all addresses": (
         use_ipvs(strict_arp=False),

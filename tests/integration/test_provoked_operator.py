@@ -142,7 +142,7 @@ def _install_cluster_crd(lab: Lab, stack: ExitStack) -> dict[str, Any]:
     crd: dict[str, Any] = next(
         body for body in crds.KUBEBLOCKS.read() if body["metadata"]["name"] == "clusters.apps.kubeblocks.io"
     )
-    stack.enter_context(create_objects(lab, "control", crd))
+    stack.enter_context(create_objects(lab, "control", crd, verb="create"))
     await_paths(make_client(lab), [f"{APPS}/clusters"])
     return crd
 
@@ -155,7 +155,7 @@ def prepare_next_version(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str,
     other["spec"]["versions"][0]["additionalPrinterColumns"] = []
     stack.enter_context(create_objects(lab, "control", make_namespace("etcd"), CLUSTER))
     for context, body in (("k8s-1", crd), ("k8s-2", other)):
-        stack.enter_context(create_objects(lab, context, body))
+        stack.enter_context(create_objects(lab, context, body, verb="create"))
         await_paths(make_client(lab, context), [f"{APPS}/clusters"])
     return {"kubeblocks_version": "1.1.0", "experimental": True}
 

@@ -64,3 +64,22 @@ def test_address_on_the_internet(api_lab: Lab) -> None:
 
     internal = expose_clients(api_lab, "10.0.0.8")
     assert "failed" not in internal, internal
+
+
+@pytest.mark.parametrize(("replicas", "expected"), [(3, []), (5, [1])])
+def test_disruption_budget_only_for_several_members(api_lab: Lab, replicas: int, expected: list[int]) -> None:
+    """It is deleted with the Service of a member."""
+    client, budgets = make_client(api_lab, "k8s-1"), f"/apis/policy/v1/namespaces/{NAMESPACE}/poddisruptionbudgets"
+    cluster = make_cluster(
+        NAMESPACE, "many", "k8s-1,k8s-2,k8s-3", componentSpecs=[{"name": "etcd", "replicas": replicas}]
+    )
+    metadata = {"namespace": NAMESPACE, "name": "many-etcd-0"}
+    service = {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {"ports": [{"port": 2380}]}}
+    access = {"kubeconfig": str(api_lab.kubeconfig), "context": "k8s-1", "contexts": make_contexts(api_lab)}
+    with create_objects(api_lab, "control", cluster), create_objects(api_lab, "k8s-1", service):
+        results = [
+            call_module("etcd_services", {**access, "namespace": NAMESPACE, "name": "many"}) for _run in range(2)
+        ]
+        assert [(each["changed"], each.get("msg")) for each in results] == [(bool(expected), None), (False, None)]
+        assert [each["spec"]["minAvailable"] for each in client.list(budgets)] == expected
+    wait_until(lambda: not client.list(budgets))

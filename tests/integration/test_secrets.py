@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -15,7 +15,16 @@ from typing import Any
 import pytest
 
 from helpers.objects import create_objects
-from helpers.playbooks import AuditLog, PlaybookResult, copy_inventory, kubectl, run_playbook, split_kubeconfig
+from helpers.playbooks import (
+    AuditLog,
+    PlaybookResult,
+    call_module,
+    copy_inventory,
+    kubectl,
+    make_contexts,
+    run_playbook,
+    split_kubeconfig,
+)
 from helpers.preflight import await_full_access, make_namespace
 from lab.settings import Lab
 
@@ -67,11 +76,12 @@ def secrets(stocked_lab: Lab, tmp_path: Path) -> Iterator[tuple[dict[str, str], 
         plugin = tmp_path / "login"
         plugin.write_text(f"#!/bin/sh\necho '{json.dumps(answer)}'\n")
         plugin.chmod(0o755)
+        (tmp_path / "token").write_text(f"{tokens['k8s-2']}\n")  # as kubectl create token prints it
         environment = [{"name": "CLIENT_SECRET", "value": "planted-in-plugin"}]
         users: dict[str, dict[str, Any]] = {
             "control": {"client-certificate": "lab.crt", "client-key": "lab.key"},
             "k8s-1": {"exec": {"apiVersion": PLUGIN, "command": "./login", "env": environment}},
-            "k8s-2": {"token": tokens["k8s-2"]},
+            "k8s-2": {"tokenFile": "token"},
         }
         inline = json.loads(lab.kubeconfig.read_text())["users"][3]["user"]["client-key-data"]
         planted = {"token of a plugin": tokens["k8s-1"], "token": tokens["k8s-2"], "key": key.splitlines()[3]}
@@ -106,7 +116,9 @@ def test_successful_runs(stocked_lab: Lab, tmp_path: Path, secrets: tuple[dict[s
             KUBECONFIG=kubeconfig,
             ANSIBLE_STRATEGY="free",
         )
-        assert result.code == 0, result.output
+        assert (result.code != 0) is ("etcd/etcd does not exist" in result.output and playbook == "status"), (
+            result.output
+        )
         assert_hidden(planted, result)
     assert audit.writes() == {node.name: [] for node in stocked_lab.nodes}
 
@@ -134,3 +146,40 @@ def test_failing_run(stocked_lab: Lab, tmp_path: Path) -> None:
     assert "[chart.missing]" in result.output
     assert "[api.unreachable]" in result.output
     assert_hidden({"others": "planted-"}, result)
+
+
+def make_plugin(**status: str) -> dict[str, Any]:
+    answer = json.dumps({"apiVersion": PLUGIN, "kind": "ExecCredential", "status": status})
+    return {"exec": {"apiVersion": PLUGIN, "command": "printf", "args": ["%s", answer]}}
+
+
+def encode(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
+# Each form of a credential in a kubeconfig → the user with this secret. The file "secret" has it too.
+USERS: dict[str, Callable[[str], dict[str, Any]]] = {
+    "token": lambda text: {"token": text},
+    "tokenFile": lambda _text: {"tokenFile": "secret"},
+    "password": lambda text: {"username": "me", "password": text},
+    "client-key": lambda _text: {"client-certificate": "secret", "client-key": "secret"},
+    "client-key-data": lambda text: {"client-certificate-data": encode(text), "client-key-data": encode(text)},
+    "auth-provider": lambda text: {"auth-provider": {"name": "oidc", "config": {"id-token": text}}},
+    "token of a plugin": lambda text: make_plugin(token=text),
+    "key of a plugin": lambda text: make_plugin(clientCertificateData=text, clientKeyData=text),
+}
+
+
+@pytest.mark.parametrize("form", USERS)
+def test_damaged_credentials(api_lab: Lab, tmp_path: Path, form: str) -> None:
+    """Libraries print what they refuse. One module fails, and the other reports the error and succeeds."""
+    for text in ("planted-9", "planted-9\r\n", "planted-\nplanted-9", "planted-\N{HORIZONTAL ELLIPSIS}"):
+        (tmp_path / "secret").write_text(text)
+        kubeconfig, lines = split_kubeconfig(api_lab, tmp_path, {"k8s-1": USERS[form](text)}), list[str]()
+        options = {"contexts": make_contexts(api_lab, kubeconfigs={"k8s-1": kubeconfig})}
+        status = call_module("status_info", {**options, "namespace": "no", "name": "no"}, log=lines.append)
+        identity = call_module(
+            "context_identity_info", {"context": "k8s-1", "kubeconfig": kubeconfig}, log=lines.append
+        )
+        assert status["status_report"]["contexts"]["k8s-1"]["error"] and identity["failed"]
+        assert_hidden({form: "planted-"}, PlaybookResult(0, str([status, identity, lines])))

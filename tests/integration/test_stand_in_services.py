@@ -19,7 +19,7 @@ from helpers.playbooks import kubectl
 from lab.settings import Lab
 
 PLANES = ["k8s-1", "k8s-2", "k8s-3"]
-DATABASE = Database("stand", "one", "etcd", PLANES, 3)
+DATABASE = Database("stand", "one", "etcd", PLANES, 3, definition="etcd-3")
 CLUSTER = {
     "spec": {
         "componentSpecs": [
@@ -120,7 +120,7 @@ def test_ip_mode_is_proxy(clients: dict[str, Client]) -> None:
 def test_name_of_context_is_longer_than_a_label(clients: dict[str, Client]) -> None:
     """Older versions used the names in the kubeconfig."""
     name = "gke_acme-production-databases_europe-west1_databases-production-west"
-    database = Database("stand", "one", "etcd", ["k8s-1", name, "k8s-3"], 3)
+    database = Database("stand", "one", "etcd", ["k8s-1", name, "k8s-3"], 3, definition="etcd-3")
     reachable = {context: clients[context] for context in ("k8s-1", "k8s-3")}
     plan = _stand_ins.plan_stand_ins(reachable, Databases([database], [], DATABASES.clusters), [name], MEMBERS)
     _stand_ins.apply_stand_ins(reachable, plan.steps, {"k8s-1": read_cluster_uid(clients["k8s-1"])})

@@ -14,24 +14,26 @@ import os
 import subprocess
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from threading import Thread
 from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import probe_pod
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.credentials import is_allowed
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import marks
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import marks, operator_secret
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_contexts_to_disable
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.permissions import (
     EXCESSIVE_PERMISSIONS,
     get_renewal_permission,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import WARN
-from ansible_collections.kubeblocks.multicluster.plugins.modules import operator_kubeconfig
 from helpers.failover import delete_policy, run_helm
 from helpers.kubeblocks import make_client
 from helpers.playbooks import call_module, kubectl, make_contexts, run_playbook
@@ -52,8 +54,7 @@ RENEWED = "{}: the operator has a new token\n"
 def token_lab(api_lab: Lab) -> Iterator[Lab]:
     """The objects of the roles, and a Secret with tokens for an hour."""
     run_role(api_lab, "data_plane")
-    identity = {"identity": {"kubeconfig": str(api_lab.kubeconfig), "context": "control"}}
-    run_role(api_lab, "control_plane", tasks_from="objects", __control_plane_identity=identity)
+    run_role(api_lab, "control_plane", tasks_from="objects")
     yield api_lab
     for node in api_lab.nodes:
         kubectl(api_lab, node.name, "delete", "namespace", NAME, "--wait=false")
@@ -65,9 +66,8 @@ def run_role(lab: Lab, role: str, **variables: Any) -> None:
         "role": role,
         "target": "control" if role == "control_plane" else "data_plane",
         "kubeblocks_namespace": NAME,
-        "data_plane_service_account": NAME,
-        "data_plane_namespaces": [],
-        "control_plane_cluster_namespaces": [],
+        "kubeblocks_service_account": NAME,
+        "kubeblocks_database_namespaces": [],
     }
     done = run_playbook(lab, "tests/integration/role.yml", "-e", json.dumps(settings | variables))
     assert done.code == 0, done.output
@@ -83,23 +83,13 @@ def credentials(token_lab: Lab, tmp_path: Path) -> Path:
     return tmp_path
 
 
-def update_secret(lab: Lab, data_planes: int = 3) -> dict[str, Any]:
+def update_secret(lab: Lab, data_planes: int = 3, state: str = "present") -> dict[str, Any]:
     """What the role does, with that many data planes in the inventory."""
-    return operator_kubeconfig.run(
-        Module(
-            {
-                "context": "control",
-                "kubeconfig": str(lab.kubeconfig),
-                "request_timeout": 60.0,
-                "contexts": make_contexts(lab)[: 1 + data_planes],
-                "namespace": NAME,
-                "name": "kubeblocks-contexts",
-                "service_account": NAME,
-                "service_account_namespace": NAME,
-                "token_seconds": 3600,
-            }
-        )
-    )
+    options: dict[str, Any] = {"context": "control", "kubeconfig": str(lab.kubeconfig), "request_timeout": 60.0}
+    options |= {"contexts": make_contexts(lab)[: 1 + data_planes], "operator_namespace": NAME, "state": state}
+    result = call_module("operator_contexts", {**options, "service_account": NAME, "token_seconds": 3600})
+    assert "failed" not in result, result["msg"]
+    return result
 
 
 def read_secret(lab: Lab) -> dict[str, str]:
@@ -122,10 +112,18 @@ def run_cron_job(lab: Lab, folder: Path, minutes: int = 25) -> tuple[int, str]:
     ]
     (programs / "kubeconfig").write_text(json.dumps(kubeconfig | {"current-context": "control"}))
     settings = {entry["name"]: entry["value"] for entry in container["env"]} | {"CREDENTIALS": str(folder)}
-    path = f"{programs}:{tools()}:{os.environ['PATH']}"
+    path, temporary = f"{programs}:{tools()}:{os.environ['PATH']}", folder / "tmp"
+    temporary.mkdir(exist_ok=True)
     environment = {"PATH": path, "KUBECONFIG": str(programs / "kubeconfig"), "HOME": "/nonexistent", **settings}
+    # As small as the volume of the Pod.
+    command = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=16m tmpfs "$TMPDIR" && exec "$@"', "sh"]
     done = subprocess.run(
-        container["command"], capture_output=True, text=True, env=environment, timeout=120, check=False
+        [*command, *container["command"]],
+        capture_output=True,
+        text=True,
+        env={**environment, "TMPDIR": str(temporary)},
+        timeout=120,
+        check=False,
     )
     output = done.stdout + done.stderr
     assert "eyJ" not in output
@@ -149,7 +147,7 @@ def test_preflight_and_status_warn_if_tokens_are_not_renewed(token_lab: Lab, cre
         ("token.renewal", "control", WARN),
     }
     options = {"contexts": make_contexts(token_lab), "operator_namespace": NAME, "namespace": NAME, "name": "etcd"}
-    problems = call_module("status_report", options | {"request_timeout": 60})["status_report"]["problems"]
+    problems = call_module("status_info", options | {"request_timeout": 60})["status_report"]["problems"]
     assert "CronJob kubeblocks-token-renewal has not succeeded for 2.0 hours" in " ".join(problems)
     # As in docs/operator-access.md.
     rule = ("--verb=create", "--resource=serviceaccounts/token", f"--resource-name={NAME}")
@@ -215,6 +213,44 @@ def test_unavailable_context_keeps_its_token(
     assert read_secret(token_lab)["token-k8s-2"] == before["token-k8s-2"]
 
 
+@contextmanager
+def endless_answers() -> Iterator[str]:
+    """A stand-in for a hostile API server, because a real one never answers with 20 MB. Yields its address."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            kind = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest"}
+            body = json.dumps({**kind, "status": {"token": 20_000_000 * "x"}}).encode()
+            self.send_response(201)
+            self.send_header("Content-Type", "application/json")
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            with suppress(OSError):
+                self.wfile.write(body)
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}"
+        server.shutdown()
+
+
+def test_one_cluster_does_not_stop_the_renewal_of_others(token_lab: Lab, credentials: Path) -> None:
+    kubeconfig = json.loads(read_secret(token_lab)["kubeconfig"])
+    with endless_answers() as server:
+        kubeconfig["clusters"][0]["cluster"] = {"server": server}
+        (credentials / "kubeconfig").write_text(json.dumps(kubeconfig))
+        code, output = run_cron_job(token_lab, credentials)
+    assert code == 1
+    assert "k8s-1: cannot replace the operator's token" in output
+    assert all(RENEWED.format(context) in output for context in DATA_PLANES[1:]), output
+
+
+def test_cron_job_gets_no_sidecar(token_lab: Lab) -> None:
+    metadata = make_client(token_lab).get(CRON_JOB)["spec"]["jobTemplate"]["spec"]["template"]["metadata"]
+    assert metadata["labels"].get("sidecar.istio.io/inject") == "false"
+    assert all(entries.items() <= metadata[kind].items() for kind, entries in probe_pod.WITHOUT_SIDECAR.items())
+
+
 def test_cron_job_keeps_newer_tokens(token_lab: Lab, credentials: Path) -> None:
     """``site`` has replaced a token after the Pod started."""
     remove = ("--type=json", "-p", '[{"op": "remove", "path": "/data/token-k8s-1"}]')
@@ -241,7 +277,7 @@ def test_site_keeps_newer_tokens(token_lab: Lab, credentials: Path, monkeypatch:
             renewed.update(read_secret(token_lab))
         return read_record(*arguments)
 
-    monkeypatch.setattr(operator_kubeconfig, "read_record", read_after_cron_job)
+    monkeypatch.setattr(operator_secret, "read_record", read_after_cron_job)
     assert update_secret(token_lab)["changed"]
     after = read_secret(token_lab)
     assert {key: after[key] for key in renewed} == renewed
@@ -258,7 +294,7 @@ def test_removed_context_has_no_token(token_lab: Lab, credentials: Path) -> None
 
 def test_removed_context_keeps_its_token_while_the_operator_uses_it(token_lab: Lab, credentials: Path) -> None:
     """Otherwise an operator that restarts in between does not start. The removed context was marked."""
-    before, client, options = read_secret(token_lab), make_client(token_lab), {"context": "control", "namespace": NAME}
+    before, client = read_secret(token_lab), make_client(token_lab)
     chart, values = str(CHARTS / "kubeblocks"), "multiCluster.contexts=k8s-1\\,k8s-2"
     run_helm(token_lab, "install", NAME, chart, "--set-string", f"{values}\\,k8s-3", namespace=NAME)
     marks.write_marks(client, NAME, {name: {"state": "marked", "databases": {}} for name in DATA_PLANES[1:]})
@@ -266,11 +302,11 @@ def test_removed_context_keeps_its_token_while_the_operator_uses_it(token_lab: L
         result = update_secret(token_lab, data_planes=2)
         assert (result["changed"], result["removed_contexts"]) == (False, ["k8s-3"])
         assert read_secret(token_lab) == before
-        unchanged = call_module("removed_contexts", options | {"kubeconfig": str(token_lab.kubeconfig)})
+        unchanged = update_secret(token_lab, data_planes=2, state="pruned")
         assert (unchanged["changed"], unchanged["marks"]) == (False, [])
         run_helm(token_lab, "upgrade", NAME, chart, "--no-hooks", "--set-string", values, namespace=NAME)
         assert read_contexts_to_disable(client, NAME) == ["k8s-2", "k8s-3"]
-        removed = call_module("removed_contexts", options | {"kubeconfig": str(token_lab.kubeconfig)})
+        removed = update_secret(token_lab, data_planes=2, state="pruned")
         assert (removed["marks"], removed["credentials"]) == (["k8s-3"], ["k8s-3"])
         assert [*marks.read_marks(client, NAME)] == ["k8s-2"]
         after = read_secret(token_lab)

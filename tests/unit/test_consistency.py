@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import importlib
 import re
 import subprocess
@@ -11,14 +12,14 @@ from typing import Any
 
 import pytest
 import yaml
-from role_readmes import with_table
+from role_readmes import ROLES, with_table
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS
 from ansible_collections.kubernetes.core.plugins.module_utils.args_common import AUTH_ARG_SPEC
+from helpers.findings import NEVER_ACCEPTED
 
 ROOT = Path(__file__).parents[2]
 COLLECTION = "ansible_collections.kubeblocks.multicluster.plugins"
-ROLES = sorted(path.name for path in (ROOT / "roles").iterdir() if path.is_dir())
 MODULES = sorted(path.stem for path in (ROOT / "plugins" / "modules").glob("*.py"))
 SOURCES = ("plugins", "lab", "roles", "playbooks", "tests")
 MAX_LINES = 400
@@ -60,6 +61,13 @@ def test_names_of_variables_and_entry_points(role: str) -> None:
     if (folder / "vars" / "main.yml").exists():
         assert all(key.startswith(f"__{role}_") for key in read_yaml(folder / "vars" / "main.yml"))
     assert all((folder / "tasks" / f"{name}.yml").exists() for name in read_entry_points(role))
+
+
+def test_shared_variables_are_documented() -> None:
+    """Those of other hosts have no default, because the filter ``contexts`` would not see it."""
+    listed = set(re.findall(r"^\| `(\w+)`", (ROOT / "docs" / "variables.md").read_text(), re.MULTILINE))
+    of_hosts = {"kubeblocks_name", "kubeblocks_server", "kubeblocks_control_plane_is_data_plane"}
+    assert listed == {*read_yaml(ROOT / "roles/common/defaults/main.yml"), *of_hosts}
 
 
 # Modules
@@ -134,216 +142,29 @@ def test_authentication_options_are_those_of_kubernetes_core() -> None:
     assert {"kubeconfig", "context"} <= AUTH_ARG_SPEC.keys()
 
 
-# Tasks that write come after context_identity, which checks that the context leads to the expected cluster
-
-Tasks = list[dict[str, Any]]
-WRITERS = {name for name in MODULES if "._attributes.writes" in (ROOT / "plugins/modules" / f"{name}.py").read_text()}
-PARTS = ("block", "rescue", "always")
-
-
-def is_writer(module: str) -> bool:
-    collection, _, name = module.rpartition(".")
-    is_core = collection in ("kubernetes.core", "") and name.startswith(("k8s", "helm")) and not name.endswith("_info")
-    return name in WRITERS or is_core
-
-
-def get_module(task: dict[str, Any]) -> str:
-    known = ("import_tasks", "include_tasks", "import_role", "include_role", "context_identity")
-    return next((key for key in task if "." in key or key in known or is_writer(key)), "")
+@pytest.mark.parametrize("name", MODULES)
+def test_modules_that_write_have_what_the_check_of_identity_needs(name: str) -> None:
+    """These three also work without a control plane, and check what they write to themselves.
+    tests/integration/test_identity.py tries the others."""
+    spec = importlib.import_module(f"{COLLECTION}.modules.{name}").ARGUMENT_SPEC
+    assert (
+        name.endswith("_info")
+        or name in ("database_backup", "etcd_write_check", "uninstall")
+        or spec.keys() >= AUTH_OPTIONS.keys()
+    )
 
 
-def flatten(tasks: Tasks) -> Iterator[dict[str, Any]]:
-    for task in tasks:
-        yield task
-        for part in PARTS:
-            yield from flatten(task.get(part, []))
-
-
-def get_import(task: dict[str, Any], kind: str) -> Any:
-    """The arguments of an import or include of this kind (tasks or role). None for other tasks."""
-    module = get_module(task)
-    if module.rpartition(".")[2] not in (f"import_{kind}", f"include_{kind}"):
-        return None
-    return task[module]["file"] if kind == "tasks" and isinstance(task[module], dict) else task[module]
-
-
-def find_problem(arguments: Any, identities: set[str]) -> str:
-    """Why the options of a task that writes are wrong. ``identities``: registered results of context_identity."""
-    if not identities:
-        return "there is no context_identity before it"
-    used = set()
-    for option in ("kubeconfig", "context"):
-        value = arguments.get(option) if isinstance(arguments, dict) else None
-        match = re.fullmatch(r"\{\{ (\w+)\.identity\.(\w+) \}\}", str(value))
-        if match is None or match[1] not in identities or match[2] != option:
-            return f"{option} is {value}"
-        used.add(match[1])
-    return "" if len(used) == 1 else "kubeconfig and context come from different identities"
-
-
-def find_problems(files: dict[str, Tasks], entry: str) -> list[str]:
-    """Tasks that write without a checked context, in the order in which they run from this entry point."""
-    identities: set[str] = set()
-    problems: list[str] = []
-
-    def walk(tasks: Tasks, always: bool) -> None:
-        for task in tasks:
-            certain, module = always and "when" not in task, get_module(task)
-            for part in PARTS:
-                walk(task.get(part, []), certain and part == "block")
-            target, before = get_import(task, "tasks"), set(identities)
-            if target is not None and "when" in task and "include" in module:
-                walk(files[target], True)  # the condition of an include is evaluated once for the whole file
-                identities.intersection_update(before)
-            elif target is not None:
-                walk(files[target], certain)
-            elif is_writer(module):
-                problem = find_problem(task[module], identities)
-                problems.extend([f"{task['name']}: {problem}"] if problem else [])
-            if module.rpartition(".")[2] != "context_identity":
-                identities.discard(task.get("register", ""))
-            elif certain:
-                identities.add(task.get("register", "not registered"))
-
-    walk(files[entry], True)
-    return problems
-
-
-def read_task_files(role: str) -> dict[str, Tasks]:
-    folder = ROOT / "roles" / role
-    return {path.name: read_yaml(path) or [] for kind in ("tasks", "handlers") for path in folder.glob(f"{kind}/*.yml")}
-
-
-def read_plays() -> Iterator[tuple[str, Tasks]]:
-    """Name and tasks of each play, with an import_role task for each role."""
-    for path in sorted((ROOT / "playbooks").glob("*.yml")):
-        for play in read_yaml(path):
-            roles = [entry if isinstance(entry, dict) else {"role": entry} for entry in play.get("roles", [])]
-            tasks = [{"import_role": {"name": entry["role"]}} for entry in roles]
-            for part in ("pre_tasks", "tasks", "post_tasks", "handlers"):
-                tasks += play.get(part, [])
-            yield f"{path.name}: {play['name']}", tasks
-
-
-def list_entry_files(role: str) -> set[str]:
-    """Files that a role can start with: its entry points, those in playbooks, and those that no other file imports."""
-    files = read_task_files(role)
-    imported = {get_import(task, "tasks") for tasks in files.values() for task in flatten(tasks)}
-    entries = {f"{name}.yml" for name in read_entry_points(role)} | (files.keys() - imported)
-    for _, tasks in read_plays():
-        for arguments in filter(None, (get_import(task, "role") for task in flatten(tasks))):
-            if arguments["name"].rpartition(".")[2] == role:
-                entries.add(f"{arguments.get('tasks_from', 'main').removesuffix('.yml')}.yml")
-    return entries
-
-
-@pytest.mark.parametrize("role", ROLES)
-def test_roles_check_the_context_before_they_write(role: str) -> None:
-    files = read_task_files(role)
-    problems = {name: find_problems(files, name) for name in list_entry_files(role)}
-    assert problems == {name: [] for name in problems}
-
-
-def test_plays_write_only_in_roles() -> None:
-    for name, tasks in read_plays():
-        assert [task for task in flatten(tasks) if is_writer(get_module(task))] == [], name
-        for arguments in filter(None, (get_import(task, "role") for task in flatten(tasks))):
-            assert arguments["name"].removeprefix("kubeblocks.multicluster.") in ROLES, name
-
-
-def test_list_of_writing_modules() -> None:
-    ours = {"context_record", "crd_bundle", "cluster_role_replica", "helm_release_lock", "operator_kubeconfig"}
-    ours |= {"context_mark", "etcd_cluster", "etcd_services", "mesh_certificates", "mesh_peers"}
-    ours |= {"metallb_configuration", "etcd_leader", "etcd_repair", "etcd_restore", "etcd_settings", "removed_contexts"}
-    ours |= {"lost_control_plane", "cluster_copy", "cluster_takeover", "etcd_version", "deleted_clusters"}
-    assert ours == WRITERS
-    used = {get_module(task) for role in ROLES for tasks in read_task_files(role).values() for task in flatten(tasks)}
-    expected = {f"kubeblocks.multicluster.{name}" for name in ours} | {"kubernetes.core.k8s", "kubernetes.core.helm"}
-    assert {module for module in used if is_writer(module)} == expected
-
-
-CHECK = "{name: check, kubeblocks.multicluster.context_identity: {context: a}, register: checked}"
-OTHER_CHECK = CHECK.replace("checked", "other")
-OPTIONS = "kubeconfig: '{{ checked.identity.kubeconfig }}', context: '{{ checked.identity.context }}'"
-WRITE = f"{{name: write, kubernetes.core.k8s: {{{OPTIONS}}}}}"
-OWN_WRITE = WRITE.replace("kubernetes.core.k8s", "kubeblocks.multicluster.crd_bundle")
-UNCHECKED = "write: there is no context_identity before it"
-# Name → files of a role, expected problems.
-ROLE_FILES: dict[str, tuple[dict[str, str], list[str]]] = {
-    "checked": ({"main.yml": f"[{CHECK}, {WRITE}, {OWN_WRITE}]"}, []),
-    "both in imported files": (
-        {
-            "main.yml": "[{import_tasks: a.yml}, {include_tasks: {file: b.yml}}]",
-            "a.yml": f"[{CHECK}]",
-            "b.yml": f"[{WRITE}]",
-        },
-        [],
-    ),
-    "in a block": ({"main.yml": f"[{{block: [{CHECK}, {WRITE}], always: [{OWN_WRITE}]}}]"}, []),
-    "no writes": ({"main.yml": "[{name: read, kubernetes.core.k8s_info: {context: a}}]"}, []),
-    "not checked": ({"main.yml": f"[{WRITE}]"}, [UNCHECKED]),
-    "not checked, own module": ({"main.yml": f"[{OWN_WRITE}]"}, [UNCHECKED]),
-    "checked too late": ({"main.yml": f"[{WRITE}, {CHECK}]"}, [UNCHECKED]),
-    "checked in another file": ({"main.yml": f"[{WRITE}]", "other.yml": f"[{CHECK}]"}, [UNCHECKED]),
-    "imported file writes before the check": (
-        {"main.yml": f"[{{ansible.builtin.import_tasks: a.yml}}, {CHECK}]", "a.yml": f"[{WRITE}]"},
-        [UNCHECKED],
-    ),
-    "written in a rescue, not checked": ({"main.yml": f"[{{block: [{{name: x}}], rescue: [{WRITE}]}}]"}, [UNCHECKED]),
-    "checked in a rescue": ({"main.yml": f"[{{block: [{{name: x}}], rescue: [{CHECK}]}}, {WRITE}]"}, [UNCHECKED]),
-    "checked with a condition": ({"main.yml": f"[{CHECK[:-1]}, when: x}}, {WRITE}]"}, [UNCHECKED]),
-    "checked in a file that is imported with a condition": (
-        {"main.yml": f"[{{import_tasks: a.yml, when: x}}, {WRITE}]", "a.yml": f"[{CHECK}]"},
-        [UNCHECKED],
-    ),
-    "checked and written in a file that is included with a condition": (
-        {"main.yml": "[{include_tasks: a.yml, when: x}]", "a.yml": f"[{CHECK}, {WRITE}]"},
-        [],
-    ),
-    "checked and written in a file that is imported with a condition": (
-        {"main.yml": "[{import_tasks: a.yml, when: x}]", "a.yml": f"[{CHECK}, {WRITE}]"},
-        [UNCHECKED],
-    ),
-    "checked in a file that is included with a condition": (
-        {"main.yml": f"[{{include_tasks: a.yml, when: x}}, {WRITE}]", "a.yml": f"[{CHECK}]"},
-        [UNCHECKED],
-    ),
-    "checked, not registered": (
-        {"main.yml": f"[{CHECK.replace(', register: checked', '')}, {WRITE}]"},
-        ["write: kubeconfig is {{ checked.identity.kubeconfig }}"],
-    ),
-    "registered variable overwritten": (
-        {"main.yml": f"[{CHECK}, {{name: x, debug: y, register: checked}}, {WRITE}]"},
-        [UNCHECKED],
-    ),
-    "another context": (
-        {"main.yml": f"[{CHECK}, {WRITE.replace('{{ checked.identity.context }}', 'k8s-1')}]"},
-        ["write: context is k8s-1"],
-    ),
-    "another variable": (
-        {"main.yml": f"[{CHECK}, {WRITE.replace('checked.identity.kubeconfig', 'x.identity.kubeconfig')}]"},
-        ["write: kubeconfig is {{ x.identity.kubeconfig }}"],
-    ),
-    "options swapped": (
-        {"main.yml": f"[{CHECK}, {WRITE.replace('identity.context', 'identity.kubeconfig')}]"},
-        ["write: context is {{ checked.identity.kubeconfig }}"],
-    ),
-    "no kubeconfig": ({"main.yml": f"[{CHECK}, {{name: write, k8s: {{context: a}}}}]"}, ["write: kubeconfig is None"]),
-    "options as a string": (
-        {"main.yml": f"[{CHECK}, {{name: write, helm: context=a}}]"},
-        ["write: kubeconfig is None"],
-    ),
-    "two identities": (
-        {"main.yml": f"[{CHECK}, {OTHER_CHECK}, {WRITE.replace('checked.identity.c', 'other.identity.c')}]"},
-        ["write: kubeconfig and context come from different identities"],
-    ),
-}
-
-
-@pytest.mark.parametrize("name", ROLE_FILES)
-def test_find_problems(name: str) -> None:
-    files, expected = ROLE_FILES[name]
-    assert find_problems({name: yaml.safe_load(text) for name, text in files.items()}, "main.yml") == expected
+def test_list_of_fatal_findings() -> None:
+    """Where the class depends on the case, test_documents.py compares it."""
+    ids: dict[str, set[Any]] = {"Finding": set(), "FatalFinding": set()}
+    for path in (ROOT / "plugins").glob("module*/**/*.py"):
+        for node in ast.walk(ast.parse(path.read_text())):
+            if isinstance(node, ast.Call) and (kind := ast.unparse(node.func)) in ids:
+                parts, first = path.relative_to(ROOT / "plugins").with_suffix("").parts, node.args[0]
+                constants = vars(importlib.import_module(".".join([COLLECTION, *parts])))
+                ids[kind].add(first.value if isinstance(first, ast.Constant) else constants.get(ast.unparse(first)))
+    assert ids["FatalFinding"] | {"failover.operation_in_progress"} == NEVER_ACCEPTED
+    assert ids["Finding"] & NEVER_ACCEPTED == set()
 
 
 # Files

@@ -106,7 +106,7 @@ def test_names(name: str) -> None:
 
 
 def record(contexts: list[dict[str, Any]], names: dict[str, str]) -> dict[str, str]:
-    """What the module context_record records."""
+    """What the module operator_contexts records."""
     return {
         names[context["name"]]: "" if names[context["name"]] == context["context"] else context["name"]
         for context in contexts
@@ -169,4 +169,4 @@ def test_modules_with_contexts_know_where_the_record_is() -> None:
         for path in folder.glob("*.py")
     }
     without = {name for name, spec in specs.items() if "contexts" in spec and "operator_namespace" not in spec}
-    assert without == {"context_record", "operator_kubeconfig"}  # their option namespace is that of the operator
+    assert without == set()

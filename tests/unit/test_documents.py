@@ -8,7 +8,7 @@ from pathlib import Path
 from words import find_old_words
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import RISKS, TWO_VOTERS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import NEVER_ACCEPTED
+from helpers.findings import NEVER_ACCEPTED
 from helpers.mutations import load_module
 
 ROOT = Path(__file__).parents[2]
@@ -29,7 +29,9 @@ def find_ids_in_code() -> set[str]:
 
 
 def test_documents_list_all_findings() -> None:
-    documents = "".join((ROOT / "docs" / f"{name}.md").read_text() for name in ("preflight", "clusters", "mesh"))
+    documents = "".join(
+        (ROOT / "docs" / f"{name}.md").read_text() for name in ("preflight-reference", "clusters", "mesh")
+    )
     listed = set(re.findall(rf"`((?:{_PREFIXES})\.[a-z_]+)`", documents))
     expected = find_ids_in_code()
     assert len(expected) > 30
@@ -51,16 +53,16 @@ def test_links_between_documents() -> None:
 
 
 def test_refusals_in_the_document_of_failover() -> None:
-    text = (ROOT / "docs" / "failover.md").read_text()
+    text = (ROOT / "docs" / "failover-reference.md").read_text()
     listed = dict(re.findall(r"^\| `(fail(?:over|back)\.[a-z_]+)` \|.*\| (yes|no) \|$", text, re.MULTILINE))
     never = {name for name in NEVER_ACCEPTED if name.startswith(("failover.", "failback."))}
     assert listed == dict.fromkeys(never, "no") | dict.fromkeys({*RISKS} - {TWO_VOTERS}, "yes")
     tests = Path(__file__).parent / "_failover" / "rules"
-    cases = [
-        case for name in ("mark", "unmark") for case in load_module(str(tests / f"test_{name}.py"), name).CASES.values()
-    ]
-    refused = {finding if isinstance(finding, str) else finding[0] for case in cases for finding in case[-1]}
-    assert refused == {*listed}
+    mark, unmark = (load_module(str(tests / f"test_{name}.py"), name) for name in ("mark", "unmark"))
+    cases = [mark.get_refusals(**case[0]) for case in mark.CASES.values()] + list(
+        map(unmark.get_refusals, unmark.CASES)
+    )
+    assert {(each.id, "yes" if each.acceptable else "no") for case in cases for each in case} == {*listed.items()}
 
 
 def test_words() -> None:

@@ -10,17 +10,20 @@ import pytest
 
 PLUGINS = Path(__file__).parents[2] / "plugins"
 COLLECTION = "ansible_collections.kubeblocks.multicluster.plugins."
+ENGINES = {path.parent.name for path in PLUGINS.glob("module_utils/*/engine.py")}
 # From the lowest layer up. Packages of one layer do not import each other.
 LAYERS: list[set[str]] = [
     {"_report", "_context_names"},
     {"_kube"},
     {"_contexts"},
     {"_module"},
-    {"_kubeblocks"},
-    {"_etcd", "_helm"},
-    {"_health", "_endpoints", "_backup", "_repair"},
+    {"_kubeblocks", "_helm", "_run"},
+    {"_execute", "_run_lock", "_backup"},
+    ENGINES,
+    {"_engines"},
+    {"_health", "_endpoints", "_coordinators"},
     {"_failover", "_cluster_mesh"},
-    {"_preflight", "_restore"},
+    {"_preflight", "_uninstall"},
     {"modules"},
     {"plugin_utils"},
     {"action"},
@@ -31,9 +34,11 @@ CLIENT = PLUGINS / "module_utils" / "_kube" / "client.py"
 
 @cache
 def get_imports(path: Path) -> frozenset[Path]:
-    """The files of this collection that a file imports."""
+    """The files of this collection that a file imports, other than for annotations."""
     imports = set()
-    for node in ast.walk(ast.parse(path.read_text())):
+    body = ast.parse(path.read_text()).body
+    executed = [each for each in body if not (isinstance(each, ast.If) and ast.unparse(each.test) == "TYPE_CHECKING")]
+    for node in (inner for each in executed for inner in ast.walk(each)):
         if not isinstance(node, ast.ImportFrom):
             continue
         module = node.module or ""
@@ -72,3 +77,11 @@ def test_imports_only_from_lower_layers_and_without_cycles(path: Path) -> None:
 @pytest.mark.parametrize("path", [path for path in FILES if "rules" in path.parts], ids=lambda path: path.stem)
 def test_rules_do_not_import_the_client(path: Path) -> None:
     assert CLIENT not in get_all_imports(path)
+
+
+@pytest.mark.parametrize("engine", sorted(ENGINES))
+def test_only_the_list_of_engines_imports_an_engine(engine: str) -> None:
+    """Besides its own package, and the modules with its name."""
+    users = [path for path in FILES if any(engine in target.parts for target in get_imports(path))]
+    general = [path.name for path in users if engine not in path.parts and not path.name.startswith(f"{engine[1:]}_")]
+    assert general == ["_engines.py"]

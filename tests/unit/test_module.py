@@ -9,13 +9,15 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import (
     ClientConfig,
     get_default_kubeconfig,
     make_client_config,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import remember_secrets
 
 HIDDEN = "*** hidden ***"
 # Assembled here, so that secret scanners do not report them.
@@ -89,9 +91,20 @@ def test_api_errors_are_failures() -> None:
     }
 
 
-def test_unexpected_exceptions_are_raised() -> None:
-    with pytest.raises(ZeroDivisionError):
-        execute(make_failing_run(ZeroDivisionError()), Module({}))
+def test_unexpected_exceptions_show_no_secrets() -> None:
+    """A library may put the credential into its message, as http.client does with a header that it refuses."""
+    remember_secrets(["of-an-administrator"])
+    result = execute(make_failing_run(ValueError("Invalid header b'Bearer of-an-administrator\\n'")), Module({}))
+    assert result["failed"] and "ValueError: Invalid header b'Bearer *** hidden ***" in result["msg"]
+    assert "of-an-administrator" not in str(result) and "Traceback" in result["exception"]
+
+
+def test_errors_in_successful_results_show_no_secrets() -> None:
+    """status reports the error of one context, and succeeds."""
+    remember_secrets(["of-an-administrator", "sesame"])
+    run = make_run(contexts={"a": "bad of-an-administrator"}, problems=["bad sesame"], kubeconfig="/sesame/config")
+    expected = {"contexts": {"a": f"bad {HIDDEN}"}, "problems": [f"bad {HIDDEN}"], "kubeconfig": "/sesame/config"}
+    assert execute(run, Module({})) == {"changed": False, **expected}
 
 
 def test_warnings_are_unique_and_kept_in_failures() -> None:

@@ -41,7 +41,7 @@ def test_included_tasks_have_the_tags_of_their_role() -> None:
     includes = 0
     for path in (ROOT / "roles").glob("*/tasks/*.yml"):
         for line, text in enumerate(lines := path.read_text().splitlines()):
-            if "include_tasks:" in text:
+            if "include_tasks:" in text and path.parts[-3] != "common":  # these inherit the tags of an import
                 includes += 1
                 assert f"tags: [{path.parts[-3]}]" in lines[line + 3], path
     assert includes > 5
@@ -95,3 +95,13 @@ def test_parts_of_site(name: str, tmp_path: Path) -> None:
 
 def test_site_without_preflight(tmp_path: Path) -> None:
     assert "site needs the result of preflight" in run(tmp_path, "site", "--skip-tags", "preflight")
+
+
+def test_kubernetes_core_only_gets_verified_clusters() -> None:
+    paths = [path for path in [*ROOT.glob("roles/*/*/*.yml"), *PLAYBOOKS] if "kubernetes.core." in path.read_text()]
+    assert {str(path.relative_to(ROOT)) for path in paths} == {
+        f"roles/common/tasks/{name}.yml" for name in ("helm", "objects")
+    }
+    for path in paths:
+        (given,) = [task | task[key] for task in read_yaml(path) for key in task if key.startswith("kubernetes.core.")]
+        assert all(given[key].endswith(f".identity.{key} }}}}") for key in ("kubeconfig", "context", "environment"))

@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import WARN, Finding
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import (
+    WARN,
+    Finding,
+    remember_secrets,
+    shorten,
+)
 
 
 def test_text_of_a_finding() -> None:
@@ -12,3 +17,10 @@ def test_text_of_a_finding() -> None:
     assert str(finding) == "k8s-1: a token expires today. Then the operator stops. Renew it. [token.expires]"
     question = Finding("token.expires", "k8s-1", "is this intended?", "it expires", "Renew it", severity=WARN)
     assert str(question) == "k8s-1: is this intended? It expires. Renew it. [token.expires]"
+
+
+def test_long_errors_for_tables() -> None:
+    assert shorten("no response") == "no response"
+    assert len(shorten("x" * 500)) == 60
+    remember_secrets([10 * "long-token"])
+    assert shorten(f"bad {10 * 'long-token'}") == "bad *** hidden ***"

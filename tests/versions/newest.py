@@ -8,12 +8,12 @@ import sys
 
 from helpers.playbooks import ROOT, TREE
 from lab.settings import LabError
-from versions.pythons import create_environment, enter
+from versions.pythons import create_environment
 
 # These only compare our own rules, so no version of Ansible can change their results. They take most of the time.
 _OWN_RULES = ["tests/unit/test_mutations.py", "tests/unit/_failover/rules/test_mark_model.py"]
 _UNIT_TESTS = ["pytest", "-q", "tests/unit", *(f"--ignore={path}" for path in _OWN_RULES)]
-PYTHON = "3.13"  # the first version with the newest Ansible; more machines have it than 3.14
+PYTHON = "3.13"  # the oldest version with the newest Ansible
 
 
 def main() -> int:
@@ -29,7 +29,7 @@ def main() -> int:
         "ANSIBLE_COLLECTIONS_PATH": f"{TREE}:{environment.library}",
     }
     for command in (["bash", "tests/sanity.sh"], _UNIT_TESTS):
-        done = subprocess.run([*enter(environment.root), *command], cwd=ROOT, env=settings, check=False)
+        done = subprocess.run(command, cwd=ROOT, env=settings, check=False)
         if done.returncode:
             return done.returncode
     return 0

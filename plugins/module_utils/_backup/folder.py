@@ -25,9 +25,9 @@ class Folder:
 
     def list_sizes(self) -> dict[str, int]:
         """File → its size in bytes. Empty if there is no folder yet."""
-        if not self.path.exists():
-            return {}
         with self.reported("read"):
+            if not self.path.exists():
+                return {}
             return {entry.name: entry.stat().st_size for entry in os.scandir(self.path) if entry.is_file()}
 
     def read(self, name: str) -> bytes:

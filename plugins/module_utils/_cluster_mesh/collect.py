@@ -14,7 +14,7 @@ from .._kube.client import Client
 from .._kube.cluster_info import get_ipv4_addresses, is_ready, read_service_networks
 from .._kube.objects import read_secret
 from .._kube.parallel import query_all
-from .._report import Finding
+from .._report import FatalFinding, Finding
 from .rules.compatibility import check_cas, check_existing_clusters
 from .rules.config import MeshConfig, check_configs, select_members
 from .rules.helm_values import CERTGEN
@@ -51,6 +51,10 @@ def read_cluster_facts(client: Client, *, has_ca_key: bool) -> dict[str, Any]:
     nodes = client.list("/api/v1/nodes")
     infos = [node["status"]["nodeInfo"] for node in nodes]
     daemons = client.list("/apis/apps/v1/daemonsets", metadata_only=True)
+    plugins = {_NETWORK_PLUGINS[name] for body in daemons if (name := body["metadata"]["name"]) in _NETWORK_PLUGINS}
+    cilium = read_cilium(client)
+    if not (plugins or cilium) and any(map(is_ready, nodes)):
+        plugins = {"its nodes are ready without Cilium"}  # whatever its name: many distributions have their own
     return {
         "nodes": len(nodes),
         "node_addresses": get_ipv4_addresses(nodes),
@@ -58,10 +62,8 @@ def read_cluster_facts(client: Client, *, has_ca_key: bool) -> dict[str, Any]:
         "kernels": sorted({info["kernelVersion"] for info in infos} - {""}),
         "architectures": sorted({info["architecture"] for info in infos} - {""}),
         **read_service_networks(client),
-        "cni": sorted(
-            {_NETWORK_PLUGINS[name] for body in daemons if (name := body["metadata"]["name"]) in _NETWORK_PLUGINS}
-        ),
-        "cilium": read_cilium(client),
+        "cni": sorted(plugins),
+        "cilium": cilium,
         "node_ports": _read_node_ports(client),
         "authority": _read_ca(client, has_key=has_ca_key),
     }
@@ -191,7 +193,7 @@ def is_managed(context: Mapping[str, Any]) -> bool:
 
 def _check_unreachable(clusters: ClusterFacts) -> list[Finding]:
     return [
-        Finding(
+        FatalFinding(
             "mesh.unreachable",
             name,
             f"it cannot be queried: {entry['problem'].rstrip('.')}",

@@ -15,6 +15,7 @@ from .._kubeblocks.context_record import read_record
 from .._kubeblocks.marks import get_active_marks, read_marks
 from .._kubeblocks.restores import find_given_up, list_old_members, read_restores
 from .._kubeblocks.rules.marks import STATE_MARKING
+from .._kubeblocks.rules.members import has_ended
 
 
 def find_disconnected(
@@ -29,12 +30,12 @@ def find_disconnected(
     If only the API server was down, the members still vote and need the network, so the cluster stays connected. A
     cluster that has returned must be the one that was marked; its members must catch up before the mark can be removed.
     Marked clusters with members that were given up in a restore count as dead too, because a person has confirmed it.
-    When they return, they stay disconnected until the old data of these members was set aside: clients would reach two
-    etcds.
+    When they return, they stay disconnected while such a member has a Pod with old data: clients would reach two etcds.
+    Without a Pod it responds to nobody, and the operator only creates one after the mark is removed.
     ``members``: inventory names of the mesh's members. ``assume_dead``: contexts to treat as marked and dead.
     """
     marks, restores = read_marks(control_plane, namespace), read_restores(control_plane, namespace)
-    given_up, with_old_data = find_given_up(restores), {*list_old_members(restores).values()}
+    given_up, old_members = find_given_up(restores), list_old_members(restores)
     # The verdict of an interrupted failover is old: the cluster may have recovered.
     found_dead = {
         context for context, entry in marks.items() if entry.get("verdict") == DEAD and entry["state"] != STATE_MARKING
@@ -48,8 +49,17 @@ def find_disconnected(
         context = contexts[name]["context"]
         return (marks.get(context, {}).get("identity") or record.get(context) or {}).get("uid")
 
-    uids = query_with_retry(dead_members, lambda name: read_cluster_uid(contexts.client(name)), 2 * contexts.timeout)
-    returned = [
-        name for name, uid in uids.items() if uid == known(name) and contexts[name]["context"] not in with_old_data
-    ]
+    def has_returned(name: str) -> bool:
+        client = contexts.client(name)
+        pods = [member for member, context in old_members.items() if context == contexts[name]["context"]]
+        return read_cluster_uid(client) == known(name) and not any(_has_pod(client, *member) for member in pods)
+
+    answers = query_with_retry(dead_members, has_returned, 2 * contexts.timeout)
+    returned = [name for name, is_back in answers.items() if is_back]
     return [name for name in dead_members if name not in returned], returned
+
+
+def _has_pod(client: Client, database: str, pod: str) -> bool:
+    """``database``: its key in the record of restores."""
+    body = client.get(f"/api/v1/namespaces/{database.partition('/')[0]}/pods/{pod}")
+    return body is not None and not has_ended(body)

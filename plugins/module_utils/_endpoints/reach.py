@@ -1,17 +1,17 @@
 # Private to this collection.
-"""Tests from where the client addresses of an etcd are reachable, and how fast: from this host, from members' Pods, and
-from probe Pods."""
+"""Tests from where the client addresses of a database are reachable, and how fast: from this host, from members' Pods,
+and from probe Pods."""
 
 from __future__ import annotations
 
 import datetime
-import json
 import socket
 import ssl
 import statistics
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from .._contexts import Contexts
@@ -21,12 +21,14 @@ from .._kube.networks import format_host_port
 from .._kube.parallel import query_all
 from .._kube.probe_pod import (
     CONNECT_COMMAND,
+    CONNECT_SCRIPT,
     ProbeError,
     ProbePod,
     make_connect_environment,
     parse_connect_times,
     run_probe,
 )
+from .._kubeblocks.rules.engine import Engine, Target, Times
 from .._kubeblocks.rules.pod_settings import PodSettings, adapt_pod_settings
 from .._module import Module
 from .rules import addresses as rules
@@ -91,8 +93,7 @@ def _probe_from_cluster(
     running = [sample["pod"] for sample in cluster.get("samples", []) if not sample["error"]]
     try:
         if running:
-            where = (params["namespace"], running[0], params["container"])
-            return "member", "", _probe_from_member(client, *where, targets)
+            return "member", "", _probe_from_member(cluster["engine"], client, params["namespace"], running[0], targets)
         reason = _find_reason_for_no_pod(module, cluster, record.get(client.context, {}))
         if reason:
             return "not_checked", reason, {}
@@ -112,8 +113,6 @@ def _find_reason_for_no_pod(module: Module, cluster: Mapping[str, Any], recorded
     return "" if recorded.get("uid") == cluster["uid"] else "the context may lead to another cluster than recorded"
 
 
-Target = Mapping[str, Any]  # an address with host, port and scheme
-Times = dict[str, "float | None"]  # address → milliseconds, None if it was not reached
 _ATTEMPTS = 3
 _PLAIN, _TLS = "plain", "tls"
 
@@ -167,59 +166,30 @@ def _describe_expiry(certificate: bytes) -> str:
     return f", {(end - datetime.datetime.now(datetime.UTC)).days} days left"
 
 
-def _probe_from_member(client: Client, namespace: str, pod: str, container: str, targets: Sequence[Target]) -> Times:
-    """A linearizable read through each address with etcdctl in a member's Pod. Raises ApiError."""
-    urls = [f"{target['scheme']}://{format_host_port(target)}" for target in targets]
-    command = ["etcdctl", "--dial-timeout=1s", "--command-timeout=1500ms", f"--endpoints={','.join(urls)}"]
-    arguments = [*command, "endpoint", "health", "-w", "json"]
-    # etcdctl fails if one address does not respond, but its output has the results of the others.
-    return parse_endpoint_health(client.execute(namespace, pod, container, arguments, 4.0)[1], targets)
-
-
-def parse_endpoint_health(output: str, targets: Sequence[Target]) -> Times:
-    """Parses the output of ``etcdctl endpoint health -w json``, which may contain other lines."""
-    entries: list[dict[str, Any]] = []
-    for line in output.splitlines():
-        with suppress(ValueError):
-            parsed = json.loads(line)
-            entries = parsed if isinstance(parsed, list) else entries
-    times = {entry["endpoint"]: _parse_duration(entry["took"]) for entry in entries if _is_healthy(entry)}
-    return {
-        format_host_port(target): times.get(f"{target['scheme']}://{format_host_port(target)}") for target in targets
-    }
-
-
-def _is_healthy(entry: Mapping[str, Any]) -> bool:
-    """A full database counts as healthy: it can be read, and clients must reach it to free space. So does an etcd that
-    requires a user, because it refuses this read only after the quorum has answered."""
-    error = str(entry.get("error", ""))
-    return bool(entry.get("took")) and (bool(entry.get("health")) or error.endswith(("NOSPACE", "user name is empty")))
-
-
-_UNITS = {"ns": 1e-6, "µs": 1e-3, "us": 1e-3, "ms": 1.0, "s": 1000.0}
-
-
-def _parse_duration(text: str) -> float:
-    """Milliseconds of a duration as Go prints it, below one minute."""
-    number = text.rstrip("nµums")
-    return float(number) * _UNITS[text[len(number) :]]
-
-
 def _probe_from_pod(client: Client, probe: ProbePod, targets: Sequence[Target], timeout: float) -> Times:
     """Times from a short-lived Pod in a cluster without members. Raises ProbeError or ApiError."""
-    numbered = {str(number): target for number, target in enumerate(targets)}
-    addresses = {number: (str(target["host"]), int(target["port"])) for number, target in numbered.items()}
-    pod = ProbePod(
-        probe.namespace,
-        probe.image,
-        ["bash", "-c", CONNECT_COMMAND],
-        make_connect_environment(addresses, tries=_ATTEMPTS, limit=1),
-        probe.settings,
-    )
-    times = parse_connect_times(run_probe(client, pod, timeout), list(numbered))
+    pod = replace(probe, command=["bash", "-c", CONNECT_COMMAND], environment=_make_environment(targets))
+    return _parse_times(run_probe(client, pod, timeout), targets)
+
+
+def _probe_from_member(engine: Engine, client: Client, namespace: str, pod: str, targets: Sequence[Target]) -> Times:
+    """Raises ApiError."""
+    if times := engine.time_addresses(client, namespace, pod, targets):
+        return times
+    command = ["env", *map("=".join, _make_environment(targets).items()), "bash", "-c", CONNECT_SCRIPT]
+    return _parse_times(client.execute(namespace, pod, engine.name, command, 4.0)[1], targets)
+
+
+def _make_environment(targets: Sequence[Target]) -> dict[str, str]:
+    addresses = {str(number): (str(target["host"]), int(target["port"])) for number, target in enumerate(targets)}
+    return make_connect_environment(addresses, tries=_ATTEMPTS, limit=1)
+
+
+def _parse_times(output: str, targets: Sequence[Target]) -> Times:
+    times = parse_connect_times(output, [str(number) for number in range(len(targets))]).values()
     return {
-        format_host_port(target): statistics.median(times[number]) if times[number] else None
-        for number, target in numbered.items()
+        format_host_port(target): statistics.median(own) if own else None
+        for target, own in zip(targets, times, strict=True)
     }
 
 

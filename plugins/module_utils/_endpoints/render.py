@@ -1,386 +1,84 @@
 # Private to this collection.
-"""Renders the endpoints of an etcd for a shell, HAProxy, Envoy, a DNS server and Kubernetes. Pure functions.
-
-An endpoint is a dictionary: ``member`` (name of the Pod), ``context``, ``host`` (address or DNS name), ``port``,
-``scheme`` (http or https), ``leader`` and ``reached``. The leader comes first; members in disabled contexts are left
-out. Each format describes what it does with an endpoint that was not reached.
-"""
+"""Makes the files for clients, unless they would lead nowhere."""
 
 from __future__ import annotations
 
-import ipaddress
-import itertools
-import json
 import re
-import shlex
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
-from string import Template
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
-Endpoint = Mapping[str, Any]
+from .._kube.errors import ModuleError
+from .._kubeblocks.rules.engine import Engine, Render, RenderSettings
+from .rules import addresses as rules
 
-NOT_REACHED = "not reachable when this was written"
-LEADER = "the leader when this was written"
-MANAGED_BY = "kubeblocks.multicluster"
-_PORT = 2379
-# Returns 200 after a linearizable read. A full database counts as healthy, because all members have that alarm at once,
-# and clients must reach them to free space.
-_HEALTH = "/health?exclude=NOSPACE"
+_SERIAL = re.compile(r"^@ IN SOA \S+ \S+ (\d+) ", re.MULTILINE)
 
 
-@dataclass(frozen=True)
-class RenderSettings:
-    """Names of the etcd: Cluster, namespace and DNS zone (``serial``: of its SOA record), and the address on which a
-    proxy listens."""
-
-    name: str
-    namespace: str
-    zone: str
-    serial: int
-    bind: str = f"127.0.0.1:{_PORT}"
-
-
-def render_env(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """Variables for etcdctl. Endpoints that were not reached come last, because etcdctl tries them in order."""
-    ordered = sorted(endpoints, key=lambda endpoint: not endpoint["reached"])
-    lines = [
-        f"# Client endpoints of etcd {_get_title(settings)}, the leader first. For a shell (. FILE) and for systemd",
-        "# (EnvironmentFile=FILE).",
-    ]
-    if _uses_tls(endpoints):
-        lines.append("# Set ETCDCTL_CACERT too, and ETCDCTL_CERT and ETCDCTL_KEY if clients need a certificate.")
-    lines += [
-        f"# {_get_member_label(endpoint)} ({_make_url(endpoint)}): {NOT_REACHED}."
-        for endpoint in ordered
-        if not endpoint["reached"]
-    ]
-    urls = ",".join(_make_url(endpoint) for endpoint in ordered)
-    # systemd ignores the line without "=".
-    return _join_lines([*lines, f"ETCDCTL_ENDPOINTS={shlex.quote(urls)}", "export ETCDCTL_ENDPOINTS"])
-
-
-def render_haproxy(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """A complete section for HAProxy. Endpoints that were not reached are included, because its health checks notice
-    when they return."""
-    title = _make_haproxy_name(f"{settings.namespace}-{settings.name}")
-    has_names = any(not _get_ip_version(endpoint["host"]) for endpoint in endpoints)
-    lines = [
-        f"# etcd {_get_title(settings)} for HAProxy 2.6 or newer. Use it alone (haproxy -f FILE), or after your own",
-        "# configuration (haproxy -f /etc/haproxy/haproxy.cfg -f FILE). It needs no global section and no defaults.",
-        *([f"resolvers {title}", _HAPROXY_DNS] if has_names else []),
-        f"listen {title}",
-        f"    bind {settings.bind}",
-        _HAPROXY,
-        *([_HAPROXY_TLS] if _uses_tls(endpoints) else []),
-    ]
-    for endpoint, server in zip(endpoints, _make_unique(map(_make_server_name, endpoints)), strict=True):
-        parameters = ["server", server, _format_host_port(endpoint), "check"]
-        parameters += ["check-ssl", "verify", "none"] if endpoint["scheme"] == "https" else []
-        parameters += [] if _get_ip_version(endpoint["host"]) else ["resolvers", title, "init-addr", "last,libc,none"]
-        lines += [f"    # {note}" for note in _make_notes(endpoint)]
-        lines.append(f"    {' '.join(parameters)}")
-    return _join_lines(lines)
-
-
-_HAPROXY = f"""\
-    mode tcp
-    option tcplog
-    # Connections are long, so they are counted. No server is a backup: leaders change, and followers respond too, and
-    # forward writes to the leader.
-    balance leastconn
-    # 200 after a linearizable read. A full database does not fail the check: then all members are full, and clients
-    # must reach them to free space.
-    option httpchk
-    http-check send meth GET uri {_HEALTH}
-    http-check expect status 200
-    # After two failed checks a member's connections are closed. One check may take as long as an election.
-    timeout check 2s
-    default-server inter 1s fastinter 500ms fall 2 rise 2 on-marked-down shutdown-sessions
-    timeout connect 1s
-    retries 3
-    option redispatch 1
-    # A watch may be idle for long. TCP keepalive detects dead peers.
-    timeout client 24h
-    timeout server 24h
-    timeout tunnel 24h
-    option tcpka"""
-_HAPROXY_DNS = """\
-    parse-resolv-conf
-    # If a name cannot be resolved, its last address is kept. The checks show whether it works.
-    hold nx 20d
-    hold other 20d
-    hold refused 20d
-    hold timeout 20d
-"""
-_HAPROXY_TLS = """\
-    # TLS here is only for the checks: clients connect to etcd with their own TLS. To verify etcd in the checks, add
-    # verify required ca-file FILE. If etcd requires client certificates, add crt FILE."""
-
-
-def render_envoy(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """Static resources for Envoy. Endpoints that were not reached are included, because its health checks notice when
-    they return."""
-    title = f"{settings.namespace}-{settings.name}"
-    host, port = settings.bind.rsplit(":", 1)
-    host = "0.0.0.0" if host in ("", "*") else host.strip("[]")  # noqa: S104 - what the user wrote
-    kind = "STATIC" if all(_get_ip_version(endpoint["host"]) for endpoint in endpoints) else "STRICT_DNS"
-    values = {
-        "title": _get_title(settings),
-        "name": _quote(title),
-        "host": _quote(host),
-        "port": int(port),
-        "kind": kind,
-    }
-    lines = [_ENVOY.substitute(values, health=_HEALTH), *([_ENVOY_TLS] if _uses_tls(endpoints) else [])]
-    lines += ["    load_assignment:", f"      cluster_name: {_quote(title)}", "      endpoints:"]
-    lines.append(f"      - lb_endpoints:{'' if endpoints else ' []'}")
-    for endpoint in endpoints:
-        socket = f"{{address: {_quote(endpoint['host'])}, port_value: {endpoint['port']}}}"
-        lines += [f"        # {_get_member_label(endpoint)}", *(f"        # {note}" for note in _make_notes(endpoint))]
-        lines.append(f"        - endpoint: {{address: {{socket_address: {socket}}}}}")
-    return _join_lines(lines)
-
-
-_ENVOY = Template("""\
-# etcd $title for Envoy. Use it alone (envoy -c FILE), or add it to your own static_resources.
-static_resources:
-  listeners:
-  - name: $name
-    address: {socket_address: {address: $host, port_value: $port}}
-    filter_chains:
-    - filters:
-      - name: envoy.filters.network.tcp_proxy
-        typed_config:
-          "@type": type.googleapis.com/envoy.extensions.filters.network.tcp_proxy.v3.TcpProxy
-          stat_prefix: $name
-          cluster: $name
-          max_connect_attempts: 3
-          # A watch may be idle for long. TCP keepalive detects dead members.
-          idle_timeout: 0s
-  clusters:
-  - name: $name
-    type: $kind
-    connect_timeout: 1s
-    upstream_connection_options: {tcp_keepalive: {keepalive_time: 30, keepalive_interval: 10}}
-    # Followers respond too, and forward writes to the leader.
-    lb_policy: LEAST_REQUEST
-    # Never use members that fail the checks, however few are left.
-    common_lb_config: {healthy_panic_threshold: {value: 0}}
-    close_connections_on_host_health_failure: true
-    health_checks:
-    # A member is removed after two failed checks. One check may take as long as an election, during which etcd
-    # returns 503.
-    - timeout: 2s
-      interval: 1s
-      no_traffic_interval: 1s
-      unhealthy_threshold: 2
-      healthy_threshold: 2
-      http_health_check:
-        path: $health
-        retriable_statuses: [{start: 503, end: 504}]""")
-# Clients connect to etcd with their own TLS, so the proxy forwards plain TCP. Only the checks use this transport.
-_ENVOY_TLS = """\
-      transport_socket_match_criteria: {check: tls}
-    transport_socket_matches:
-    # Only for the checks. To verify etcd in them, add a validation_context with trusted_ca.
-    - name: check
-      match: {check: tls}
-      transport_socket:
-        name: envoy.transport_sockets.tls
-        typed_config:
-          "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext"""
-
-
-def render_dns(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """A DNS zone. Endpoints that were not reached are left out, because DNS has no health checks."""
-    reached = [endpoint for endpoint in endpoints if endpoint["reached"]]
-    labels = _make_unique(_make_label(settings, endpoint) for endpoint in reached)
-    lines = [
-        f"; Client endpoints of etcd {_get_title(settings)}. The name etcd has the addresses of all.",
-        "; The SRV records also have the ports. If this zone is delegated, replace localhost. by your name server.",
-        *(
-            f"; Left out: {_get_member_label(endpoint)} ({_format_host_port(endpoint)}), {NOT_REACHED}."
-            for endpoint in endpoints
-            if not endpoint["reached"]
-        ),
-        f"$ORIGIN {settings.zone.rstrip('.')}.",
-        "$TTL 30",
-        f"@ IN SOA localhost. hostmaster {settings.serial} 300 60 86400 30",
-        "@ IN NS localhost.",
-    ]
-    for label, endpoint in zip(labels, reached, strict=True):
-        lines.append(f"{label} IN {_make_record(endpoint)} ; {_get_member_label(endpoint)}, port {endpoint['port']}")
-    lines += _make_shared_records(reached)
-    lines += [_make_srv_record(label, endpoint) for label, endpoint in zip(labels, reached, strict=True)]
-    return _join_lines(lines)
-
-
-def _make_shared_records(reached: Sequence[Endpoint]) -> list[str]:
-    """Records of the name ``etcd`` for all members: every address. A CNAME cannot be combined with other records."""
-    records = dict.fromkeys(_make_record(endpoint) for endpoint in reached)
-    addresses = [record for record in records if not record.startswith("CNAME")]
-    used = addresses or list(records)[:1]
-    unused = [record for record in records if record not in used]
-    return [f"; Not added to the name etcd, because a CNAME excludes other records: {record}" for record in unused] + [
-        f"etcd IN {record}" for record in used
-    ]
-
-
-def _make_record(endpoint: Endpoint) -> str:
-    return {4: "A {}", 6: "AAAA {}", 0: "CNAME {}."}[_get_ip_version(endpoint["host"])].format(
-        endpoint["host"].rstrip(".")
-    )
-
-
-def _make_srv_record(label: str, endpoint: Endpoint) -> str:
-    """The SRV record of an endpoint. Its target must not be an alias."""
-    service = "_etcd-client-ssl" if endpoint["scheme"] == "https" else "_etcd-client"
-    priority = 0 if endpoint["leader"] else 10
-    target = label if _get_ip_version(endpoint["host"]) else f"{endpoint['host'].rstrip('.')}."
-    return f"{service}._tcp IN SRV {priority} 1 {endpoint['port']} {target}"
-
-
-def _make_label(settings: RenderSettings, endpoint: Endpoint) -> str:
-    text = f"{endpoint['member'].removeprefix(f'{settings.name}-')}-{endpoint['context']}".lower()
-    return re.sub(r"[^a-z0-9]+", "-", text)[:60].strip("-")
-
-
-def render_kubernetes(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """A Service and its EndpointSlices. Endpoints that were not reached are not ready, since nothing checks them
-    later."""
-    fitting = [endpoint for endpoint in endpoints if _fits_endpoint_slice(endpoint["host"])]
-    others = [endpoint for endpoint in endpoints if endpoint not in fitting]
-    lines = [
-        f"# etcd {_get_title(settings)} as a Service of another cluster, with a slice for each port and",
-        "# address family. Delete slices of an earlier file that are not in this one.",
-        *(
-            f"# Left out, because a slice cannot contain it: "
-            f"{', '.join([_get_member_label(endpoint), _format_host_port(endpoint), *_make_notes(endpoint)])}"
-            for endpoint in others
-        ),
-        _SERVICE.substitute(name=_quote(settings.name), namespace=_quote(settings.namespace), port=_PORT),
-    ]
-    groups: dict[tuple[int, int], list[Endpoint]] = {}
-    for endpoint in fitting:
-        groups.setdefault((_get_ip_version(endpoint["host"]), endpoint["port"]), []).append(endpoint)
-    for (family, port), members in groups.items():
-        lines += _render_slice(settings, family, port, members)
-    return _join_lines(lines)
-
-
-_SERVICE = Template("""\
-apiVersion: v1
-kind: Service
-metadata:
-  name: $name
-  namespace: $namespace
-spec:
-  # No selector: the slices are written here, not by Kubernetes.
-  ipFamilyPolicy: PreferDualStack
-  ports:
-  - {name: client, port: $port, protocol: TCP}""")
-_SLICE = Template("""\
----
-apiVersion: discovery.k8s.io/v1
-kind: EndpointSlice
-metadata:
-  name: $slice
-  namespace: $namespace
-  labels:
-    kubernetes.io/service-name: $name
-    endpointslice.kubernetes.io/managed-by: $owner
-addressType: IPv$family
-ports:
-- {name: client, port: $port, protocol: TCP}
-endpoints:""")
-
-
-def _render_slice(settings: RenderSettings, family: int, port: int, members: Sequence[Endpoint]) -> list[str]:
-    values = {"name": _quote(settings.name), "namespace": _quote(settings.namespace), "owner": MANAGED_BY}
-    title = _quote(f"{settings.name}-ipv{family}-{port}")
-    lines = [_SLICE.substitute(values, slice=title, family=family, port=port)]
-    for endpoint in members:
-        ready = "true" if endpoint["reached"] else "false"
-        lines += [f"# {_get_member_label(endpoint)}", *(f"# {note}" for note in _make_notes(endpoint))]
-        lines.append(f"- {{addresses: [{_quote(endpoint['host'])}], conditions: {{ready: {ready}}}}}")
-    return lines
-
-
-def _fits_endpoint_slice(host: str) -> bool:
-    """Whether the API server accepts the host in an EndpointSlice: an address that is valid in every cluster."""
-    if not _get_ip_version(host):
-        return False
-    address = ipaddress.ip_address(host)
-    return not (address.is_loopback or address.is_link_local or address.is_multicast or address.is_unspecified)
-
-
-def _get_ip_version(host: str) -> int:
-    """4 or 6, and 0 for a DNS name."""
-    try:
-        return ipaddress.ip_address(host).version
-    except ValueError:
-        return 0
-
-
-def _format_host_port(endpoint: Endpoint) -> str:
-    host = endpoint["host"]
-    return f"[{host}]:{endpoint['port']}" if _get_ip_version(host) == 6 else f"{host}:{endpoint['port']}"
-
-
-def _make_url(endpoint: Endpoint) -> str:
-    return f"{endpoint['scheme']}://{_format_host_port(endpoint)}"
-
-
-def _uses_tls(endpoints: Sequence[Endpoint]) -> bool:
-    return any(endpoint["scheme"] == "https" for endpoint in endpoints)
-
-
-def _get_title(settings: RenderSettings) -> str:
-    return f"{settings.namespace}/{settings.name}"
-
-
-def _get_member_label(endpoint: Endpoint) -> str:
-    return " ".join(f"{endpoint['context']} {endpoint['member']}".split())
-
-
-def _make_notes(endpoint: Endpoint) -> list[str]:
-    return ([LEADER] if endpoint["leader"] else []) + ([] if endpoint["reached"] else [NOT_REACHED])
-
-
-def _make_server_name(endpoint: Endpoint) -> str:
-    return _make_haproxy_name(f"{endpoint['context']}.{endpoint['member']}")
-
-
-def _make_haproxy_name(text: str) -> str:
-    """A valid name for HAProxy. Names of contexts may have any character."""
-    return re.sub(r"[^\w.:-]", "-", text, flags=re.ASCII)
-
-
-def _quote(text: str) -> str:
-    """A quoted string for YAML."""
-    return json.dumps(text)
-
-
-def _make_unique(texts: Iterable[str]) -> list[str]:
-    """The texts in order, with a number appended to repeated ones."""
-    unique: list[str] = []
-    for text in texts:
-        numbered = (f"{text}-{number}" for number in itertools.count(2))
-        unique.append(
-            text if text not in unique else next(candidate for candidate in numbered if candidate not in unique)
+def render_formats(
+    engine: Engine,
+    params: Mapping[str, Any],
+    endpoints: Sequence[Mapping[str, Any]],
+    result: Mapping[str, Any],
+    unanswered: Sequence[str] = (),
+) -> dict[str, str]:
+    """Configuration for clients. Raises ModuleError if it would lead nowhere, or if addresses are unknown, so that
+    clients keep what they have. ``unanswered``: contexts that did not respond and are not marked."""
+    if not params["render"]:
+        return {}
+    problem = _find_render_problem(params, endpoints, unanswered)
+    if unknown := [kind for kind in params["render"] if kind not in engine.formats]:
+        problem = f"{engine.name} has no format {', '.join(unknown)}. Remove it from endpoints_render."
+    if problem:
+        raise ModuleError(
+            f"cannot render the endpoints of {params['namespace']}/{params['name']}: {problem} Files that were "
+            "rendered before are unchanged.",
+            **result,
         )
-    return unique
+    settings = make_render_settings(params)
+    rendered = {kind: engine.formats[kind](endpoints, settings) for kind in params["render"]}
+    if "dns" in rendered:
+        earlier = Path(params["zone_file"]) if params["zone_file"] else None
+        text = earlier.read_text() if earlier and earlier.exists() else ""
+        rendered["dns"] = render_zone(engine.formats["dns"], text, endpoints, settings)
+    return rendered
 
 
-def _join_lines(lines: Iterable[str]) -> str:
-    return "".join(f"{line}\n" for line in lines)
+def make_render_settings(params: Mapping[str, Any]) -> RenderSettings:
+    return RenderSettings(params["name"], params["namespace"], params["zone"], int(time.time()), params["bind"])
 
 
-FORMATS: dict[str, Callable[[Sequence[Endpoint], RenderSettings], str]] = {
-    "env": render_env,
-    "haproxy": render_haproxy,
-    "envoy": render_envoy,
-    "dns": render_dns,
-    "kubernetes": render_kubernetes,
-}
+def _find_render_problem(
+    params: Mapping[str, Any], endpoints: Sequence[Mapping[str, Any]], unanswered: Sequence[str]
+) -> str:
+    """Why the endpoints cannot be rendered, and what to do. Empty if they can."""
+    vantages = [rules.HOST, *(context["context"] for context in params["contexts"])]
+    if params["vantage"] and params["vantage"] not in vantages:
+        return f"vantage {params['vantage']!r} does not exist. Use one of {', '.join(vantages)}."
+    if not params["bind"].rpartition(":")[2].isdigit():
+        return f"bind is {params['bind']!r}, without a port. Set it to host:port."
+    if unanswered:
+        return (
+            f"{', '.join(unanswered)} did not respond in time, so addresses may be missing. Run again, or increase "
+            "endpoints_deadline. If a data plane is dead, mark it with failover first."
+        )
+    if not endpoints:
+        return "no member has an address. See problems in the result, and run again when a member is reachable."
+    if not any(endpoint["reached"] for endpoint in endpoints):
+        return (
+            f"no member is reachable from {params['vantage'] or 'any vantage'}. See vantages and problems in the "
+            "result."
+        )
+    return ""
+
+
+def render_zone(render: Render, earlier: str, endpoints: Sequence[Mapping[str, Any]], settings: RenderSettings) -> str:
+    """The zone file. Keeps the serial of the earlier one if nothing else differs, and increases it otherwise."""
+    match = _SERIAL.search(earlier)
+    if match is None:
+        return render(endpoints, settings)
+    unchanged = render(endpoints, replace(settings, serial=int(match[1])))
+    increased = replace(settings, serial=max(settings.serial, int(match[1]) + 1))
+    return unchanged if unchanged == earlier else render(endpoints, increased)

@@ -6,14 +6,31 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError, get_reason
 from .._kube.parallel import query_all
 from .._kube.probe_pod import CONNECT_SCRIPT, make_connect_environment, parse_connect_times
+from .._kubeblocks.rules.agreement import choose_version, list_versions
+from .._module import Module
+from .._run_lock import hold_lock
 from .rules.configuration import get_config_map_name
-from .rules.settings import change_settings, get_round_trip, read_settings
-from .running import RunningEtcd
+from .rules.settings import (
+    EACH_WRITE,
+    QUOTA,
+    SNAPSHOTS,
+    RequestedSettings,
+    change_settings,
+    choose_settings,
+    find_invalid_settings,
+    find_tight_quota,
+    find_unusable_quota,
+    get_round_trip,
+    read_settings,
+    repair_snapshots,
+)
+from .running import RunningEtcd, find_etcd
 from .volume import read_sizes
 
 _FILE = "etcd.conf"
@@ -93,6 +110,11 @@ class ConfiguredEtcd(RunningEtcd):
         for client, path, text in self.find_old_copies(settings, copies_only=copies_only):
             client.patch(path, {"data": {_FILE: change_settings(text, settings)}})
 
+    def find_interrupted_update(self) -> dict[str, str]:
+        """The settings without the temporary value that a killed update has left in a copy. Empty if there is none."""
+        is_interrupted = any(settings[SNAPSHOTS] == EACH_WRITE for settings in self._read_copies().values())
+        return self.read_common_settings() if is_interrupted else {}
+
     def restart(self, settings: Mapping[str, str], timeout: float) -> list[str]:
         """Restart the members that need it, one after the other, and return them. Raises ApiError, and ModuleError if
         one does not come back."""
@@ -112,10 +134,25 @@ class ConfiguredEtcd(RunningEtcd):
             restarted.append(name)
         return restarted
 
-    def read_copy(self) -> str:
-        """The configuration from which a member gets its own."""
-        client = next(iter(self.clients.values()))
-        return str(client.get(self._copy_path, missing_ok=False)["data"][_FILE])
+    def read_common_settings(self) -> dict[str, str]:
+        """The settings that most data planes have, without the temporary value of an update. Raises ModuleError if
+        there are none, because they will be written to all."""
+        versions = list_versions({context: repair_snapshots(each) for context, each in self._read_copies().items()})
+        common = versions[0] if len(versions) == 1 else choose_version(versions, len(self.clients), ())
+        if common is None:
+            lines = "".join(f"\n  {', '.join(version.contexts)}: {version.content}" for version in versions)
+            raise ModuleError(
+                f"{self.database.key}: cannot change its settings, because its data planes have different ones. Make "
+                f"them equal in ConfigMap {self.database.workload}-config:{lines}"
+            )
+        return dict(common.content)
+
+    def _read_copies(self) -> dict[str, dict[str, str]]:
+        """Context → the settings from which its members get theirs."""
+        return {
+            context: read_settings(client.get(self._copy_path, missing_ok=False)["data"][_FILE])
+            for context, client in self.clients.items()
+        }
 
     @property
     def _copy_path(self) -> str:
@@ -141,3 +178,58 @@ class ConfiguredEtcd(RunningEtcd):
         except ApiError as problem:
             return [problem.reason]
         return self.find_problems() if is_new else ["it has not restarted yet"]
+
+
+def apply_settings(module: Module) -> dict[str, Any]:
+    """Change what does not fit. Raises ModuleError if etcd would not start with the requested settings."""
+    etcd, obstacle = find_etcd(module, ConfiguredEtcd)
+    source = etcd.read_source() if etcd else ""
+    if etcd and source:
+        return change_settings_of(module, etcd, source)
+    if etcd and (settings := etcd.find_interrupted_update()):
+        used, round_trip = etcd.read_members()
+        return _apply(module, etcd, settings, used, copies_only=True) | {"round_trip": round(round_trip, 1)}
+    module.display(f"{_get_name(module)}: {obstacle or 'it has no configuration of its own'}: settings not changed")
+    return {"changed": False, "settings": {}, "round_trip": 0.0, "restarted": []}
+
+
+def change_settings_of(module: Module, etcd: ConfiguredEtcd, source: str) -> dict[str, Any]:
+    """``source``: the present configuration."""
+    params, current = module.params, read_settings(source)
+    used, round_trip = etcd.read_members()
+    requested = RequestedSettings(
+        params["heartbeat_interval"], params["election_timeout"], params["quota"], params["retention"]
+    )
+    settings = choose_settings(current, requested, round_trip)
+    problems = find_invalid_settings(requested, settings)
+    if not problems and settings[QUOTA] != current[QUOTA]:
+        quota, sizes = int(settings[QUOTA]), etcd.read_sizes()
+        problems = find_unusable_quota(quota, sizes)
+        for line in [] if problems else find_tight_quota(quota, sizes):
+            module.warn(f"{etcd.database.key}: {line}.")
+    if problems:
+        raise ModuleError(f"{etcd.database.key}: etcd would not work, so nothing was changed: {'; '.join(problems)}.")
+    result = _apply(module, etcd, settings, used)
+    return result | {"round_trip": round(round_trip, 1), "diff": {"before": current, "after": settings}}
+
+
+def _apply(
+    module: Module,
+    etcd: ConfiguredEtcd,
+    settings: Mapping[str, str],
+    used: Mapping[str, Mapping[str, str]],
+    *,
+    copies_only: bool = False,
+) -> dict[str, Any]:
+    """``used``: member → the settings with which it was started. ``copies_only``: see ConfiguredEtcd.write."""
+    params, outdated = module.params, etcd.list_outdated(used, settings)
+    is_written = not etcd.find_old_copies(settings, copies_only=copies_only)
+    if (outdated or not is_written) and not module.check_mode:
+        with hold_lock(module, etcd.control, params["operator_namespace"], [params["operator_release"]]):
+            etcd.write(settings, copies_only=copies_only)
+            outdated = etcd.restart(settings, params["wait_timeout"])
+    return {"changed": not is_written or bool(outdated), "settings": settings, "restarted": outdated}
+
+
+def _get_name(module: Module) -> str:
+    return f"{module.params['namespace']}/{module.params['name']}"

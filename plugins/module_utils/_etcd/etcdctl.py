@@ -12,7 +12,7 @@ from .._kube.client import Client
 from .._kube.errors import ApiError
 from .._kube.exec_stream import ExecStream
 from .._kube.probe_pod import TIMEOUT_FUNCTION
-from .gateway import Credentials
+from .._kubeblocks.credentials import Credentials
 from .rules.etcdctl import find_reason, parse_output, suggest_cure
 
 ETCD_CONTAINER = "etcd"
@@ -104,14 +104,14 @@ class MemberPod:
         command = _make_command(_ETCDUTL_SCRIPT, {"LIMIT": f"{timeout:g}"}, "--write-out=json", *words)
         return parse_output(self._run(f"etcdutl {_describe(words)}", command, timeout))
 
-    def run_commands(self, purpose: str, *commands: str, timeout: float) -> list[tuple[int, str]]:
+    def run_commands(self, purpose: str, *commands: str, timeout: float, stdin: str = "") -> list[tuple[int, str]]:
         """The exit code and output of each Bash command. One request for all of them takes less time than several.
 
         They have ``FOLDER``, ``TLS_FOLDER`` and the function ``ask_etcd``. ``timeout``: seconds for all. Raises
         ApiError.
         """
         command, count = _make_command(_COMMANDS_SCRIPT, self._environment, *commands), len(commands)
-        parts = self._run(purpose, command, timeout, self._user).split("\0")
+        parts = self._run(purpose, command, timeout, self._user + stdin).split("\0")
         if len(parts) != 3 * count + 1:
             raise self.make_error(purpose, "its output is incomplete")
         outputs, codes, errors = parts[: 2 * count : 2], parts[1 : 2 * count : 2], parts[2 * count : -1]

@@ -11,12 +11,13 @@ import ssl
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from .._kube.errors import ModuleError
 from .._kube.networks import format_host_port
+from .._kubeblocks.credentials import Credentials
 from .rules.write_history import REFUSED, UNKNOWN
 
 HTTPS = "https"
@@ -44,14 +45,6 @@ class RequestError(Exception):
     def __init__(self, reason: str, outcome: str) -> None:
         super().__init__(reason)
         self.outcome = outcome
-
-
-@dataclass(frozen=True)
-class Credentials:
-    """A user of etcd."""
-
-    name: str
-    password: str = field(repr=False)
 
 
 @dataclass(frozen=True)

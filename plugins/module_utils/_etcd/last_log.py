@@ -8,8 +8,12 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ApiError
+from .._kubeblocks.rules.members import get_pod_phase
 from .etcdctl import ETCD_CONTAINER
-from .members import get_pod_phase
+
+# etcd's last log lines: of a member that was removed from the member list, and of one that lost its disk.
+_REMOVED = "the member has been permanently removed from the cluster"
+_BOOTSTRAPPED = "has already been bootstrapped"
 
 
 def read_last_log(client: Client, pod: Mapping[str, Any]) -> str:
@@ -27,3 +31,8 @@ def _read_log(client: Client, path: str, last: int) -> str:
         return client.get_text(path + ("&previous=true" if last else ""))
     except ApiError:
         return ""  # there is no previous container, or it never started
+
+
+def read_start_failure(client: Client, pod: Mapping[str, Any]) -> str:
+    text = read_last_log(client, pod)
+    return "removed" if _REMOVED in text else "bootstrapped" if _BOOTSTRAPPED in text else ""

@@ -3,54 +3,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from .._kube.client import Client
-from .._kube.errors import ApiError
-from .._kubeblocks.rules.database import Database
+from .._kubeblocks.leader import LeaderMove
+from .._kubeblocks.rules.leader import MARKED, Candidate
 from .etcdctl import MemberPod
-from .gateway import Credentials
 from .member_pods import find_member_pods, read_statuses
-from .rules.leader import Candidate, LeaderChoice, choose_leader
-from .rules.member_status import MARKED
 
 _MOVE_SECONDS = 15.0
 
 
 @dataclass
-class LeaderMove:
-    """An etcd whose leader may have to move. ``marked``: contexts to which it must not move, although it may be there.
-    ``avoided``: contexts in which it should not be. ``requested``: the Pod that should lead."""
-
-    clients: Mapping[str, Client]
-    database: Database
-    marked: Collection[str] = ()
-    avoided: Collection[str] = ()
-    requested: str = ""
-    credentials: Credentials | None = None
+class EtcdLeaderMove(LeaderMove):
     _pods: Mapping[str, MemberPod] = field(default_factory=dict, init=False)
 
-    def choose(self) -> LeaderChoice:
-        """Read the state of all members, and decide. Raises ApiError if etcd requires a user."""
-        return choose_leader(self._read_candidates(), self.avoided, self.requested)
+    def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
+        self._pods[leader.pod].etcdctl("move-leader", f"{int(target.id):x}", timeout=_MOVE_SECONDS)
+        return target
 
-    def apply(self, choice: LeaderChoice) -> LeaderChoice:
-        """Move the leader if the choice has a target. Returns the choice after that. Raises ApiError."""
-        if not (choice.leader and choice.target):
-            return choice
-        try:
-            target = f"{int(choice.target.id):x}"
-            self._pods[choice.leader.pod].etcdctl("move-leader", target, timeout=_MOVE_SECONDS)
-        except ApiError:
-            # Another election may have been faster, or the answer was lost.
-            after = self.choose()
-            if after.target or after.problem:
-                raise
-            return after
-        return LeaderChoice(choice.target)
-
-    def _read_candidates(self) -> list[Candidate]:
+    def read_candidates(self) -> list[Candidate]:
         found = find_member_pods(self.clients, self.database, credentials=self.credentials)
         self._pods = found.reachable
         statuses, errors = read_statuses(found.reachable)

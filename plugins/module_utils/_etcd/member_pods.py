@@ -7,28 +7,18 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from .._contexts import CONTEXTS_OPTION
 from .._kube.client import Client
-from .._kube.errors import ApiError, ModuleError, get_reason
+from .._kube.errors import ApiError, get_reason
 from .._kube.parallel import query_all
-from .._kubeblocks.clusters import cluster_path, parse_database
+from .._kubeblocks.credentials import Credentials
+from .._kubeblocks.members import list_member_pods
 from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.leader import MARKED
+from .._kubeblocks.rules.members import get_pod_phase
 from .etcdctl import ETCD_CONTAINER, MemberPod, choose_container
-from .gateway import Credentials
-from .gateway_options import CREDENTIALS_SECRET_OPTION
-from .members import get_pod_phase, list_member_pods
 from .rules.etcdctl import find_reason, is_user_missing, parse_output
-from .rules.member_status import MARKED, MemberStatus, parse_alarms, parse_members, parse_status
+from .rules.member_status import MemberStatus, parse_alarms, parse_members, parse_status
 
-# Options of modules that run etcdctl in the members. Keep in sync with plugins/doc_fragments/_database.py.
-DATABASE_OPTIONS: dict[str, Any] = {
-    "contexts": CONTEXTS_OPTION,
-    "namespace": {"type": "str", "required": True},
-    "name": {"type": "str", "required": True},
-    "component": {"type": "str", "default": "etcd"},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-    "credentials_secret": CREDENTIALS_SECRET_OPTION,
-}
 _LIST_SECONDS = 20.0
 STATUS_SECONDS = 2.0
 _COMMANDS_SECONDS = 8.0
@@ -44,17 +34,6 @@ class MemberPods:
     reachable: Mapping[str, MemberPod] = field(default_factory=dict)
     problems: Mapping[str, str] = field(default_factory=dict)
     responding: Collection[str] = ()
-
-
-def read_database(client: Client, params: Mapping[str, Any]) -> Database:
-    """The database in the control plane. Raises ModuleError if it does not exist, or is no etcd."""
-    name = f"{params['namespace']}/{params['name']}"
-    cluster = client.get(cluster_path(params["namespace"], params["name"]))
-    database = parse_database(cluster, params["component"]) if cluster else None
-    if database and database.replicas and database.placement:
-        return database
-    reason = f"it has no component {params['component']} with a placement" if cluster else "it does not exist"
-    raise ModuleError(f"{client.context}: cannot find the members of Cluster {name}: {reason}. Check its name.")
 
 
 def find_member_pods(
@@ -80,7 +59,9 @@ def find_member_pods(
         running = choose_container(body) if body else ""
         if body:
             bodies[name] = body
-        if running:
+        if body and credentials and not _has_owner(body, database):
+            problems[name] = "the operator did not create its Pod, so it gets no password. Find out who did"
+        elif running:
             reachable[name] = MemberPod(clients[context], database.namespace, name, running, credentials)
         elif context in marked:
             problems[name] = MARKED
@@ -91,6 +72,12 @@ def find_member_pods(
                 f"its Pod is not running: {get_pod_phase(body, ETCD_CONTAINER)}" if body else "it has no Pod"
             )
     return MemberPods(bodies, reachable, problems, [*answers])
+
+
+def _has_owner(pod: Mapping[str, Any], database: Database) -> bool:
+    """By name, because the UID changes with the control plane. From KubeBlocks 1.1 on, it can have that of the Pod."""
+    owners = {reference.get("name") for reference in pod["metadata"].get("ownerReferences") or []}
+    return bool(owners & {database.workload, pod["metadata"]["name"]})
 
 
 def read_statuses(pods: Mapping[str, MemberPod]) -> tuple[dict[str, MemberStatus], dict[str, str]]:

@@ -5,20 +5,23 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError, get_reason
 from .._kube.parallel import query_all
 from .._kube.wait import wait_until
-from .._kubeblocks.clusters import cluster_path, parse_database
+from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.marks import read_unavailable_contexts
+from .._kubeblocks.members import read_members
+from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.members import MemberSample, select_members
 from .._module import Module
 from .etcdctl import ETCD_CONTAINER, MemberPod
-from .members import read_members
-from .rules.members import MemberSample, find_member_problems
+from .members import read_member
+from .rules.members import find_member_problems
 from .rules.placement import get_failure_tolerance
 
 
@@ -38,19 +41,14 @@ class RunningEtcd:
 
     def read_samples(self) -> tuple[list[MemberSample], list[str]]:
         """The members, and the clusters that do not respond, a line each."""
-        answers, errors = query_all(self.clients, lambda context: read_members(self.clients[context], self.names), 60.0)
+        answers, errors = query_all(
+            self.clients,
+            lambda context: read_members(self.clients[context], self.database, ETCD_CONTAINER, read_member),
+            60.0,
+        )
         problems = [f"{context}: {get_reason(error)}" for context, error in errors.items()]
-        return [sample for samples in answers.values() for sample in samples], problems
-
-    @property
-    def names(self) -> dict[str, Any]:
-        """The options of functions that read members."""
-        return {
-            "namespace": self.database.namespace,
-            "name": self.database.name,
-            "component": self.database.component,
-            "container": ETCD_CONTAINER,
-        }
+        samples = [sample for samples in answers.values() for sample in samples]
+        return select_members(self.database, samples)[0], problems
 
     def get_pod(self, name: str) -> MemberPod:
         client = self.clients[self.database.get_context(name)]

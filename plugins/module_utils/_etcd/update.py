@@ -18,10 +18,15 @@ from .._kube.client import JSON_PATCH
 from .._kube.errors import ModuleError
 from .._kube.wait import wait_until
 from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.definitions import require_version
+from .._kubeblocks.rules.members import ListedMember
+from .._module import Module
+from .._run_lock import hold_lock
 from .configured import ConfiguredEtcd
 from .members import read_member_list
-from .rules.members import ListedMember
 from .rules.settings import EACH_WRITE, SNAPSHOTS, read_settings, repair_snapshots
+from .rules.versions import find_update_problem, needs_saved_lists
+from .running import find_etcd
 
 # On the Cluster while it is updated: the update strategy that it had before, as JSON.
 UPDATE_ANNOTATION = "kubeblocks.multicluster/strategy-before-update"
@@ -58,7 +63,7 @@ class EtcdUpdate(ConfiguredEtcd):
         if self.would_stop_writes():  # so small an etcd has too few members for the problem
             return
         source = self.read_source()
-        settings = repair_snapshots(read_settings(source or self.read_copy()))
+        settings = repair_snapshots(read_settings(source)) if source else self.read_common_settings()
         temporary = {**settings, SNAPSHOTS: EACH_WRITE}
         try:
             self.write(temporary, copies_only=not source)
@@ -151,7 +156,9 @@ class EtcdUpdate(ConfiguredEtcd):
 
     def _read_list(self, name: str) -> Sequence[ListedMember]:
         """The member list as this member has it."""
-        return read_member_list(self.clients[self.database.get_context(name)], self.names, name, _LIST_SECONDS)
+        return read_member_list(
+            self.clients[self.database.get_context(name)], self.database.namespace, name, _LIST_SECONDS
+        )
 
     def _await_list(self, name: str, timeout: float) -> Sequence[ListedMember]:
         listed = list[ListedMember]()
@@ -205,3 +212,61 @@ def _make_test(index: int, component: Mapping[str, Any]) -> list[dict[str, Any]]
 
 def _get_images(pod_spec: Mapping[str, Any]) -> dict[str, str]:
     return {container["name"]: container["image"] for container in pod_spec["containers"]}
+
+
+def update_version(module: Module) -> dict[str, Any]:
+    """Raises ModuleError if the update is not possible, or a member does not work again."""
+    params, client = module.params, module.client()
+    cluster = client.get(cluster_path(params["namespace"], params["name"]))
+    if cluster is None or not any(each["name"] == "etcd" for each in cluster["spec"].get("componentSpecs") or []):
+        return {"changed": False, "version": "", "updated": []}
+    component = get_component(cluster)[1]
+    current = component.get("serviceVersion", "")
+    version, is_continued = params["version"] or current, is_unfinished(cluster)
+    if version == current and not is_continued:
+        return {"changed": False, "version": version, "updated": []}
+    etcd = _require_etcd(module, component, version)
+    versions, formats = etcd.read_versions()
+    if version != current:
+        require_version(client, component["componentDef"], version)
+        if problem := find_update_problem(formats, version):
+            raise ModuleError(
+                f"{etcd.database.key}: etcd cannot have version {version}: {problem}. Choose another one."
+            )
+    # If a new version does not start, the others still have the old one, and the update can be undone.
+    problems = [] if is_continued or version in versions else etcd.find_problems()
+    if problems:
+        raise ModuleError(
+            f"{etcd.database.key}: cannot update etcd to {version}: {'; '.join(problems)}. Nothing was changed. Run "
+            "status, and repair the etcd first."
+        )
+    if not module.check_mode:
+        with hold_lock(module, client, params["operator_namespace"], [params["operator_release"]]):
+            module.display(f"{etcd.database.key}: update from {', '.join(sorted({*versions}))} to {version}")
+            if needs_saved_lists(versions, version) and not (is_continued and needs_saved_lists(versions, current)):
+                etcd.save_member_lists(params["wait_timeout"])
+            updated = _update(etcd, version, params["wait_timeout"])
+    return {
+        "changed": True,
+        "version": version,
+        "updated": [] if module.check_mode else updated,
+        "diff": {"before": {"version": current}, "after": {"version": version}},
+    }
+
+
+def _require_etcd(module: Module, component: Mapping[str, Any], version: str) -> EtcdUpdate:
+    etcd, obstacle = find_etcd(module, EtcdUpdate)
+    if component.get("stop"):
+        etcd, obstacle = None, "it is stopped"
+    if etcd is None:
+        name = f"{module.params['namespace']}/{module.params['name']}"
+        raise ModuleError(f"{name}: cannot update etcd to {version}: {obstacle}. Run again when all its members work.")
+    return etcd
+
+
+def _update(etcd: EtcdUpdate, version: str, timeout: float) -> list[str]:
+    etcd.start(version)
+    updated = etcd.replace_members(timeout)
+    etcd.publish_names(timeout)
+    etcd.finish()
+    return updated

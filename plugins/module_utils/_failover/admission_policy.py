@@ -5,10 +5,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from .._kube.client import FIELD_MANAGER, Client
+from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import KINDS, Change, Removal, object_path, plan_changes
-from .._kube.ownership import describe_foreign_object, is_own_object
+from .._kube.ownership import FIELD_MANAGER, describe_foreign_object, is_own_object
 from .rules.admission_policy import API_VERSION, make_policy
 
 

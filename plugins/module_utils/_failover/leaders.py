@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from .._etcd.leader import LeaderMove
+from .._engines import get_engine
 from .._kube.errors import ModuleError, get_reason
 from .._kube.parallel import query_all
 from .._kubeblocks.rules.database import Database
@@ -24,7 +24,7 @@ def move_leaders(plan: FailoverPlan) -> list[str]:
         return []
     databases = {
         database.key: database
-        for database in plan.health.databases.etcds
+        for database in plan.health.databases.supported
         if any(database.members_in(context) for context in plan.to_mark)
     }
     lines, problems = query_all(databases, lambda key: _move_leader(plan, databases[key]), _SECONDS)
@@ -41,7 +41,9 @@ def move_leaders(plan: FailoverPlan) -> list[str]:
 
 def _move_leader(plan: FailoverPlan, database: Database) -> str:
     """What was done. Empty if the leader may stay. Raises ApiError or ModuleError if it has to move and cannot."""
-    move = LeaderMove(plan.clients, database, plan.state.marked, avoided=plan.marked_after)
+    move = get_engine(database.definition).leader_move(
+        plan.clients, database, plan.state.marked, avoided=plan.marked_after
+    )
     choice = move.choose()
     if choice.problem:
         raise ModuleError(choice.problem)

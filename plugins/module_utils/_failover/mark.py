@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Marks contexts as unavailable, in the steps that docs/failover.md describes. The next run finishes a killed one."""
+"""Marks contexts as unavailable, in the steps of docs/failover-reference.md. The next run finishes a killed one."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from .._contexts import Contexts
-from .._etcd.rules.quorum import SAFE
 from .._health.observe import format_verdicts
+from .._health.rules.verdict import UNKNOWN
 from .._kube.cluster_info import note_response
 from .._kube.errors import ModuleError
 from .._kube.objects import Change, Removal
@@ -17,6 +17,7 @@ from .._kube.parallel import query_all
 from .._kubeblocks.former_members import find_former_pods, make_findings
 from .._kubeblocks.marks import Marks, write_marks
 from .._kubeblocks.rules.marks import STATE_MARKED
+from .._kubeblocks.rules.quorum import SAFE
 from .._module import Module
 from .._report import Finding, select_blocking
 from . import admission_policy
@@ -28,9 +29,9 @@ from .plan import (
     FailoverPlan,
     collect_health,
     describe_refusals,
-    format_refusals,
     list_unverified,
     open_plan,
+    report_refusals,
     report_rollout,
     wait_for_operator,
 )
@@ -51,6 +52,7 @@ def mark_contexts(module: Module) -> dict[str, Any]:
     """Mark the requested contexts, or all dead ones. Raises ModuleError with all refusals that were not accepted."""
     health = collect_health(module)
     with open_plan(module, health) as plan:
+        _require_verdicts(plan)
         method, method_problem = _choose_method(plan)
         refusals = _check(plan, method_problem)
         result = _report(plan, refusals, method)
@@ -65,6 +67,18 @@ def mark_contexts(module: Module) -> dict[str, Any]:
                 _apply(plan, method, update, marks)
             result |= _wait_and_record(plan, marks)
         return result
+
+
+def _require_verdicts(plan: FailoverPlan) -> None:
+    """If this host can ask no member at all, "no cluster is dead" would only mean that nothing is known."""
+    problems, verdicts = plan.health.samples[-1]["problems"], plan.health.verdicts
+    is_blind = all(verdict.verdict == UNKNOWN and context in problems for context, verdict in verdicts.items())
+    if verdicts and is_blind and not plan.module.params["names"]:
+        lines = "\n".join(f"  {context}: {problems[context]}" for context in verdicts)
+        raise ModuleError(
+            "cannot check whether clusters are dead, because no command can be run in any member from this host. "
+            f"Nothing was written. Repair that first, or name the dead clusters in failover_names:\n{lines}"
+        )
 
 
 def _warn_of_unverified(plan: FailoverPlan, lines: Sequence[str]) -> None:
@@ -93,7 +107,7 @@ def _choose_method(plan: FailoverPlan) -> tuple[UpdateMethod, str]:
         record = plan.state.marks.get(plan.marked_after[0], {}) if plan.marked_after else {}
         return UpdateMethod(str(record.get("engine", HELM)), str(record.get("behind", "")), {}, {}), ""
     try:
-        return plan.release.choose_method(plan.module.params["engine"], plan.marked_after), ""
+        return plan.release.choose_method(plan.module.params["method"], plan.marked_after), ""
     except ModuleError as problem:
         return UpdateMethod(HELM, str(problem), {}, {}), str(problem)
 
@@ -113,7 +127,9 @@ def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: M
     refused = select_blocking(refusals, plan.module.params["accept"])
     if refused:
         names = ", ".join(plan.to_mark or plan.marked_after)
-        raise ModuleError(f"{names}: not marked, and nothing was written:\n{format_refusals(refused)}", **result)
+        raise ModuleError(
+            f"{names}: not marked, and nothing was written:\n{report_refusals(plan.module, refused)}", **result
+        )
 
 
 def _plan_update(plan: FailoverPlan) -> _Update:
@@ -190,7 +206,7 @@ def _report(plan: FailoverPlan, refusals: Sequence[Finding], method: UpdateMetho
     former = find_former_pods(plan.clients, plan.state.marks, health.databases.clusters or {})
     lines += [str(finding) for finding in make_findings(former, {})]
     lines += describe_refusals(plan.module, refusals)
-    lines += [f"method: {method.engine}{f' ({method.reason})' if method.reason else ''}"] if plan.to_mark else []
+    lines += [f"method: {method.name}{f' ({method.reason})' if method.reason else ''}"] if plan.to_mark else []
     plan.module.display(*lines)
     return {
         "changed": False,
@@ -200,7 +216,7 @@ def _report(plan: FailoverPlan, refusals: Sequence[Finding], method: UpdateMetho
         "quorums": quorums,
         "refusals": [refusal.as_dict() for refusal in refusals],
         "refused": bool(select_blocking(refusals, plan.module.params["accept"])),
-        "engine": method.engine,
+        "method": method.name,
         "why_not_helm": method.reason,
         "blockers": _list_blockers(plan, refusals, quorums, method),
         "unverified": list_unverified(health, marked),

@@ -11,8 +11,9 @@ from .._kubeblocks.marks import Marks, hash_samples
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.marks import STATE_MARKED, STATE_MARKING
 from .._report import Finding
+from .._run import get_author, get_run_id, get_timestamp
 from .operator_update import PATCH, UpdateMethod
-from .plan import FailoverPlan, get_author, get_timestamp
+from .plan import FailoverPlan
 
 
 def make_marks(
@@ -31,8 +32,8 @@ def make_marks(
             "databases": {**current["databases"], **recorded.get("databases", {})},
             "clusters": {**current["clusters"], **recorded.get("clusters", {})},
             "state": STATE_MARKED if recorded.get("state") == STATE_MARKED else STATE_MARKING,
-            "engine": method.engine,
-            "behind": method.reason if method.engine == PATCH else "",
+            "engine": method.name,
+            "behind": method.reason if method.name == PATCH else "",
             "accepted": accepted or recorded.get("accepted", []),
             "stand_ins": [stand_in for stand_in in stand_ins if stand_in["service"] in members],
         }
@@ -49,8 +50,10 @@ def _make_entry(plan: FailoverPlan, context: str) -> dict[str, Any]:
     health = plan.health
     verdict, clusters = health.verdicts.get(context), health.databases.clusters or {}
     return {
-        "by": get_author(plan.module),
+        "by": get_author(),
         "since": get_timestamp(),
+        "run": plan.module.params["run_id"] or str(get_run_id()),
+        "purpose": "drill" if plan.module.params["drill"] else plan.module.params["purpose"],
         "why": plan.module.params["reason"],
         "verdict": verdict.verdict if verdict else "",
         "witnesses": list(verdict.observations) if verdict else [],

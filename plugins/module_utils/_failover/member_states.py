@@ -3,32 +3,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from .._etcd.last_log import read_last_log
-from .._etcd.members import has_ended
-from .._kube.client import Client
+from .._engines import get_engine
 from .._kube.errors import ApiError
 from .._kubeblocks.clusters import get_volume_templates
 from .._kubeblocks.restores import list_old_members, read_restores
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.former_members import find_former_clusters
+from .._kubeblocks.rules.members import has_ended
 from .plan import FailoverPlan
-from .rules.unmark import STATE_UNKNOWN, MemberState, MemberTraces, get_member_state
-
-# etcd's last log lines: of a member that was removed from the member list, and of one that lost its disk.
-_REMOVED = "the member has been permanently removed from the cluster"
-_BOOTSTRAPPED = "has already been bootstrapped"
+from .rules.unmark import BEHIND, EMPTY, NEVER_MADE, STATE_UNKNOWN, MemberState, MemberTraces, get_member_state
 
 
 def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[MemberState], dict[str, int]]:
-    """The state of each etcd member that belongs to a context, and the number of voters of each of these etcds."""
+    """The state of each member that belongs to a context, and the number of voters of each of their databases."""
     members, voters = [], {}
     restores = read_restores(plan.control_plane, plan.release.namespace)
     old_members = list_old_members(restores)
-    for database in plan.health.databases.etcds:
+    for database in plan.health.databases.supported:
         pods = database.members_in(context)
         if not pods:
             continue
@@ -41,6 +35,8 @@ def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[MemberSta
                 state = get_member_state(pod, member_list, read_traces, was_given_up=was_given_up)
             except ApiError:
                 state = STATE_UNKNOWN
+            if get_engine(database.definition).fills_empty_volumes:
+                state = {EMPTY: NEVER_MADE, STATE_UNKNOWN: BEHIND}.get(state, state)
             former_voters = restores[database.key].get("voters", 0) if was_given_up else len(database.pods)
             members.append(MemberState(f"{database.key} {pod}", database.key, state, former_voters))
     return members, voters
@@ -61,7 +57,7 @@ def _read_traces(plan: FailoverPlan, context: str, database: Database, pod: str)
         # Without a record it is unknown, so the member is assumed to have existed. In a new cluster it never did.
         was_recorded=not plan.state.is_replaced(context) and (recorded is None or pod in recorded.get("pods", [])),
         is_former=_is_former(plan, context, database),
-        last_message=_read_last_message(client, pod_body) if pod_body else "",
+        last_message=get_engine(database.definition).read_start_failure(client, pod_body) if pod_body else "",
     )
 
 
@@ -72,15 +68,10 @@ def _is_former(plan: FailoverPlan, context: str, database: Database) -> bool:
     return f"{database.namespace}/{database.name}" in names
 
 
-def _read_last_message(client: Client, pod: Mapping[str, Any]) -> str:
-    text = read_last_log(client, pod)
-    return "removed" if _REMOVED in text else "bootstrapped" if _BOOTSTRAPPED in text else ""
-
-
 def remove_ended_pods(plan: FailoverPlan, context: str) -> None:
     """Delete ended Pods of members in a context, so that KubeBlocks creates new ones."""
     client = plan.clients[context]
-    for database in plan.health.databases.etcds:
+    for database in plan.health.databases.supported:
         for pod in database.members_in(context):
             path = f"/api/v1/namespaces/{database.namespace}/pods/{pod}"
             body = client.get(path)

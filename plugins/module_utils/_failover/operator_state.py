@@ -115,7 +115,7 @@ def make_facts(
     """The facts for ``rules/mark.py``. ``release_problem``: see D3.9."""
     databases = [
         _make_affected_database(state, health, database, marked_after)
-        for database in [*health.databases.etcds, *health.databases.others]
+        for database in [*health.databases.supported, *health.databases.others]
     ]
     return MarkFacts(
         control=state.control,
@@ -151,7 +151,7 @@ def _make_affected_database(
         operations=state.operations.get(name, []),
         has_pending_change=observed_generation is not None
         and observed_generation != cluster["metadata"].get("generation"),
-        is_unknown=quorum is None and database in health.databases.etcds,
+        is_unknown=quorum is None and database in health.databases.supported,
     )
 
 

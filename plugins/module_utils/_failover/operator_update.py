@@ -9,14 +9,13 @@ from __future__ import annotations
 
 import copy
 import json
-import subprocess
 import tempfile
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from .._helm.releases import list_releases, read_release, run_helm, unpack_chart
+from .._helm.releases import list_releases, read_release, run_helm_in, unpack_chart
 from .._kube.client import STRATEGIC_MERGE_PATCH, Client
 from .._kube.errors import ModuleError
 from .._kube.objects import parse_yaml
@@ -37,7 +36,7 @@ class UpdateMethod:
     """How a mark will be written. ``reason``: why Helm is not used. ``record``: Helm's record of the release, if there
     is one."""
 
-    engine: str
+    name: str
     reason: str
     record: Mapping[str, Any]
     values: Mapping[str, Any]
@@ -52,16 +51,16 @@ class OperatorRelease:
     release: str
     helm: str
 
-    def choose_method(self, engine: str, marked: Sequence[str]) -> UpdateMethod:
+    def choose_method(self, requested: str, marked: Sequence[str]) -> UpdateMethod:
         """Helm if it can be used and would change only the list of disabled contexts, else a patch. Raises ModuleError
         if Helm was requested and cannot be used."""
         record, reason = self._read_record()
         values = set_disabled_in_values(record.get("config") or {}, marked)
-        if not reason and engine != PATCH:
+        if not reason and requested != PATCH:
             reason = self._find_obstacle(record, values, marked)
-        if engine == PATCH and not reason:
+        if requested == PATCH and not reason:
             reason = "it was requested"
-        if engine == HELM and reason:
+        if requested == HELM and reason:
             raise ModuleError(
                 f"{self.client.context}: cannot write the mark with Helm release {self.namespace}/{self.release}: "
                 f"{reason}."
@@ -70,7 +69,7 @@ class OperatorRelease:
 
     def set_disabled_contexts(self, method: UpdateMethod, marked: Sequence[str]) -> None:
         """Change the list of disabled contexts and nothing else. Raises ModuleError or ApiError."""
-        if method.engine == HELM:
+        if method.name == HELM:
             self._require_unchanged(method.record)
             self._run_helm_upgrade(method.record, method.values, ["--description", _describe_marks(marked)])
             return
@@ -120,15 +119,7 @@ class OperatorRelease:
         with tempfile.TemporaryDirectory(prefix="kubeblocks.multicluster.") as folder:
             unpack_chart(record["chart"], Path(folder))
             command = [self.helm, "upgrade", self.release, folder, "--namespace", self.namespace, "--values", "-"]
-            config = self.client.config
-            settings = {"KUBECONFIG": str(config.kubeconfig), "HELM_KUBECONTEXT": config.context}
-            try:
-                process = run_helm([*command, "--no-hooks", *options], values, settings)
-            except (OSError, subprocess.TimeoutExpired) as problem:
-                raise ModuleError(f"{self.helm} cannot be run: {problem}") from problem
-        if process.returncode:
-            raise ModuleError(f"helm ended with {process.returncode}: {process.stderr.strip().removeprefix('Error: ')}")
-        return process.stdout
+            return run_helm_in(self.client, [*command, "--no-hooks", *options], values)
 
 
 def set_disabled_in_values(values: Mapping[str, Any], marked: Sequence[str]) -> dict[str, Any]:

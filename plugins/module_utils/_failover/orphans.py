@@ -11,7 +11,8 @@ from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import Change, Removal, collection_path, object_path, summarize_steps
 from .._kube.ownership import make_selector
-from .._kubeblocks.clusters import CLUSTERS, parse_database
+from .._kubeblocks.clusters import CLUSTERS
+from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .rules.orphans import ADOPTED_LABEL, CLAIM_KIND, KINDS, KUBEBLOCKS_LABEL, Cluster, Orphan
 
@@ -145,12 +146,16 @@ def _add_label(client: Client, path: str, metadata: Mapping[str, Any]) -> None:
 
 
 def _delete_object(client: Client, path: str, metadata: Mapping[str, Any]) -> None:
-    """KubeBlocks' finalizers are removed first, because no operator would remove them."""
+    remove_finalizers(client, path, metadata)
+    client.delete(path, uid=metadata["uid"])
+
+
+def remove_finalizers(client: Client, path: str, metadata: Mapping[str, Any]) -> None:
+    """Those of KubeBlocks, where no operator would remove them."""
     finalizers = metadata.get("finalizers") or []
     kept = [finalizer for finalizer in finalizers if not finalizer.endswith(_FINALIZER)]
     if kept != finalizers:
         client.patch(path, {"metadata": {**_make_precondition(metadata), "finalizers": kept}})
-    client.delete(path, uid=metadata["uid"])
 
 
 def _make_precondition(metadata: Mapping[str, Any]) -> dict[str, Any]:

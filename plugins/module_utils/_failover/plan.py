@@ -3,8 +3,6 @@
 
 from __future__ import annotations
 
-import datetime
-import getpass
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
@@ -14,8 +12,6 @@ from typing import Any
 from .._contexts import Contexts
 from .._health.observe import HealthReport, observe_health, require_long_observation
 from .._health.rules.verdict import DEAD
-from .._helm.lock import hold_lock
-from .._helm.run_id import get_run_id, make_risk
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kubeblocks.clusters import find_clusters_in
@@ -24,10 +20,13 @@ from .._kubeblocks.rules.former_members import find_former_clusters
 from .._kubeblocks.rules.marks import STATE_UNMARKING
 from .._module import Module
 from .._report import Finding, select_blocking
+from .._run import get_author, get_timestamp, make_risk
+from .._run_lock import hold_lock
 from .operator_state import OperatorState, read_operator_state
 from .operator_update import OperatorRelease
 from .rollout import RolloutStatus, watch_rollout
 from .rules.mark import RISKS, find_unknown_risks
+from .rules.next_command import suggest_command
 
 MARKED, UNMARKED = "marked", "unmarked"
 _REQUEST_TIMEOUT = 15.0  # seconds for one request
@@ -203,11 +202,12 @@ def require_valid_options(module: Module) -> None:
         raise ModuleError(f"cannot accept {', '.join(unknown)}: it is not a risk. Risks are {risks}.")
 
 
-def format_refusals(refusals: Sequence[Finding]) -> str:
-    """A line for each refusal, and how to accept those that may be accepted."""
-    ids = dict.fromkeys(finding.id for finding in refusals if finding.acceptable)
-    accept = [f"To accept the risk for this run, set failover_accept: [{', '.join(ids)}]"] if ids else []
-    return "\n".join(f"  {line}" for line in [*refusals, *accept])
+def report_refusals(module: Module, refusals: Sequence[Finding]) -> str:
+    """Show the next command. Returns a line for each refusal, and that command."""
+    is_drill = module.params["simulate"] or module.params["drill"]  # nobody would undo a real failover
+    advice = [] if is_drill else suggest_command(module.params, refusals, is_check=module.check_mode)
+    module.display(*advice)
+    return "\n".join(f"  {line}" for line in [*refusals, *advice])
 
 
 def describe_refusals(module: Module, refusals: Sequence[Finding]) -> list[str]:
@@ -218,16 +218,9 @@ def describe_refusals(module: Module, refusals: Sequence[Finding]) -> list[str]:
 
 def make_event(module: Module, event: str, contexts: Sequence[str]) -> dict[str, Any]:
     """An entry for the history in the record of marks."""
-    return {"event": event, "contexts": list(contexts), "at": get_timestamp(), "by": get_author(module)}
-
-
-def get_author(module: Module) -> str:
-    run_id = module.params["run_id"] or str(get_run_id())
-    try:
-        return f"{getpass.getuser()} ({run_id})"
-    except (OSError, KeyError):
-        return run_id
-
-
-def get_timestamp() -> str:
-    return datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return {
+        "event": event,
+        "contexts": list(contexts),
+        "at": get_timestamp(),
+        "by": get_author(),
+    }

@@ -8,8 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
 
-from .._etcd.rules.services import STAND_IN_LABEL, get_load_balancer_addresses
-from .._etcd.services import list_peer_services
+from .._engines import find_engine, get_engine
 from .._kube.client import Client
 from .._kube.cluster_info import read_version, require_cluster_uid
 from .._kube.objects import Change, Removal, collection_path, object_path, plan_changes
@@ -17,6 +16,8 @@ from .._kube.ownership import make_selector
 from .._kube.versions import supports_ip_mode
 from .._kubeblocks.clusters import Databases
 from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.services import STAND_IN_LABEL, get_load_balancer_addresses
+from .._kubeblocks.services import list_peer_services
 from .rules import stand_in_services as rules
 
 
@@ -49,7 +50,7 @@ def plan_stand_ins(
     steps: list[Step] = []
     listed: list[Mapping[str, str]] = []
     missing: list[str] = []
-    for database in [*databases.etcds, *databases.others]:
+    for database in [*databases.supported, *databases.others]:
         cluster = (databases.clusters or {}).get(f"{database.namespace}/{database.name}")
         if not rules.needs_stand_ins(cluster, database.component):
             continue
@@ -119,7 +120,10 @@ def _plan_for_database(
     addresses = {pod: urls.get(pod) or (known_addresses.get(pod) or [""])[0] for pod in lost}
     missing = [f"{database.key} {pod}: its address is unknown" for pod in lost if not addresses[pod]]
     known_pods = [pod for pod in lost if addresses[pod]] if host_context in existing else []
-    peer_services = list_peer_services(clients[host_context], database) if known_pods else []
+    engine = find_engine(database.definition)
+    peer_services = (
+        list_peer_services(clients[host_context], database, engine.peer_port) if engine and known_pods else []
+    )
     if known_pods and not peer_services:
         missing, known_pods = [f"{database.key}: {host_context} has no peer Service that could be copied"], []
     steps = (
@@ -150,7 +154,7 @@ def _plan_changes(
     by_name = {body["metadata"]["name"]: body for body in existing}
     steps = []
     for pod in pods:
-        body = rules.make_stand_in(database, pod, sibling)
+        body = rules.make_stand_in(database, pod, sibling, get_engine(database.definition).peer_port)
         stale = pod in by_name and get_load_balancer_addresses(by_name[pod]) != [addresses[pod]]
         changes = plan_changes([by_name.get(pod)], [body]) or ([Change(by_name[pod], body)] if stale else [])
         steps += [Step(client.context, change, addresses[pod]) for change in changes]

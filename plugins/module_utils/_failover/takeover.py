@@ -11,8 +11,10 @@ from collections.abc import Collection, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from .._etcd.rules.configuration import get_config_map_name
-from .._etcd.rules.services import STAND_IN_LABEL
+from .._engines import (
+    find_engine,
+    list_databases,
+)
 from .._kube.client import Client
 from .._kube.errors import ModuleError, get_reason
 from .._kube.objects import collection_path, object_path
@@ -20,9 +22,11 @@ from .._kube.ownership import OWN_LABELS
 from .._kube.parallel import query_all
 from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import list_copies
-from .._kubeblocks.clusters import ETCD, Databases, list_databases, parse_database
+from .._kubeblocks.clusters import Databases, list_clusters
 from .._kubeblocks.definitions import wait_for_definition
+from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import OWNER_KINDS, Database
+from .._kubeblocks.rules.services import STAND_IN_LABEL
 from .._module import Module
 from .orphans import list_kubeblocks_objects, retry_on_conflict
 from .rules import takeover as rules
@@ -44,8 +48,8 @@ def list_objects(clients: Mapping[str, Client]) -> rules.Objects:
 def create_clusters(
     module: Module, control: Client, clients: Mapping[str, Client], objects: rules.Objects
 ) -> tuple[list[str], dict[str, str]]:
-    """Create the Clusters of existing etcds from their copies. Returns their names, and why others were not created."""
-    existing = list_databases(control).clusters or {}
+    """Create the Clusters of existing databases from their copies. Returns their names, and why not the others."""
+    existing = list_clusters(control)
     copies = {context: _read_copies(client) for context, client in clients.items()}
     created, problems = [], dict[str, str]()
     for key, contexts in rules.list_existing_databases(objects).items():
@@ -60,9 +64,13 @@ def create_clusters(
         database = parse_database(cluster, cluster["spec"]["componentSpecs"][0]["name"])
         found = rules.find_members(database, objects)
         if misfits := rules.find_misfits(database, found):
-            problems[key] = "; ".join(misfits)
+            problems[key] = f"{'; '.join(misfits)}. If etcd's member list does not have such a Pod, delete it"
             continue
         try:
+            engine = find_engine(database.definition)
+            if engine and (reasons := engine.check_takeover(cluster, clients)):
+                problems[key] = "; ".join(reasons)
+                continue
             if not module.check_mode:
                 _create(module, control, copy, database)
             created.append(key)
@@ -73,7 +81,7 @@ def create_clusters(
 
 def _read_copies(client: Client) -> dict[str, dict[str, Any]]:
     """Cluster (namespace/name) → ``cluster``, its manifest, and ``configuration``, the data of the ConfigMap with
-    etcd's configuration, which the operator has copied to each data plane."""
+    its configuration, which the operator has copied to each data plane."""
     copies = {}
     for key, cluster in list_copies(client).items():
         database = parse_database(cluster, cluster["spec"]["componentSpecs"][0]["name"])
@@ -83,15 +91,18 @@ def _read_copies(client: Client) -> dict[str, dict[str, Any]]:
 
 
 def _create(module: Module, control: Client, copy: Mapping[str, Any], database: Database) -> None:
-    """Create the Cluster, and before it the ConfigMap with etcd's configuration."""
+    """Create the Cluster, and before it the ConfigMap with its configuration."""
     cluster = copy["cluster"]
-    definition = str(cluster["spec"]["componentSpecs"][0].get("componentDef", ETCD))
+    definition = database.definition or database.component
+    engine = find_engine(definition)
+    if engine and (body := engine.make_definition(cluster)):
+        control.apply(object_path(body), body)
     wait_for_definition(module, control, definition, _OPERATOR_SECONDS)
     if control.get(f"/api/v1/namespaces/{database.namespace}") is None:
         control.create("/api/v1/namespaces", {"metadata": {"name": database.namespace}})
     config_maps = f"/api/v1/namespaces/{database.namespace}/configmaps"
-    name, data = get_config_map_name(database.name), copy["configuration"]
-    if data and control.get(f"{config_maps}/{name}") is None:
+    name, data = engine.get_config_map_name(database) if engine else "", copy["configuration"]
+    if name and data and control.get(f"{config_maps}/{name}") is None:
         control.create(config_maps, {"metadata": {"name": name, "labels": dict(OWN_LABELS)}, "data": data})
     control.create(collection_path(cluster["apiVersion"], cluster["kind"], database.namespace), cluster)
 
@@ -121,7 +132,7 @@ def replace_owners(module: Module, control: Client, clients: Mapping[str, Client
         annotations = {_TAKEN_OVER: datetime.now(UTC).isoformat(timespec="seconds")}
         path = f"{collection_path(OWNER_KINDS[kind], kind, namespace)}/{name}"
         control.patch(path, {"metadata": {"annotations": annotations}})
-    every = (*databases.etcds, *databases.others)
+    every = (*databases.supported, *databases.others)
     return sorted({f"{each.namespace}/{each.name}" for each in every if rules.list_expected_owners([each]) & changed})
 
 
@@ -131,7 +142,7 @@ def _await_owners(
     """The owners in the control plane → UID. The operator creates them soon after their Cluster."""
     owners: dict[rules.Key, str] = {}
     expected = rules.list_expected_owners(
-        each for each in (*databases.etcds, *databases.others) if f"{each.namespace}/{each.name}" in running
+        each for each in (*databases.supported, *databases.others) if f"{each.namespace}/{each.name}" in running
     )
 
     def find_missing() -> list[str]:

@@ -9,6 +9,8 @@ from dataclasses import asdict
 from typing import Any
 
 from .._contexts import Contexts
+from .._coordinators import resume_dependents
+from .._engines import ENGINES, prepare_return
 from .._health.control_plane_probe import ControlPlaneProbe
 from .._health.observe import format_verdicts
 from .._health.rules.member_probe import merge_member_views
@@ -20,7 +22,6 @@ from .._kubeblocks.former_members import stop_former_members
 from .._kubeblocks.marks import read_unavailable_contexts, write_marks
 from .._kubeblocks.rules.marks import STATE_UNMARKING
 from .._module import Module
-from .._repair.given_up import require_finished_restores, set_old_data_aside
 from .._report import Finding, select_blocking
 from .admission_policy import update_policy
 from .member_states import describe_changes_while_marked, remove_ended_pods
@@ -31,11 +32,11 @@ from .plan import (
     FailoverPlan,
     collect_health,
     describe_refusals,
-    format_refusals,
     list_unverified,
     make_control_plane_client,
     make_event,
     open_plan,
+    report_refusals,
     report_rollout,
     require_valid_options,
     wait_for_operator,
@@ -59,9 +60,9 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
     # Before anything else, because former members may give old data to clients of the new ones.
     clients = Contexts(module.params).clients()
     stopped = stop_former_members(module, control_plane, clients, names)
-    require_finished_restores(module, control_plane, clients)
     returning = names or read_unavailable_contexts(control_plane, module.params["operator_namespace"])
-    set_aside = set_old_data_aside(module, control_plane, clients, returning=returning)
+    set_aside = prepare_return(module, control_plane, clients, returning)
+    resumed = resume_dependents(module, control_plane)
     health = collect_health(module)
     with open_plan(module, health) as plan:
         # Again, for contexts that did not respond the first time.
@@ -70,19 +71,23 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
         reachable = select_reachable(plan.clients, list(plan.state.servers))
         orphans = {name: _find_orphans(plan, name) for name in plan.to_unmark if name in reachable}
         refusals = _check(plan, reachable, orphans)
-        result = _report(plan, refusals, orphans) | {"changed": bool(stopped or set_aside), "stopped": stopped}
+        result = _report(plan, refusals, orphans) | {
+            "changed": bool(stopped or set_aside or resumed),
+            "stopped": stopped,
+        }
         _require_accepted(plan, refusals, result)
         stand_ins = _plan_stand_ins(plan, reachable)
         is_recorded = {*plan.state.marks} & {*plan.to_unmark}
         is_needed = is_recorded or stand_ins.steps or not plan.state.is_applied(plan.marked_after)
         if is_needed or plan_pod_order(module, control_plane, plan.get_affected_clusters(plan.marked_after)):
-            method = plan.release.choose_method(module.params["engine"], plan.marked_after)
-            result |= {"changed": True, "engine": method.engine, "why_not_helm": method.reason}
+            method = plan.release.choose_method(module.params["method"], plan.marked_after)
+            result |= {"changed": True, "method": method.name, "why_not_helm": method.reason}
             result["diff"] = {"before": {"marked": plan.state.marked}, "after": {"marked": list(plan.marked_after)}}
             result |= {} if module.check_mode else _apply(plan, method, stand_ins, orphans)
     if not module.check_mode:
         _require_voting_members(plan)
-        require_finished_restores(module, control_plane, clients, have_returned=True)
+        for engine in ENGINES:
+            engine.finish_return(module, control_plane, clients)
     return result
 
 
@@ -114,7 +119,8 @@ def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: M
         if result["stopped"] and not plan.module.check_mode:
             written = f"only these Pods were stopped: {', '.join(result['stopped'])}"
         raise ModuleError(
-            f"{', '.join(plan.to_unmark)}: not unmarked, and {written}:\n{format_refusals(refused)}", **result
+            f"{', '.join(plan.to_unmark)}: not unmarked, and {written}:\n{report_refusals(plan.module, refused)}",
+            **result,
         )
 
 
@@ -171,16 +177,18 @@ def _require_voting_members(plan: FailoverPlan) -> None:
 
 def _wait_for_members(plan: FailoverPlan, timeout: float) -> list[str]:
     sampler = HealthSampler.of(plan.module.params)
-    returned = [etcd for etcd in plan.health.databases.etcds if any(map(etcd.members_in, plan.to_unmark))]
+    returned = [
+        database for database in plan.health.databases.supported if any(map(database.members_in, plan.to_unmark))
+    ]
 
     def list_waiting() -> list[str]:
         views = sampler.sample(0.0, plan.health.databases, ControlPlaneProbe("not needed"))["members"]
         waiting = []
-        for etcd in returned:
-            members = merge_member_views(views.get(etcd.key, {}), etcd)
+        for database in returned:
+            members = merge_member_views(views.get(database.key, {}), database)
             voting = {member["name"] for member in members if member["voter"] and member["healthy"]}
-            expected = [pod for pod in etcd.pods if etcd.get_context(pod) in plan.to_unmark]
-            waiting += [f"{etcd.key} {pod}" for pod in expected if pod not in voting]
+            expected = [pod for pod in database.pods if database.get_context(pod) in plan.to_unmark]
+            waiting += [f"{database.key} {pod}" for pod in expected if pod not in voting]
         return waiting
 
     return wait_until(list_waiting, timeout, plan.module.display, subject="waiting for members", pause=_PAUSE)

@@ -1,6 +1,6 @@
 # Private to this collection.
 """Decides whether clusters are dead: takes samples from many vantages over a while, gives a verdict on each context,
-and calculates the quorum of each etcd."""
+and calculates the quorum of each database."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from .._contexts import CONTEXTS_OPTION, Contexts
-from .._etcd.rules.quorum import Member, QuorumState, assume_lost, calculate_quorum
+from .._engines import get_engine
 from .._kube.errors import ModuleError
 from .._kubeblocks.clusters import DATABASES_OPTION, Databases
+from .._kubeblocks.rules.quorum import Member, QuorumState, add_coordinator, assume_lost
 from .._module import Module
 from .._report import format_table
 from .control_plane_probe import ControlPlaneProbe, start_control_plane_probe
@@ -39,7 +40,7 @@ _HEADER = ("CONTEXT", "VERDICT", "FOR", "REASON")
 
 @dataclass(frozen=True)
 class HealthReport:
-    """The samples, a verdict on each data plane, the members of each etcd by its key, the declared failure domains of
+    """The samples, a verdict on each data plane, the members of each database, the declared failure domains of
     the contexts, why no Pod of the control plane was queried (empty if one was), and when the report was completed
     (monotonic clock)."""
 
@@ -88,9 +89,19 @@ class HealthReport:
         return replace(self, verdicts=verdicts, members=members)
 
     def quorum_without(self, key: str, lost: Sequence[str]) -> QuorumState | None:
-        """The state of an etcd without some contexts. None if no member returned the member list."""
-        members = self.members.get(key)
-        return calculate_quorum(members, lost, self.failure_domains) if members else None
+        """The state of a database without some contexts. None if no member returned the member list, or none of its
+        coordinator."""
+        if not self.members.get(key):
+            return None
+        database = next(each for each in self.databases.supported if each.key == key)
+        engine = get_engine(database.definition)
+        own = engine.predict(self.members[key], lost, self.failure_domains)
+        cluster = (self.databases.clusters or {}).get(f"{database.namespace}/{database.name}")
+        coordinator = engine.get_coordinator(cluster) if cluster else ""
+        if not coordinator:
+            return own
+        other = self.quorum_without(coordinator, lost)
+        return add_coordinator(own, coordinator, other) if other else None
 
 
 def require_long_observation(params: Mapping[str, Any]) -> None:
@@ -117,7 +128,7 @@ def observe_health(module: Module) -> HealthReport:
     last = samples[-1]
     members = {
         database.key: merge_member_views(last["members"].get(database.key, {}), database)
-        for database in last["databases"].etcds
+        for database in last["databases"].supported
     }
     domains = sampler.contexts.failure_domains
     return HealthReport(samples, verdicts, members, domains, probe.unavailable, time.monotonic())
@@ -174,7 +185,7 @@ def _get_verdicts(
             samples,
             list(contexts),
             control=contexts.control,
-            has_members=any(each.is_observable_in(context) for each in databases.etcds),
+            has_members=any(each.is_observable_in(context) for each in databases.supported),
             window=params["window"],
             min_samples=params["samples"],
         )

@@ -15,18 +15,22 @@ from dataclasses import dataclass
 from typing import Any
 
 from .._contexts import Contexts
-from .._etcd.members import get_pod_phase
+from .._engines import (
+    get_engine,
+    guess_databases,
+    list_databases,
+)
 from .._kube.client import Client
 from .._kube.cluster_info import note_response
 from .._kube.errors import ApiError, ModuleError
 from .._kube.parallel import query_all
-from .._kubeblocks.clusters import ETCD, Databases, databases_from_options, list_databases
+from .._kubeblocks.clusters import Databases
 from .._kubeblocks.context_record import read_record
 from .._kubeblocks.operator import read_disabled_contexts
 from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.members import MemberView, get_pod_phase
 from .control_plane_probe import ControlPlaneProbe
-from .member_probe import make_member_command
-from .rules.member_probe import MemberView, get_context_views, parse_member_view
+from .rules.member_probe import get_context_views
 from .rules.verdict import HOST, Reachability, Sample
 
 MemberResult = tuple[Database, str, MemberView]  # database, Pod, what it observed
@@ -50,7 +54,7 @@ class HealthSample(Sample):
 
 def get_sample_timeout(databases: Databases, contexts: Collection[str]) -> float:
     """Seconds for one sample. Longer if a cluster has more members than can be queried at once."""
-    members = [sum(len(each.members_in(context)) for each in databases.etcds) for context in contexts]
+    members = [sum(len(each.members_in(context)) for each in databases.supported) for context in contexts]
     rounds = math.ceil(max([1, *members]) / _MAX_CONCURRENT)
     return SAMPLE_TIMEOUT + _SECONDS_PER_ROUND * (rounds - 1)
 
@@ -73,7 +77,7 @@ class HealthSampler:
         try:
             return list_databases(self.clients[self.contexts.control])
         except (ApiError, KeyError):
-            return databases_from_options(self.params)
+            return Databases([guess for each in self.params["databases"] for guess in guess_databases(each).values()])
 
     def use_recorded_servers(self) -> None:
         """See ``Contexts.use_recorded_servers``."""
@@ -121,7 +125,7 @@ class HealthSampler:
             for context, context_views in answered.items()
             if context_views.get("views")
         }
-        members: dict[str, dict[str, Any]] = {database.key: {} for database in databases.etcds}
+        members: dict[str, dict[str, Any]] = {database.key: {} for database in databases.supported}
         for context, context_views in member_views.items():
             views[context] = _merge_views([get_context_views(view, database) for database, _pod, view in context_views])
             for database, pod, view in context_views:
@@ -146,12 +150,12 @@ class HealthSampler:
     def _list_member_pods(self, context: str, databases: Databases) -> list[tuple[Database, str]]:
         """The running Pods of members, first one of each database. The rest is in random order, so that members that
         are queried too late differ from sample to sample."""
-        local = [each for each in databases.etcds if each.members_in(context) or not each.placement]
+        local = [each for each in databases.supported if each.members_in(context) or not each.placement]
         running = [
             (database, str(pod["metadata"]["name"]))
             for pod in (self._list_pods(context, {each.namespace for each in local}) if local else [])
             for database in local
-            if _belongs_to(pod, database) and get_pod_phase(pod, ETCD) == "Running"
+            if _belongs_to(pod, database) and get_pod_phase(pod, get_engine(database.definition).name) == "Running"
         ]
         return _interleave_databases(random.sample(running, len(running)))
 
@@ -170,24 +174,29 @@ class HealthSampler:
     def _query_members(
         self, context: str, pods: Sequence[tuple[Database, str]], views: list[MemberResult], deadline: float
     ) -> None:
-        """Add the view of each Pod to ``views``. Members that cannot be queried are missing."""
+        """Add the view of each Pod to ``views``. Members that cannot be queried are missing. Raises ApiError if none
+        can."""
         client = self.clients[context]
         others = {name: self.contexts[name].get("server") or each.server for name, each in self.clients.items()}
         apis = {name: server for name, server in others.items() if name != context}
+        problems = list[ApiError]()
 
         def query(number: int) -> None:
             database, name = pods[number]
+            engine = get_engine(database.definition)
             # All Pods of a cluster reach the API servers in the same way, so only the first ones check them.
-            command = make_member_command(name, apis if number < _MAX_CONCURRENT else {})
+            command = engine.make_probe(name, apis if number < _MAX_CONCURRENT else {})
             try:
                 if time.monotonic() < deadline:
-                    text = client.execute(database.namespace, name, ETCD, command, SAMPLE_TIMEOUT - 1)[1]
-                    views.append((database, name, parse_member_view(text)))
-            except ApiError:
-                return
+                    text = client.execute(database.namespace, name, engine.name, command, SAMPLE_TIMEOUT - 1)[1]
+                    views.append((database, name, engine.parse_probe(text)))
+            except ApiError as problem:
+                problems.append(problem)
 
         with ThreadPoolExecutor(_MAX_CONCURRENT) as pool:
             list(pool.map(query, range(len(pods))))
+        if problems and not views:
+            raise problems[0]
 
 
 def _belongs_to(pod: Mapping[str, Any], database: Database) -> bool:

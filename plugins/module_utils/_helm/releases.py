@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import base64
 import gzip
+import io
 import json
-import os
 import shutil
 import subprocess
 from collections.abc import Iterable, Mapping, Sequence
@@ -14,9 +14,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from .._kube.client import Client
+from .._kube.client import Client, check_write
+from .._kube.environment import make_environment
 from .._kube.errors import ModuleError
 from .._kube.objects import parse_yaml
+from .._kube.response import MAX_BYTES
 from .._kube.versions import parse_minor
 from .._report import hide_secrets
 
@@ -88,12 +90,25 @@ def run_helm(
     return subprocess.run(  # pylint: disable=ansible-bad-function
         command,
         input=json.dumps(values or {}),
-        env={**os.environ, **(settings or {})},
+        env=make_environment() | dict(settings or {}),
         capture_output=True,
         text=True,
         timeout=HELM_TIMEOUT,
         check=False,
     )
+
+
+def run_helm_in(client: Client, command: Sequence[str], values: Mapping[str, Any] | None = None) -> str:
+    """Its output, in the cluster of this client. Raises ModuleError."""
+    check_write()
+    settings = {"KUBECONFIG": str(client.config.kubeconfig), "HELM_KUBECONTEXT": client.config.context}
+    try:
+        process = run_helm(command, values, settings)
+    except (OSError, subprocess.TimeoutExpired) as problem:
+        raise ModuleError(f"{command[0]} cannot be run: {problem}") from problem
+    if process.returncode:
+        raise ModuleError(f"helm ended with {process.returncode}: {process.stderr.strip().removeprefix('Error: ')}")
+    return process.stdout
 
 
 def _read_helm_version(helm: str) -> str:
@@ -159,7 +174,8 @@ def read_release(client: Client, namespace: str, secret: str) -> dict[str, Any]:
     if body is None:
         return {}
     packed = base64.b64decode(base64.b64decode(body["data"]["release"]))
-    release: dict[str, Any] = json.loads(gzip.decompress(packed))
+    # One megabyte can unpack to a thousand. What is cut off here is invalid JSON.
+    release: dict[str, Any] = json.loads(gzip.GzipFile(fileobj=io.BytesIO(packed)).read(MAX_BYTES))
     return release
 
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import datetime
 import ipaddress
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -28,7 +28,7 @@ except ImportError as problem:  # reported by require_cryptography, with the fix
 
 def read_expiry(client: Client) -> dict[str, Any]:
     """``authority_left`` and ``credential_left`` in seconds, None if unknown or if a plugin renews the credential."""
-    authority_left = get_seconds_left(client.certificate_authority)
+    authority_left = get_seconds_left(client.certificate_authority, _choose_authority)
     if client.uses_plugin:
         return {"authority_left": authority_left, "credential_left": None}
     token = get_token_lifetime(client.token)
@@ -36,14 +36,19 @@ def read_expiry(client: Client) -> dict[str, Any]:
     return {"authority_left": authority_left, "credential_left": credential_left}
 
 
-def get_seconds_left(pem: bytes) -> float | None:
-    """Seconds until the first of these certificates expires."""
+def _choose_authority(seconds_left: Sequence[float]) -> float:
+    """The next one to expire. After a rotation, a kubeconfig may still have an expired one, which does no harm."""
+    return min((seconds for seconds in seconds_left if seconds > 0), default=max(seconds_left))
+
+
+def get_seconds_left(pem: bytes, choose: Callable[[Sequence[float]], float] = min) -> float | None:
+    """Seconds until the first of these certificates expires, or the one that ``choose`` returns."""
     try:
         ends = [certificate.not_valid_after_utc for certificate in x509.load_pem_x509_certificates(pem)]
     except (NameError, AttributeError, ValueError):
         return None
     now = datetime.datetime.now(datetime.UTC)
-    return min(((end - now).total_seconds() for end in ends), default=None)
+    return choose([(end - now).total_seconds() for end in ends])
 
 
 CA_DAYS = 3650

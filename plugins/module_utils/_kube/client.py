@@ -9,7 +9,7 @@ import ssl
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from email.utils import parsedate_to_datetime
 from pathlib import Path
 from typing import Any
@@ -21,27 +21,28 @@ from .errors import (
     describe_path,
     describe_resource,
     lacks_credential,
+    make_other_cluster_error,
     suggest_certificate_fix,
     suggest_fix,
 )
-from .exec_stream import STATUS, STDERR, STDOUT, ExecStream, parse_exit_code
-from .kubeconfig import ClientConfig, load_configuration
-from .parallel import query_all
+from .exec_stream import ExecStream, open_websocket
+from .kubeconfig import ClientConfig, load_access
+from .ownership import FIELD_MANAGER
+from .parallel import run_limited
+from .response import Response, ResponseLimitError, get_retry_pause, read_error_message, read_pages, read_response
 
-with suppress(ImportError):  # reported by _module.execute, with the fix
+with suppress(ImportError):  # reported by _execute.execute, with the fix
     import urllib3
     from kubernetes import client as kubernetes_client
-    from kubernetes.stream.ws_client import websocket_call
 
-FIELD_MANAGER = "kubeblocks.multicluster"
+IDENTITY_PATH = "/api/v1/namespaces/kube-system"  # its UID identifies a cluster
 JSON = "application/json"
 METADATA_LIST = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
 APPLY_PATCH = "application/apply-patch+yaml"
 MERGE_PATCH = "application/merge-patch+json"
 JSON_PATCH = "application/json-patch+json"
 STRATEGIC_MERGE_PATCH = "application/strategic-merge-patch+json"
-_PAGE = "500"  # objects in one response
-_TEMPORARY_ERRORS = (500, 502, 503, 504)
+_LONGEST_RESPONSE = 60.0  # seconds, if something comes all the time
 # Called before each write and each command in a Pod. They raise ModuleError if this process may not do it.
 WRITE_CHECKS: list[Callable[[], None]] = []
 
@@ -57,8 +58,18 @@ class Client:
     clock_offset: float | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
-        self.configuration, self.uses_plugin = load_configuration(self.config)
+        self.access = load_access(self.config)
         self._connections: tuple[str | None, Any] | None = None
+        self._unchecked_uid = self.config.uid
+
+    @property
+    def configuration(self) -> Any:
+        """Of the package kubernetes."""
+        return self.access.configuration
+
+    @property
+    def uses_plugin(self) -> bool:
+        return self.access.uses_plugin
 
     @property
     def context(self) -> str:
@@ -84,20 +95,24 @@ class Client:
 
     def with_token(self, token: str) -> Client:
         """A client for the same API server that authenticates with this token only. Anonymous if it is empty."""
-        other = copy.copy(self)
-        other.configuration = copy.deepcopy(self.configuration)
+        other = self._copy(uses_plugin=False, user="")
+        other._unchecked_uid = ""  # another cluster would refuse the token
         other.configuration.cert_file = other.configuration.key_file = None
         other.configuration.username = other.configuration.password = None
         other.configuration.refresh_api_key_hook = None
         other.configuration.api_key = {"authorization": f"Bearer {token}"} if token else {}
-        other._connections, other.uses_plugin = None, False
         return other
 
     def with_server(self, server: str) -> Client:
         """A client with the same credential and CA for another address."""
-        other = copy.copy(self)
-        other.configuration = copy.deepcopy(self.configuration)
+        other = self._copy()
         other.configuration.host = server
+        other.access.choose_proxy()
+        return other
+
+    def _copy(self, **changed: Any) -> Client:
+        other = copy.copy(self)
+        other.access = replace(self.access, configuration=copy.deepcopy(self.configuration), **changed)
         other._connections = None
         return other
 
@@ -121,19 +136,18 @@ class Client:
         self, path: str, *, metadata_only: bool = False, labels: str = "", fields: str = ""
     ) -> list[dict[str, Any]]:
         """The objects at a path, or only their metadata. Empty if the path does not exist."""
-        query = {"limit": _PAGE} | ({"labelSelector": labels} if labels else {})
-        query |= {"fieldSelector": fields} if fields else {}
-        accept, items = METADATA_LIST if metadata_only else JSON, list[dict[str, Any]]()
-        while True:
-            page = self._request_object("list", path, query=query, missing_ok=True, accept=accept) or {}
-            items += page.get("items") or []
-            if not (token := (page.get("metadata") or {}).get("continue")):
-                return items
-            query["continue"] = token
+        query = {name: value for name, value in (("labelSelector", labels), ("fieldSelector", fields)) if value}
+        accept = METADATA_LIST if metadata_only else JSON
+        try:
+            return read_pages(
+                lambda page: self._request_object("list", path, query=query | page, missing_ok=True, accept=accept)
+            )
+        except ResponseLimitError as problem:
+            raise ApiError(self.context, "list", describe_path(path), str(problem)) from problem
 
     def get_text(self, path: str) -> str:
         """A response that is not an object, such as metrics through the API server's proxy."""
-        return bytes(self._request("get", path, accept="*/*").data).decode(errors="replace")
+        return self._request("get", path, accept="*/*").data.decode(errors="replace")
 
     def create(self, path: str, body: Any, *, dry_run: bool = False) -> Any:
         return self._request_object("create", path, body=body, query={"dryRun": "All"} if dry_run else {})
@@ -151,15 +165,18 @@ class Client:
     def replace(self, path: str, body: Any) -> Any:
         return self._request_object("update", path, body=body)
 
-    def delete(self, path: str, *, propagation: str = "", uid: str = "") -> Any:
+    def delete(self, path: str, *, propagation: str = "", uid: str = "", is_forced: bool = False) -> Any:
         """Delete an object.
 
         ``propagation``: what happens to the objects that it owns (Background, Foreground). ``uid``: delete only the
-        object with this UID; another object of this name causes a conflict (409).
+        object with this UID; another object of this name causes a conflict (409). ``is_forced``: do not wait for the
+        node of a Pod.
         """
-        query = {"propagationPolicy": propagation} if propagation else {}
-        body = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": {"uid": uid}} if uid else None
-        return self._request_object("delete", path, query=query, body=body, missing_ok=True)
+        body: dict[str, Any] = {"propagationPolicy": propagation} if propagation else {}
+        body |= {"preconditions": {"uid": uid}} if uid else {}
+        body |= {"gracePeriodSeconds": 0} if is_forced else {}
+        options = {"apiVersion": "v1", "kind": "DeleteOptions", **body} if body else None
+        return self._request_object("delete", path, body=options, missing_ok=True)
 
     def execute(
         self, namespace: str, pod: str, container: str, command: Sequence[str], timeout: float, stdin: str = ""
@@ -169,25 +186,12 @@ class Client:
         The command is in the URL, which API servers log. Secrets belong in ``stdin``. It is not closed at its end, so
         the command must know how much to read.
         """
-        _check_write()
-        target = _describe_container(namespace, pod, container)
+        stream = self.open_exec(namespace, pod, container, command, timeout, stdin.encode() if stdin else None)
         try:
-            stream = self._connect(namespace, pod, container, command, timeout, has_stdin=bool(stdin))
-            if stdin:
-                stream.write_stdin(stdin)
-            stream.run_forever(timeout=timeout)
-            output = stream.read_channel(STDOUT) + stream.read_channel(STDERR)
-            if stream.is_open():
-                stream.close()
-                raise ApiError(self.context, "execute in", target, f"no answer within {timeout:g} s")
-            code, reason = parse_exit_code(stream.read_channel(STATUS))
-            if reason:
-                raise ApiError(self.context, "execute in", target, reason)
-            return code, output
-        except ApiError:
-            raise
-        except Exception as problem:
-            raise _make_exec_error(self.context, target, problem) from problem
+            output = stream.read_all(timeout)
+        finally:
+            stream.close()
+        return stream.exit_code, output
 
     def open_exec(
         self,
@@ -200,16 +204,25 @@ class Client:
     ) -> ExecStream:
         """Start a command whose output is read while it runs. ``timeout``: seconds without output after which the
         connection counts as lost. ``stdin``: the first part of its input. With None it has no input."""
-        _check_write()
+        self._check_write()
         target = _describe_container(namespace, pod, container)
         try:
             connection = self._connect(namespace, pod, container, command, timeout, has_stdin=stdin is not None)
         except Exception as problem:
             raise _make_exec_error(self.context, target, problem) from problem
-        stream = ExecStream(connection.sock, self.context, target, timeout)
+        stream = ExecStream(connection, self.context, target, timeout)
         if stdin:
             stream.write(stdin)
         return stream
+
+    def _check_write(self) -> None:
+        """Raises ModuleError if this process may not write, or if this is not the expected cluster."""
+        if expected := self._unchecked_uid:
+            uid = self.get(IDENTITY_PATH, missing_ok=False).get("metadata", {}).get("uid")
+            if uid != expected:
+                raise make_other_cluster_error(self.context, "write", expected, uid)
+            self._unchecked_uid = ""
+        check_write()
 
     def _connect(
         self, namespace: str, pod: str, container: str, command: Sequence[str], timeout: float, *, has_stdin: bool
@@ -218,18 +231,11 @@ class Client:
         query += [("stdin", "true")] if has_stdin else []
         query += [("command", word) for word in command]
         self.requests += 1
-        url, headers = f"{self.server}/api/v1/namespaces/{namespace}/pods/{pod}/exec", self._headers()
-
-        def connect(_pod: str) -> Any:
-            return websocket_call(
-                self.configuration, "GET", url, query_params=query, headers=headers, _preload_content=False
-            )
+        url = f"{self.server}/api/v1/namespaces/{namespace}/pods/{pod}/exec?{urlencode(query)}"
+        headers = self._headers()
 
         # The library has no time limit for this. If the Pod's node is dead, API servers try to reach it for 30 s.
-        answers, problems = query_all([pod], connect, timeout)
-        if problems:
-            raise problems[pod]
-        return answers[pod]
+        return run_limited(lambda: open_websocket(self.access, url, headers), timeout)
 
     def _measure_clock_offset(self, date: str | None, began: float) -> None:
         with suppress(TypeError, ValueError):
@@ -247,6 +253,8 @@ class Client:
     def _headers(self) -> dict[str, str]:
         """Runs the credential plugin of the kubeconfig if there is one. Raises CredentialError if it fails."""
         headers = {"User-Agent": FIELD_MANAGER}
+        if self.access.user:
+            headers["Impersonate-User"] = self.access.user
         for setting in self.configuration.auth_settings().values():
             if setting["in"] == "header" and setting["value"]:
                 headers[setting["key"]] = setting["value"]
@@ -256,7 +264,7 @@ class Client:
         response = self._request(verb, path, missing_ok=missing_ok, **request)
         if response.status == 404:
             return None
-        body = _parse_object(response.data)
+        body = response.parse_object()
         if body is None or response.status >= 300:
             raise ApiError(
                 self.context,
@@ -278,11 +286,11 @@ class Client:
         content_type: str = JSON,
         accept: str = JSON,
         missing_ok: bool = False,
-    ) -> Any:
+    ) -> Response:
         """The response of the API server. Raises ApiError if there is none, or if it is an error."""
         method = {"create": "POST", "update": "PUT", "list": "GET"}.get(verb, verb.upper())
         if method != "GET":
-            _check_write()
+            self._check_write()
         url = self.server + path + (f"?{urlencode(query)}" if query else "")
         headers = self._headers() | {"Accept": accept, "Content-Type": content_type}
         encoded = None if body is None else json.dumps(body).encode()
@@ -292,8 +300,19 @@ class Client:
         try:
             while True:
                 began = time.time()
-                response = self._get_connections().request(
-                    method, url, body=encoded, headers=headers, timeout=timeout, retries=False
+                response = run_limited(
+                    lambda: read_response(
+                        self._get_connections().request(
+                            method,
+                            url,
+                            body=encoded,
+                            headers=headers,
+                            timeout=timeout,
+                            retries=False,
+                            preload_content=False,
+                        )
+                    ),
+                    self.config.timeout + _LONGEST_RESPONSE,
                 )
                 retry_after = response.headers.get("Retry-After", "")
                 pause = get_retry_pause(response.status, retry_after, is_first_read=is_first_read)
@@ -301,6 +320,8 @@ class Client:
                     break
                 is_first_read = False
                 time.sleep(pause)
+        except ResponseLimitError as problem:
+            raise ApiError(self.context, verb, describe_path(path), f"{self.server}: {problem}") from problem
         except (urllib3.exceptions.HTTPError, ssl.SSLError, OSError) as problem:
             reason = _find_innermost_reason(problem)
             certificate_hint = suggest_certificate_fix(reason)
@@ -315,7 +336,7 @@ class Client:
             ) from problem
         self._measure_clock_offset(response.headers.get("Date"), began)
         if response.status >= 400 and not (response.status == 404 and missing_ok):
-            reason = _read_error_message(response.data, response.reason)
+            reason = read_error_message(response.data, response.reason)
             error = CredentialError if lacks_credential(response.status, reason) else ApiError
             raise error(
                 self.context,
@@ -328,22 +349,10 @@ class Client:
         return response
 
 
-def _check_write() -> None:
+def check_write() -> None:
+    """Raises ModuleError if this process may not change anything any more."""
     for check in WRITE_CHECKS:
         check()
-
-
-def get_retry_pause(status: int, retry_after: str, *, is_first_read: bool) -> float | None:
-    """Seconds until a request may be repeated, None if it may not.
-
-    An API server that is overloaded says when to try again. One that is being replaced does not, nor does its load
-    balancer. Then only reads are repeated, and only once, because the error may be permanent.
-    """
-    if status != 429 and status < 500:
-        return None
-    if retry_after.isdigit():
-        return max(1.0, float(retry_after))
-    return 1.0 if is_first_read and status in _TEMPORARY_ERRORS else None
 
 
 def _describe_container(namespace: str, pod: str, container: str) -> str:
@@ -352,25 +361,15 @@ def _describe_container(namespace: str, pod: str, container: str) -> str:
 
 def _make_exec_error(context: str, target: str, problem: Exception) -> ApiError:
     """The API server's own message, which the client hides in the headers of a failed handshake."""
-    handshake_error = problem.__context__
-    status = int(getattr(handshake_error, "status_code", None) or 0)
+    status = int(getattr(problem, "status_code", None) or 0)
     if status:
-        reason = _read_error_message(
-            getattr(handshake_error, "resp_body", None) or b"", getattr(handshake_error, "status_message", None)
+        reason = read_error_message(
+            getattr(problem, "resp_body", None) or b"", getattr(problem, "status_message", None)
         )
         hint = suggest_fix(status, "create", "pods/exec", reason)
         return ApiError(context, "execute in", target, reason, status=status, hint=hint)
     reason = str(getattr(problem, "reason", problem)).split("\n", maxsplit=1)[0]
     return ApiError(context, "execute in", target, reason or type(problem).__name__)
-
-
-def _parse_object(data: bytes) -> dict[str, Any] | None:
-    """The JSON object in a body. Empty for an empty body, None if it is something else."""
-    try:
-        body = json.loads(data) if data else {}
-    except ValueError:
-        return None
-    return body if isinstance(body, dict) else None
 
 
 def _find_innermost_reason(problem: BaseException) -> str:
@@ -382,10 +381,3 @@ def _find_innermost_reason(problem: BaseException) -> str:
     if isinstance(inner, BaseException) and inner is not problem:
         return _find_innermost_reason(inner)
     return getattr(problem, "strerror", None) or str(problem) or type(problem).__name__
-
-
-def _read_error_message(data: bytes, default: str | None) -> str:
-    try:
-        return str(json.loads(data)["message"])
-    except (ValueError, KeyError, TypeError):
-        return default or "no reason given"

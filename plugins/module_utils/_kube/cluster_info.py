@@ -11,8 +11,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from .client import Client
-from .errors import ApiError, ModuleError, describe_path
+from .client import IDENTITY_PATH, Client
+from .errors import ApiError, describe_path, make_other_cluster_error
 
 with suppress(ImportError):  # the package kubernetes needs it too
     import certifi
@@ -98,10 +98,9 @@ def _require_response(request: Callable[[Client], str], client: Client) -> None:
 
 def read_cluster_uid(client: Client) -> str:
     """UID of the namespace kube-system, which identifies the cluster."""
-    path = "/api/v1/namespaces/kube-system"
-    uid = client.get(path, missing_ok=False).get("metadata", {}).get("uid")
+    uid = client.get(IDENTITY_PATH, missing_ok=False).get("metadata", {}).get("uid")
     if not uid:
-        raise ApiError(client.context, "get", describe_path(path), f"{client.server} responds without a UID")
+        raise ApiError(client.context, "get", describe_path(IDENTITY_PATH), f"{client.server} responds without a UID")
     return str(uid)
 
 
@@ -109,10 +108,7 @@ def require_cluster_uid(client: Client, expected_uid: str, action: str) -> None:
     """Raises ModuleError if a context leads to another cluster than expected, so that nothing is written there."""
     uid = read_cluster_uid(client)
     if uid != expected_uid:
-        raise ModuleError(
-            f"{client.context}: cannot {action}: this context was cluster {expected_uid or 'unknown'} and is now "
-            f"{uid}. Check whether it was renamed or rebuilt, then run again."
-        )
+        raise make_other_cluster_error(client.context, action, expected_uid, uid)
 
 
 def read_cluster_identity(client: Client) -> dict[str, str]:

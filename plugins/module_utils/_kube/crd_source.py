@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import re
 import urllib.error
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,9 @@ from .objects import parse_yaml
 
 RECORD_CONFIG_MAP = "kubeblocks-multicluster-crds"
 _DOWNLOAD_SECONDS = 60.0
+# Those without which no database works, to notice that a file has only some of them.
+_NEEDED = {f"{name}.apps.kubeblocks.io" for name in ("clusters", "componentdefinitions", "components")}
+_NEEDED |= {"componentversions.apps.kubeblocks.io", "instancesets.workloads.kubeblocks.io"}
 _SUFFIXES = (".yaml", ".yml", ".json")
 
 
@@ -41,10 +45,21 @@ def read_crds(source: str, timeout: float = _DOWNLOAD_SECONDS) -> list[dict[str,
         raise ModuleError(
             f"cannot read the CRDs from {source}: it is not valid YAML: {problem}. {CRD_FIX}."
         ) from problem
+    if any(len(re.findall(r"^kind:", document, re.M)) > 1 for document in re.split(r"^---", text, flags=re.M)):
+        raise ModuleError(
+            f"cannot read the CRDs from {source}: objects follow each other without a line '---', so all but the last "
+            "would be lost. Put this line between them, or use the directory with the files."
+        )
     kinds = {body.get("kind") if isinstance(body, dict) else "text" for body in bodies}
     if kinds != {"CustomResourceDefinition"}:
         found = ", ".join(sorted(map(str, kinds - {"CustomResourceDefinition"}))) or "no object"
         raise ModuleError(f"cannot read the CRDs from {source}: it contains {found}. {CRD_FIX}.")
+    missing = sorted(_NEEDED - {(body.get("metadata") or {}).get("name") for body in bodies})
+    if missing:
+        raise ModuleError(
+            f"cannot read the CRDs from {source}: it has {len(bodies)}, and KubeBlocks also needs "
+            f"{', '.join(missing)}. {CRD_FIX}."
+        )
     for body in bodies:
         body.pop("status", None)
     return bodies

@@ -44,6 +44,13 @@ class ModuleError(Exception):
         self.result = result
 
 
+def make_other_cluster_error(context: str, action: str, expected_uid: str, uid: str) -> ModuleError:
+    return ModuleError(
+        f"{context}: cannot {action}: this context was cluster {expected_uid or 'unknown'} and is now {uid}. Check "
+        "whether it was renamed or rebuilt, then run again."
+    )
+
+
 def lacks_credential(status: int, reason: str) -> bool:
     """Whether an API server refused a request because it does not know the user."""
     return status == 401 or (status == 403 and "system:anonymous" in reason)
@@ -68,6 +75,11 @@ def suggest_certificate_fix(reason: str) -> str:
         return (
             "Python 3.13 and newer require this in the certificates of a cluster. Renew those of this cluster with a "
             "current version of its installer, or run Ansible with Python 3.12."
+        )
+    if "unable to get issuer certificate" in reason:
+        return (
+            "The CA in the kubeconfig was signed by another one, which only Python 3.13 and newer accept. Add the "
+            "certificate of the other one to the kubeconfig."
         )
     if "mismatch" in reason or "not valid for" in reason:
         return "Use an address or name that is in the certificate as server in the kubeconfig."
@@ -98,3 +110,14 @@ def describe_resource(path: str) -> str:
         where, rest = f" in namespace {rest[1]}", rest[2:]
     subresource = f"/{rest[2]}" if len(rest) > 2 else ""
     return f"{rest[0]}{subresource}{group}{where}" if rest else path
+
+
+def is_access_problem(problem: Exception) -> bool:
+    """Whether it is one of this host's kubeconfig or rights, so that it says nothing about the cluster."""
+    if not isinstance(problem, ApiError):
+        return False
+    return (
+        isinstance(problem, CredentialError)
+        or 400 <= problem.status < 429
+        or not (problem.status or "does not respond" in problem.reason)
+    )

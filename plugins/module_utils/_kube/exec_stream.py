@@ -4,17 +4,51 @@
 from __future__ import annotations
 
 import json
+import math
+import ssl
+import time
+from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from .errors import ApiError
+from .kubeconfig import Access
+from .response import MAX_BYTES
 
-with suppress(ImportError):  # reported by _module.execute, with the fix
-    from websocket import ABNF, WebSocketConnectionClosedException, WebSocketTimeoutException
+with suppress(ImportError):  # reported by _execute.execute, with the fix
+    from websocket import ABNF, WebSocket, WebSocketConnectionClosedException, WebSocketTimeoutException
 
+_PROTOCOLS = ["v5.channel.k8s.io", "v4.channel.k8s.io"]
 # The first byte of each message is its channel.
 STDIN, STDOUT, STDERR, STATUS = 0, 1, 2, 3
-_LOG_BYTES = 16384  # of the error output that are kept
+_LOG_BYTES = 2**20  # of the error output that are kept
+
+
+def open_websocket(access: Access, url: str, headers: Mapping[str, str]) -> Any:
+    """The connection for a command, with the same proxy, certificates and headers as other requests. ``url``: with http
+    or https. Raises the errors of the package websocket."""
+    configuration, proxy = access.configuration, access.choose_proxy()
+    settings = {
+        "cert_reqs": ssl.CERT_REQUIRED if configuration.verify_ssl else ssl.CERT_NONE,
+        "ca_certs": configuration.ssl_ca_cert,
+        "certfile": configuration.cert_file,
+        "keyfile": configuration.key_file,
+        "server_hostname": configuration.tls_server_name,
+    }
+    connection: Any = WebSocket(sslopt={name: value for name, value in settings.items() if value is not None})
+    connection.connect(
+        f"ws{url.removeprefix('http')}",
+        header=[f"{name}: {value}" for name, value in headers.items()],
+        subprotocols=_PROTOCOLS,
+        # Without a host and a list, the package reads the environment, by other rules.
+        http_proxy_host=proxy.host if proxy else "none.invalid",
+        http_proxy_port=proxy.port if proxy else 1,
+        http_proxy_auth=tuple(proxy.user.split(":", 1)) if proxy and proxy.user else None,
+        http_no_proxy=["none.invalid"] if proxy else ["*"],
+        redirect_limit=0,  # the credential is for this server alone
+    )
+    return connection
 
 
 class ExecStream:
@@ -27,11 +61,25 @@ class ExecStream:
     def __init__(self, connection: Any, context: str, target: str, timeout: float) -> None:
         self._connection, self._context, self._target, self._timeout = connection, context, target, timeout
         self._log = self._status = b""
+        self._end, self._received = math.inf, 0
         connection.settimeout(timeout)
+        # Both limits also have to hold within a message, which can announce any length.
+        frames = connection.frame_buffer
+        frames.recv = partial(self._receive, frames.recv)
+
+    def _receive(self, receive: Callable[[int], bytes], size: int) -> bytes:
+        data = receive(size)
+        self._received += len(data)
+        if self._received > MAX_BYTES:
+            raise self._make_error(f"its output has more than {MAX_BYTES >> 20} MB")
+        if time.monotonic() > self._end:
+            raise self._make_error("it did not end in time")
+        return data
 
     def read(self) -> bytes:
         """The next part of the standard output. Empty when the command has ended."""
         while True:
+            self._received = 0
             try:
                 kind, message = self._connection.recv_data_frame(True)
             except WebSocketConnectionClosedException:
@@ -40,6 +88,10 @@ class ExecStream:
                 raise self._make_error(f"no output for {self._timeout:g} s") from problem
             except OSError as problem:
                 raise self._make_error(f"the connection was lost: {problem}") from problem
+            except ApiError:
+                raise
+            except Exception as problem:  # a cluster can return anything
+                raise self._make_error(f"its answer is invalid: {problem}") from problem
             if kind == ABNF.OPCODE_CLOSE:
                 return b""
             if kind not in (ABNF.OPCODE_BINARY, ABNF.OPCODE_TEXT) or len(message.data) < 2:
@@ -50,7 +102,17 @@ class ExecStream:
             if channel == STDERR:
                 self._log = (self._log + data)[-_LOG_BYTES:]
             elif channel == STATUS:
-                self._status += data
+                self._status = (self._status + data)[-_LOG_BYTES:]
+
+    def read_all(self, seconds: float) -> str:
+        """The rest of the output, and then the error output. Raises ApiError if the command does not end in time, or if
+        there is more than one response may have."""
+        self._end, output = time.monotonic() + seconds, bytearray()
+        while part := self.read():
+            output += part
+            if len(output) > MAX_BYTES:
+                raise self._make_error(f"its output has more than {MAX_BYTES >> 20} MB")
+        return output.decode(errors="replace") + self.log
 
     def write(self, data: bytes) -> None:
         """Write to the standard input. It cannot be closed, so the command must know how much to read."""
@@ -83,12 +145,14 @@ class ExecStream:
 
 def parse_exit_code(status: str | bytes) -> tuple[int, str]:
     """The exit code of a command, and why there is none. ``status``: what the API server reports at its end."""
+    if not status:
+        return 0, "the connection was lost before the command ended"
     try:
         body = json.loads(status)
-    except ValueError:
-        return 0, "the connection was lost before the command ended"
-    if body.get("status") == "Success":
-        return 0, ""
-    causes = (body.get("details") or {}).get("causes") or []
-    codes = [cause.get("message", "") for cause in causes if cause.get("reason") == "ExitCode"]
-    return (int(codes[0]), "") if codes else (0, str(body.get("message") or "no reason given"))
+        if body.get("status") == "Success":
+            return 0, ""
+        causes = (body.get("details") or {}).get("causes") or []
+        codes = [int(cause["message"]) for cause in causes if cause.get("reason") == "ExitCode"]
+        return (codes[0], "") if codes else (0, str(body.get("message") or "no reason given"))
+    except (ValueError, TypeError, AttributeError, KeyError, RecursionError):
+        return 0, "the API server does not say how the command ended"

@@ -8,11 +8,12 @@ Source of the annotations: the clouds' documentation. ``internal`` is an address
 from __future__ import annotations
 
 import ipaddress
+import re
 import socket
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 
-from .._report import INFO, Finding, shorten_list
+from .._report import INFO, FatalFinding, Finding, shorten_list
 
 INTERNAL, INTERNET = "internal", "internet"
 SCOPES = (INTERNAL, INTERNET)
@@ -61,9 +62,21 @@ CLOUDS: dict[str, dict[str, dict[str, str]]] = {
         INTERNET: {f"{_KEY}azure-load-balancer-internal": "false"},
     },
 }
-# Start of the providerID of nodes in clouds whose controllers create load balancers → name of their annotations.
-PROVIDERS = {"aws": "aws", "azure": "aks", "gce": "gke", "alicloud": "ack", "volcengine": "vke"} | dict.fromkeys(
-    ("openstack", "digitalocean", "hcloud", "oci", "ibm"), ""
+# Start of the providerID of nodes → name of the annotations of their cloud.
+PROVIDERS = {"aws": "aws", "azure": "aks", "gce": "gke", "alicloud": "ack", "volcengine": "vke"}
+_ACK_ID = re.compile(r"[a-z]{2}-[a-z]+[a-z0-9-]*\.i-")  # region and ID of the machine
+# These create no load balancers on the internet. Every other provider may.
+_WITHOUT_CLOUD = (
+    "k3s",
+    "rke2",
+    "kind",
+    "minikube",
+    "k0s",
+    "talos",
+    "vsphere",
+    "metal3",
+    "proxmox",
+    "tinkerbell",
 )
 # Services with the same value of one of these annotations share a load balancer or address.
 SHARING_ANNOTATIONS = frozenset(
@@ -103,11 +116,11 @@ def check_load_balancers(
 ) -> list[Finding]:
     """Checks load balancers with one Service per member. ``owner``: shown in findings. ``several``: whether more than
     one member gets these annotations."""
-    findings = []
+    findings: list[Finding] = []
     shared = sorted(set(make_annotations(clouds, scope, annotations)) & SHARING_ANNOTATIONS)
     if shared and several:
         findings.append(
-            Finding(
+            FatalFinding(
                 ONE_LOAD_BALANCER,
                 owner,
                 f"annotation {shorten_list(shared)} would be set on the Service of every member",
@@ -117,7 +130,7 @@ def check_load_balancers(
         )
     if "vke" in clouds and VKE_SUBNET not in annotations:
         findings.append(
-            Finding(
+            FatalFinding(
                 NO_VKE_SUBNET,
                 owner,
                 f"the preset vke has no annotation {VKE_SUBNET}",
@@ -171,8 +184,14 @@ def _selects_internal(annotation: tuple[str, str]) -> bool:
 
 
 def find_clouds(providers: Iterable[str]) -> dict[str, str]:
-    """The entries of ``PROVIDERS`` that the nodes' providers belong to."""
-    return {prefix: name for prefix, name in PROVIDERS.items() if any(each.startswith(prefix) for each in providers)}
+    """The clouds of the nodes, with the name of their annotations, empty if it is not known."""
+    clouds = {}
+    for provider in filter(None, providers):
+        known = next((prefix for prefix in PROVIDERS if provider.startswith(prefix)), "")
+        known = "alicloud" if _ACK_ID.match(provider) else known
+        if provider not in _WITHOUT_CLOUD:
+            clouds[known or provider] = PROVIDERS.get(known, "")
+    return clouds
 
 
 def check_client_port(scope: str) -> list[Finding]:

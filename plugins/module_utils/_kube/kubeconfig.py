@@ -16,24 +16,28 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from .._report import remember_secrets
 from .credential_plugin import CredentialPlugin
 from .errors import ApiError, ModuleError
+from .proxy import Proxy, choose_proxy
 from .versions import parse_minor
 
 
-def describe_old_version(version: str) -> str:
-    """The problem with an old version of the package kubernetes, which ignores certificates inside a kubeconfig for
-    some requests. Empty if the version is new enough."""
-    return f"version {version} is installed" if parse_minor(version) < (35, 0) else ""
+def describe_unusable_version(version: str) -> str:
+    """The problem with a version of the package kubernetes. Older ones ignore certificates inside a kubeconfig for some
+    requests. 36.0.0 sends no tokens, and 36.0.1 none of credential plugins. Empty if the version can be used."""
+    is_usable = parse_minor(version) >= (35, 0) and version not in ("36.0.0", "36.0.1")
+    return "" if is_usable else f"version {version} is installed"
 
 
 try:
     from kubernetes import client as kubernetes_client
     from kubernetes import config as kubernetes_config
     from kubernetes.config.kube_config import FileOrData, KubeConfigLoader, KubeConfigMerger
+    from urllib3.util import make_headers
     from yaml import YAMLError
 
-    IMPORT_ERROR = describe_old_version(kubernetes_client.__version__)
+    IMPORT_ERROR = describe_unusable_version(kubernetes_client.__version__)
     # What the package kubernetes raises for a kubeconfig that is missing or invalid.
     _KUBECONFIG_ERRORS = (
         kubernetes_config.ConfigException,
@@ -44,7 +48,7 @@ try:
         KeyError,
         AttributeError,
     )
-except ImportError as problem:  # reported by _module.execute, with the fix
+except ImportError as problem:  # reported by _execute.execute, with the fix
     IMPORT_ERROR = str(problem)
 
 _CACHE_LOCK = threading.Lock()
@@ -78,12 +82,13 @@ def temporary_key_files() -> Iterator[None]:
 @dataclass(frozen=True)
 class ClientConfig:
     """How to connect to a context: its name in the kubeconfig, path of the kubeconfig, timeout of a request in seconds,
-    and its name in KubeBlocks if that differs."""
+    its name in KubeBlocks if that differs, and the UID of the only cluster that may be written to, if it is known."""
 
     context: str
     kubeconfig: str
     timeout: float = 10.0
     operator_name: str = ""
+    uid: str = ""
 
 
 def _load_kubeconfig(kubeconfig: str) -> Any:
@@ -93,11 +98,18 @@ def _load_kubeconfig(kubeconfig: str) -> Any:
     state = tuple((str(path), path.stat().st_mtime_ns, path.stat().st_size) for path in paths if path.exists())
     with _CACHE_LOCK:
         if kubeconfig not in _CACHE or _CACHE[kubeconfig][0] != state:
-            _CACHE[kubeconfig] = (state, KubeConfigMerger(kubeconfig).config)
+            present = [path for path, _time, _size in state if _has_content(Path(path))]
+            _CACHE[kubeconfig] = (state, KubeConfigMerger(os.pathsep.join(present)).config)
         merged = _CACHE[kubeconfig][1]
     if merged is None:
         raise kubernetes_config.ConfigException(f"kubeconfig does not exist: {kubeconfig}")
     return merged
+
+
+def _has_content(path: Path) -> bool:
+    """Whether a kubeconfig has more than comments. An empty one counts as missing."""
+    lines = [line.partition("#")[0].strip() for line in path.read_text().splitlines()]
+    return any(line not in ("", "---", "{}", "null") for line in lines)
 
 
 def _find_entries(kubeconfig: str, name: str) -> dict[str, Any]:
@@ -126,14 +138,22 @@ def find_replaced_entries(config: ClientConfig) -> dict[str, str]:
     return replaced
 
 
-def _make_paths_absolute(entry: Any) -> dict[str, Any]:
-    """The content of an entry. Its relative paths start at the kubeconfig."""
+def _resolve(entry: Any) -> dict[str, Any]:
+    """The content of an entry. Relative paths start at the kubeconfig."""
     folder = Path(entry.path).absolute().parent
     copied: dict[str, Any] = copy.deepcopy(entry.value)
     settings = copied.get("cluster") or copied.get("user") or {}
     for name in _PATHS:
         if settings.get(name):
             settings[name] = str(folder / settings[name])
+    # Many programs end a token with a new line, which kubernetes.core would send. As in kubectl, a file counts more.
+    if settings.get("tokenFile"):
+        text = Path(settings["tokenFile"]).read_text()
+        if text != text.strip() or "token" in settings:
+            settings["token"] = text
+            del settings["tokenFile"]
+    if settings.get("token"):
+        settings["token"] = str(settings["token"]).strip()
     plugin = settings.get("exec") or {}
     if "/" in plugin.get("command", ""):  # other commands are on the PATH
         plugin["command"] = str(folder / plugin["command"])
@@ -142,7 +162,7 @@ def _make_paths_absolute(entry: Any) -> dict[str, Any]:
 
 def _make_kubeconfig(name: str, entries: dict[str, Any]) -> dict[str, Any]:
     """A kubeconfig with one context and absolute paths."""
-    lists = {kind: [_make_paths_absolute(entry)] for kind, entry in entries.items()}
+    lists = {kind: [_resolve(entry)] for kind, entry in entries.items()}
     return {"apiVersion": "v1", "kind": "Config", "current-context": name, "users": [], **lists}
 
 
@@ -179,6 +199,17 @@ def _load(configuration: Any, content: dict[str, Any]) -> None:
                 with suppress(*_KUBECONFIG_ERRORS):  # reported below
                     FileOrData(entry[group], name, temp_file_path=folder).as_file()
     KubeConfigLoader(content, config_base_path="", temp_file_path=folder).load_and_set(configuration)
+    tokens = [value.partition(" ")[2] for value in configuration.api_key.values() if value]
+    remember_secrets(tokens)
+    if not all(token.isascii() and token.isprintable() for token in tokens):  # a library would print it, escaped
+        raise ValueError("the token of its user has a line break or another invalid character. Copy it again")
+
+
+def _list_secrets(user: dict[str, Any]) -> list[str]:
+    """Those of a user that are not sent as they are."""
+    provider = (user.get("auth-provider") or {}).get("config") or {}
+    values = [user.get("password"), *(value for name, value in provider.items() if name.endswith(("token", "secret")))]
+    return [str(value) for value in values if value]
 
 
 def _load_with_plugin(configuration: Any, content: dict[str, Any], plugin: CredentialPlugin) -> None:
@@ -190,7 +221,9 @@ def _load_with_plugin(configuration: Any, content: dict[str, Any], plugin: Crede
         credential = plugin.get_credential()
         if credential is current:
             return
-        user = dict(content["users"][0]["user"]) | ({"token": credential["token"]} if credential.get("token") else {})
+        user = dict(content["users"][0]["user"]) | (
+            {"token": credential["token"].strip()} if credential.get("token") else {}
+        )
         for name, field in (("client-certificate", "clientCertificateData"), ("client-key", "clientKeyData")):
             if credential.get(field):
                 user[f"{name}-data"] = base64.b64encode(credential[field].encode()).decode()
@@ -203,12 +236,36 @@ def _load_with_plugin(configuration: Any, content: dict[str, Any], plugin: Crede
     configuration.refresh_api_key_hook = refresh
 
 
-def load_configuration(config: ClientConfig) -> tuple[Any, bool]:
-    """The configuration of a client, and whether its credential comes from a plugin."""
+@dataclass(frozen=True)
+class Access:
+    """How to reach an API server. ``configuration``: of the package kubernetes. ``uses_plugin``: whether a plugin
+    returns the credential. ``proxy_url``: in the kubeconfig. ``user``: to impersonate, empty if there is none."""
+
+    configuration: Any
+    uses_plugin: bool
+    proxy_url: str
+    user: str
+
+    def choose_proxy(self) -> Proxy | None:
+        """Let requests use the proxy that kubectl would use, or none. Returns it. Raises ValueError."""
+        proxy = choose_proxy(self.configuration.host, self.proxy_url, os.environ)
+        self.configuration.proxy = proxy.url if proxy else None
+        self.configuration.no_proxy = ""
+        self.configuration.proxy_headers = make_headers(proxy_basic_auth=proxy.user) if proxy and proxy.user else None
+        remember_secrets([proxy.user.partition(":")[2]] if proxy else [])
+        return proxy
+
+
+def load_access(config: ClientConfig) -> Access:
+    """Raises ApiError if the kubeconfig does not have the context, or has something that is not supported."""
     configuration = kubernetes_client.Configuration()
     try:
         content = _make_kubeconfig(config.context, _find_entries(config.kubeconfig, config.context))
         user = (content["users"][0]["user"] if content["users"] else None) or {}
+        remember_secrets(_list_secrets(user))
+        if unsupported := [name for name in ("as-groups", "as-uid", "as-user-extra") if user.get(name)]:
+            raise ValueError(f"{', '.join(unsupported)} of its user is not supported, only as")
+        proxy_url = content["clusters"][0]["cluster"].pop("proxy-url", None) or ""
         plugin = user.pop("exec", None)
         uses_plugin = bool(plugin) and not user.keys() & {"auth-provider", "token", "tokenFile"}  # these come first
         if uses_plugin:
@@ -216,6 +273,8 @@ def load_configuration(config: ClientConfig) -> tuple[Any, bool]:
             _load_with_plugin(configuration, content, CredentialPlugin(config.context, plugin, cluster, config.timeout))
         else:
             _load(configuration, content)
+        access = Access(configuration, uses_plugin, proxy_url, str(user.get("as") or ""))
+        access.choose_proxy()
     except _KUBECONFIG_ERRORS as problem:
         names = list_contexts(config.kubeconfig)
         if config.context in names:
@@ -231,7 +290,7 @@ def load_configuration(config: ClientConfig) -> tuple[Any, bool]:
             hint="Add the context, or set kubeblocks_context or kubeblocks_kubeconfig for this host."
             + (" This is the kubeconfig of root. To use yours, set become: false." if is_of_root else ""),
         ) from problem
-    return configuration, uses_plugin
+    return access
 
 
 def list_contexts(kubeconfig: str) -> list[str]:
@@ -263,7 +322,9 @@ def make_client_config(context: dict[str, Any], timeout: float) -> ClientConfig:
     """Client configuration from options with ``context`` and ``kubeconfig``."""
     kubeconfig = context.get("kubeconfig") or get_default_kubeconfig()
     if "kubeconfig_context" in context:
-        return ClientConfig(context["kubeconfig_context"], kubeconfig, timeout, operator_name=context["context"])
+        return ClientConfig(
+            context["kubeconfig_context"], kubeconfig, timeout, context["context"], context.get("uid", "")
+        )
     return ClientConfig(context["context"], kubeconfig, timeout)
 
 

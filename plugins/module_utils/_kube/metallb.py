@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from .networks import complete_range
 from .ownership import OWN_LABELS
 
 V1, V2 = "metallb.io/v1beta1", "metallb.io/v1beta2"
@@ -22,7 +23,7 @@ _FIELDS = {
 def make_objects(params: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Pool, peers and advertisements, in the order in which they refer to each other."""
     pool = {
-        "addresses": params["addresses"],
+        "addresses": [complete_range(text) for text in params["addresses"]],
         "autoAssign": params["auto_assign"],
         "avoidBuggyIPs": params["avoid_buggy_ips"],
     }

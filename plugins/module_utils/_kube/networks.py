@@ -16,8 +16,8 @@ def format_host_port(address: Mapping[str, Any]) -> str:
     return f"[{host}]:{address['port']}" if ":" in host else f"{host}:{address['port']}"
 
 
-_DNS_NAME = re.compile(r"[a-z0-9]([a-z0-9_.-]{0,251}[a-z0-9])?", re.IGNORECASE)
-_URL = re.compile(r"https?://(?:\[([0-9a-f:.]+)\]|([^\[\]:/?#@]+)):[0-9]{1,5}", re.IGNORECASE)
+_DNS_NAME = re.compile(r"(?=.{1,254}$)[a-z0-9][a-z0-9_-]{0,62}(\.[a-z0-9_-]{1,63})*\.?", re.IGNORECASE | re.ASCII)
+_URL = re.compile(r"https?://(?:\[([0-9a-f]*:[0-9a-f:.]+)\]|([^\[\]:/?#@]+)):([0-9]{1,5})", re.IGNORECASE | re.ASCII)
 
 
 def is_host(text: str) -> bool:
@@ -33,7 +33,7 @@ def is_host(text: str) -> bool:
 def is_url(text: str) -> bool:
     """Whether a text is ``scheme://host:port``, and nothing else."""
     match = _URL.fullmatch(text)
-    return match is not None and is_host(match[1] or match[2])
+    return match is not None and is_host(match[1] or match[2]) and int(match[3]) < 2**16
 
 
 def split_server(server: str) -> tuple[str, int]:
@@ -60,6 +60,12 @@ def parse_networks(text: str) -> list[Network]:
         return [ipaddress.ip_network(text.strip(), strict=False)]
     first, last = (ipaddress.ip_address(part.strip()) for part in text.split("-"))
     return list(ipaddress.summarize_address_range(first, last))
+
+
+def complete_range(text: str) -> str:
+    """MetalLB accepts a single address only as a network."""
+    is_single = "-" not in text and "/" not in text
+    return str(ipaddress.ip_network(text.strip())) if is_single else text
 
 
 def is_in_ranges(address: str, ranges: Iterable[str]) -> bool:

@@ -11,7 +11,7 @@ from typing import Any
 
 from .client import Client
 
-with suppress(ImportError):  # comes with the package kubernetes; _module.execute reports if that is missing
+with suppress(ImportError):  # comes with the package kubernetes; _execute.execute reports if that is missing
     import yaml
 
 # Kinds that this collection compares or writes: (apiVersion, kind) → plural name, whether it is namespaced.
@@ -23,6 +23,7 @@ KINDS = {
     ("v1", "Pod"): ("pods", True),
     ("v1", "PersistentVolumeClaim"): ("persistentvolumeclaims", True),
     ("v1", "ServiceAccount"): ("serviceaccounts", True),
+    ("apps/v1", "Deployment"): ("deployments", True),
     ("batch/v1", "CronJob"): ("cronjobs", True),
     ("rbac.authorization.k8s.io/v1", "Role"): ("roles", True),
     ("rbac.authorization.k8s.io/v1", "RoleBinding"): ("rolebindings", True),
@@ -34,9 +35,11 @@ KINDS = {
         "validatingadmissionpolicybindings",
         False,
     ),
+    ("policy/v1", "PodDisruptionBudget"): ("poddisruptionbudgets", True),
     ("coordination.k8s.io/v1", "Lease"): ("leases", True),
     ("apps.kubeblocks.io/v1", "Cluster"): ("clusters", True),
     ("apps.kubeblocks.io/v1", "Component"): ("components", True),
+    ("apps.kubeblocks.io/v1", "ComponentDefinition"): ("componentdefinitions", False),
     ("workloads.kubeblocks.io/v1", "InstanceSet"): ("instancesets", True),
     ("metallb.io/v1beta1", "IPAddressPool"): ("ipaddresspools", True),
     ("metallb.io/v1beta1", "L2Advertisement"): ("l2advertisements", True),

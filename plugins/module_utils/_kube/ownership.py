@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+FIELD_MANAGER = "kubeblocks.multicluster"
 OWN_LABELS = {"app.kubernetes.io/managed-by": "kubeblocks.multicluster"}
 
 

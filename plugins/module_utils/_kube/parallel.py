@@ -25,15 +25,14 @@ def query_all(
     pending = list(keys)
     answers: dict[Key, Answer] = {}
     problems: dict[Key, Exception] = {}
-    defects: list[Exception] = []
 
     def work(key: Key) -> None:
         try:
             answers[key] = query(key)
         except (ApiError, ModuleError) as problem:
             problems[key] = problem
-        except Exception as problem:  # a bug: raise it in the calling thread
-            defects.append(problem)
+        except Exception as problem:  # a cluster can return anything, and must not end the run for the others
+            problems[key] = ModuleError(f"its answer is invalid ({type(problem).__name__}: {problem})")
 
     threads = [threading.Thread(target=work, args=(key,), daemon=True) for key in pending]
     for thread in threads:
@@ -41,14 +40,32 @@ def query_all(
     end = time.monotonic() + deadline
     for thread in threads:
         thread.join(max(0.0, end - time.monotonic()))
-    if defects:
-        raise defects[0]
     completed, failed = dict(answers), dict(problems)
     late = TimeoutError(f"timeout after {deadline:g} s")
     return (
         {key: completed[key] for key in pending if key in completed},
         {key: failed.get(key, late) for key in pending if key not in completed},
     )
+
+
+def run_limited(call: Callable[[], Answer], seconds: float) -> Answer:
+    """The result of a call that may never return. Raises its error, or TimeoutError."""
+    answers, problems = list[Answer](), list[Exception]()
+
+    def work() -> None:
+        try:
+            answers.append(call())
+        except Exception as problem:
+            problems.append(problem)
+
+    thread = threading.Thread(target=work, daemon=True)
+    thread.start()
+    thread.join(seconds)
+    if problems:
+        raise problems[0]
+    if not answers:
+        raise TimeoutError(f"timeout after {seconds:g} s")
+    return answers[0]
 
 
 def query_with_retry(keys: Iterable[Key], query: Callable[[Key], Answer], deadline: float) -> dict[Key, Answer]:

@@ -79,10 +79,14 @@ def parse_connect_times(text: str, names: Sequence[str]) -> dict[str, list[float
 
 
 PROBE_LABEL = "kubeblocks.multicluster/probe"
-# A sidecar of Istio would never end, and would delay the first connections.
-_WITHOUT_SIDECAR = {"sidecar.istio.io/inject": "false"}
+# A sidecar would never end, and would delay the first connections. Istio and Kuma read the labels, Linkerd and Consul
+# the annotations. Keep in sync with roles/control_plane/templates/objects.yml.j2.
+WITHOUT_SIDECAR = {
+    "labels": {"sidecar.istio.io/inject": "false", "kuma.io/sidecar-injection": "disabled"},
+    "annotations": {"linkerd.io/inject": "disabled", "consul.hashicorp.com/connect-inject": "false"},
+}
 PROBE_CONTAINER = "probe"
-_DEFAULT_DEADLINE = 40  # deadline of the Pod; callers wait for less
+_DEFAULT_DEADLINE = 40  # deadline of the Pod, unless the caller waits longer
 _IMAGE_ERRORS = ("ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull", "RegistryUnavailable")
 
 
@@ -121,7 +125,7 @@ def get_probe_permissions(namespace: str) -> list[Permission]:
 
 def run_probe(client: Client, probe: ProbePod, seconds: float) -> str:
     """The answer of the Pod. Raises ProbeError. The Job is deleted in any case."""
-    with _probe_job(client, probe, _DEFAULT_DEADLINE) as name:
+    with _probe_job(client, probe, max(_DEFAULT_DEADLINE, int(seconds))) as name:
         return _wait_for_answer(client, probe, name, seconds, _get_message_if_ended)
 
 
@@ -222,7 +226,10 @@ def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
             "backoffLimit": 0,
             "activeDeadlineSeconds": seconds,
             "ttlSecondsAfterFinished": _DEFAULT_DEADLINE,
-            "template": {"metadata": {"labels": labels | _WITHOUT_SIDECAR}, "spec": pod},
+            "template": {
+                "metadata": {**WITHOUT_SIDECAR, "labels": labels | WITHOUT_SIDECAR["labels"]},
+                "spec": pod,
+            },
         },
     }
 

@@ -9,10 +9,21 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any
 
+from .._contexts import Contexts
 from .._kube.client import Client
+from .._kube.errors import ModuleError, get_reason
+from .._kube.networks import is_host
 from .._kube.objects import collection_path, object_path
 from .._kube.ownership import OWN_LABELS, make_selector
+from .._kube.parallel import query_all
+from .._module import Module
+from .clusters import cluster_path
+from .marks import read_unavailable_contexts
+from .rules.agreement import choose_version, list_versions, make_id
+from .rules.cluster_object import get_placement, parse_database
+from .rules.database import get_pod_of_claim
 
+_SECONDS = 60.0
 _COPY_LABEL = {"kubeblocks.multicluster/copy-of": "cluster"}
 _LOCAL_ANNOTATIONS = ("kubectl.kubernetes.io/last-applied-configuration",)
 
@@ -56,15 +67,57 @@ def save_copy(client: Client, cluster: Mapping[str, Any], *, dry_run: bool) -> b
     return True
 
 
+def delete_copy(client: Client, namespace: str, name: str) -> None:
+    client.delete(f"{collection_path('v1', 'ConfigMap', namespace)}/{get_copy_name(name)}")
+
+
 def _get_name(manifest: Mapping[str, Any]) -> str:
-    return f"{manifest['metadata']['name']}-cluster-copy"
+    return get_copy_name(manifest["metadata"]["name"])
+
+
+def get_copy_name(cluster: str) -> str:
+    return f"{cluster}-cluster-copy"
 
 
 def list_copies(client: Client) -> dict[str, dict[str, Any]]:
     """The copies in one data plane: Cluster (namespace/name) → manifest. Without ConfigMaps that are no copies."""
-    labels = make_selector({**OWN_LABELS, **_COPY_LABEL})
-    copies = [read_copy(body) for body in client.list(collection_path("v1", "ConfigMap"), labels=labels)]
-    return {f"{copy['metadata']['namespace']}/{copy['metadata']['name']}": copy for copy in copies if copy}
+    copies = [read_copy(body) for body in _list_config_maps(client)]
+    return {_get_key(copy): copy for copy in copies if copy}
+
+
+def check_copies(client: Client, cluster: Mapping[str, Any]) -> list[str]:
+    """ConfigMaps that look like copies but are none, and a copy of this Cluster that differs from it, a line each."""
+    expected, lines = make_manifest(cluster), []
+    for body in _list_config_maps(client):
+        copy = read_copy(body)
+        if copy is None:
+            lines.append(
+                f"ConfigMap {_get_key(body)}: it looks like the copy of a Cluster, but is none. It is ignored. Find "
+                "out who created it"
+            )
+        elif _get_key(copy) == _get_key(expected) and copy != expected:
+            lines.append(f"ConfigMap {_get_key(body)}: this copy differs from the Cluster. Run site to update it")
+    return lines
+
+
+def _list_config_maps(client: Client) -> list[dict[str, Any]]:
+    return client.list(collection_path("v1", "ConfigMap"), labels=make_selector({**OWN_LABELS, **_COPY_LABEL}))
+
+
+def _get_key(body: Mapping[str, Any]) -> str:
+    return f"{body['metadata']['namespace']}/{body['metadata']['name']}"
+
+
+def find_copied_cluster(contexts: Contexts, namespace: str, name: str) -> dict[str, Any] | None:
+    """The Cluster as most data planes know it, for the time when the control plane does not respond. None if no two of
+    them have the same copy, although there are several: the labels of a Pod could be anybody's."""
+    key, seconds = f"{namespace}/{name}", 3 * contexts.timeout
+    answers, _problems = query_all(contexts.data, lambda context: list_copies(contexts.client(context)), seconds)
+    copies = {context: found[key] for context, found in answers.items() if key in found}
+    versions = list_versions(copies)
+    is_alone = len(contexts.data) == len(versions) == 1
+    version = versions[0] if is_alone else choose_version(versions, len(copies), ())
+    return version.content if version else None
 
 
 def read_copy(config_map: Mapping[str, Any]) -> dict[str, Any] | None:
@@ -75,9 +128,64 @@ def read_copy(config_map: Mapping[str, Any]) -> dict[str, Any] | None:
     """
     try:
         manifest = make_manifest(json.loads((config_map.get("data") or {}).get("cluster", "")))
-        names = [component["name"] for component in manifest["spec"]["componentSpecs"]]
+        databases = [parse_database(manifest, component["name"]) for component in manifest["spec"]["componentSpecs"]]
+        has_names = all(is_host(database.component) for database in databases)  # they become parts of URLs
         place = (config_map["metadata"]["namespace"], config_map["metadata"]["name"])
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
         return None
     is_own = place == (manifest["metadata"]["namespace"], _get_name(manifest))
-    return manifest if is_own and names and all(isinstance(name, str) for name in names) else None
+    return manifest if is_own and databases and has_names else None
+
+
+def list_remains(client: Client, cluster: Mapping[str, Any]) -> dict[str, str]:
+    """The copy and the volumes of a Cluster with this name in one data plane: kind and name → UID."""
+    namespace = cluster["metadata"]["namespace"]
+    copy = client.get(f"{collection_path('v1', 'ConfigMap', namespace)}/{_get_name(cluster)}")
+    claims = client.list(collection_path("v1", "PersistentVolumeClaim", namespace), metadata_only=True)
+    workloads = [parse_database(cluster, each["name"]).workload for each in cluster["spec"]["componentSpecs"]]
+    found = [("ConfigMap", copy["metadata"])] if copy else []
+    found += [
+        ("PersistentVolumeClaim", claim["metadata"])
+        for claim in claims
+        if get_pod_of_claim(claim["metadata"]).rpartition("-")[0] in workloads
+    ]
+    return {f"{kind} {each['name']}": each["uid"] for kind, each in found if not each.get("deletionTimestamp")}
+
+
+def save_copies(module: Module) -> dict[str, Any]:
+    """Save the copies that are missing or outdated."""
+    params, contexts, control = module.params, Contexts(module.params), module.client()
+    cluster = control.get(cluster_path(params["namespace"], params["name"]))
+    if cluster is None:  # in check mode it may not exist yet
+        return {"changed": False, "copies": []}
+    marked = read_unavailable_contexts(control, params["operator_namespace"])
+    places = [each for each in dict.fromkeys(get_placement(cluster)) if each in contexts and each not in marked]
+    answers, problems = query_all(
+        places, lambda name: save_copy(contexts.client(name), cluster, dry_run=module.check_mode), _SECONDS
+    )
+    for context, problem in problems.items():
+        module.warn(
+            f"{context}: cannot save a copy of Cluster {params['namespace']}/{params['name']}: {get_reason(problem)}"
+        )
+    changed = [context for context, is_changed in answers.items() if is_changed]
+    return {"changed": bool(changed), "copies": changed}
+
+
+def require_unused_name(params: Mapping[str, Any], control: Client, cluster: Mapping[str, Any]) -> None:
+    """Clients of an earlier database would find an empty one. What marked contexts have is in the record of marks."""
+    contexts, marked = Contexts(params), read_unavailable_contexts(control, params["operator_namespace"])
+    available = [context for context in contexts.data if context not in marked]
+    answers, problems = query_all(available, lambda name: list_remains(contexts.client(name), cluster), _SECONDS)
+    refusal = f"{control.context}: cannot create Cluster {params['namespace']}/{params['name']}"
+    if problems:
+        lines = "".join(f"\n  {context}: {get_reason(problem)}" for context, problem in problems.items())
+        raise ModuleError(f"{refusal}: these clusters may have an earlier one. Run again when they respond:{lines}")
+    found = {context: objects for context, objects in answers.items() if objects}
+    risk = f"cluster.name_taken={make_id(json.dumps(found, sort_keys=True))}"
+    if found and risk not in params["accept"]:
+        lines = "".join(f"\n  {context}: {', '.join(objects)}" for context, objects in found.items())
+        raise ModuleError(
+            f"{refusal}: there was a database with this name, and a new one would not continue it. If its control "
+            "plane was lost, run replace_control_plane. If nobody needs it any more, add "
+            f"{risk} to kubeblocks_accept. Or choose another name. This is left of it:{lines}"
+        )

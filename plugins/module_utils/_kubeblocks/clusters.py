@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The Clusters of the control plane: which of them are etcd, and where their members run."""
+"""The Clusters of the control plane: their databases, and where their members run."""
 
 from __future__ import annotations
 
@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from .._kube.client import Client
-from .rules.database import PLACEMENT_ANNOTATION, Database, is_unique
+from .rules.cluster_object import ABSENT, get_placement, parse_database
+from .rules.database import Database
 
 
 def cluster_path(namespace: str, name: str) -> str:
@@ -16,7 +17,6 @@ def cluster_path(namespace: str, name: str) -> str:
 
 
 CLUSTERS = "/apis/apps.kubeblocks.io/v1/clusters"
-ETCD = "etcd"  # prefix of its ComponentDefinitions
 # A Cluster and its operator. Keep in sync with plugins/doc_fragments/_cluster.py.
 CLUSTER_OPTIONS: dict[str, Any] = {
     "namespace": {"type": "str", "required": True},
@@ -31,39 +31,38 @@ DATABASES_OPTION: dict[str, Any] = {
     "options": {
         "namespace": {"type": "str", "required": True},
         "name": {"type": "str", "required": True},
-        "component": {"type": "str", "default": "etcd"},
+        "component": {"type": "str"},
     },
 }
 
 
 @dataclass(frozen=True)
 class Databases:
-    """``etcds``: databases whose members can be queried. ``others``: components of other engines. ``clusters``: the
+    """``supported``: databases that have an engine here. ``others``: all other components. ``clusters``: the
     Cluster objects by namespace/name."""
 
-    etcds: Sequence[Database] = ()
+    supported: Sequence[Database] = ()
     others: Sequence[Database] = ()
     clusters: Mapping[str, Mapping[str, Any]] | None = None
 
     def with_members_in(self, context: str) -> list[Database]:
         """All databases that have members in a context."""
-        return [database for database in (*self.etcds, *self.others) if database.members_in(context)]
+        return [database for database in (*self.supported, *self.others) if database.members_in(context)]
 
 
-def databases_from_options(params: Mapping[str, Any]) -> Databases:
-    """The databases that the user named, until the control plane has answered."""
-    return Databases([Database(each["namespace"], each["name"], each["component"]) for each in params["databases"]])
+def list_clusters(client: Client) -> dict[str, dict[str, Any]]:
+    """All Clusters of the control plane, by namespace/name."""
+    return {f"{each['metadata']['namespace']}/{each['metadata']['name']}": each for each in client.list(CLUSTERS)}
 
 
-def list_databases(client: Client) -> Databases:
-    """All Clusters of the control plane, split into etcd and others."""
-    clusters = {f"{each['metadata']['namespace']}/{each['metadata']['name']}": each for each in client.list(CLUSTERS)}
-    by_engine: dict[bool, list[Database]] = {True: [], False: []}
+def split_databases(clusters: Mapping[str, Mapping[str, Any]], definitions: tuple[str, ...]) -> Databases:
+    """``definitions``: prefixes of the ComponentDefinitions that count as supported."""
+    found: dict[bool, list[Database]] = {True: [], False: []}
     for cluster in clusters.values():
         for component in cluster["spec"].get("componentSpecs") or []:
-            is_etcd = str(component.get("componentDef", "")).startswith(ETCD)
-            by_engine[is_etcd].append(parse_database(cluster, component["name"]))
-    return Databases(by_engine[True], by_engine[False], clusters)
+            database = parse_database(cluster, component["name"])
+            found[database.definition.startswith(definitions)].append(database)
+    return Databases(found[True], found[False], clusters)
 
 
 def get_volume_templates(databases: Databases, database: Database) -> list[str]:
@@ -74,31 +73,11 @@ def get_volume_templates(databases: Databases, database: Database) -> list[str]:
     return [template["name"] for each in matching for template in each.get("volumeClaimTemplates") or []]
 
 
-def get_placement(cluster: Mapping[str, Any]) -> list[str]:
-    """The contexts of a Cluster in the order of its members."""
-    return [
-        entry
-        for entry in (cluster["metadata"].get("annotations") or {}).get(PLACEMENT_ANNOTATION, "").split(",")
-        if entry
-    ]
-
-
 def find_clusters_in(clusters: Mapping[str, Mapping[str, Any]], contexts: Collection[str]) -> list[str]:
     """The Clusters with members in one of these contexts. ``clusters``: by namespace/name."""
     return sorted(name for name, cluster in clusters.items() if {*get_placement(cluster)} & {*contexts})
 
 
-def parse_database(cluster: Mapping[str, Any], component: str) -> Database:
-    metadata, placement = cluster["metadata"], get_placement(cluster)
-    specs = [each for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == component]
-    replicas = sum(each.get("replicas", 0) for each in specs)
-    offline = tuple(name for each in specs for name in each.get("offlineInstances") or [])
-    has_unique_services = any(is_unique(service) for each in specs for service in each.get("services") or [])
-    return Database(
-        metadata["namespace"], metadata["name"], component, placement, replicas, offline, has_unique_services
-    )
-
-
 def get_cluster_phase(cluster: Mapping[str, Any] | None) -> str:
     """The phase of a Cluster, ``without phase`` if it has none, or ``absent``."""
-    return str((cluster or {}).get("status", {}).get("phase", "")) or ("without phase" if cluster else "absent")
+    return str((cluster or {}).get("status", {}).get("phase", "")) or ("without phase" if cluster else ABSENT)

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads the record of which cluster each context leads to."""
+"""Reads and writes the record of which cluster each context leads to."""
 
 from __future__ import annotations
 
@@ -8,10 +8,16 @@ from collections.abc import Mapping
 from typing import Any
 
 from .._context_names import RECORD_CONFIG_MAP
+from .._contexts import Contexts, read_recorded_names
 from .._kube.client import Client
-from .._kube.errors import ModuleError
+from .._kube.cluster_info import find_recorded_server, read_cluster_identity
+from .._kube.errors import ApiError, ModuleError, make_other_cluster_error
+from .._kube.objects import Change, object_path
+from .._kube.parallel import query_all
+from .._module import Module
 from .rules import context_record as rules
 
+_DEADLINE = 30.0
 ContextRecord = dict[str, dict[str, str]]
 
 
@@ -38,3 +44,80 @@ def get_control_plane_uid(namespace: Mapping[str, Any] | None) -> str:
     """UID of the control plane that a data plane belongs to, from the annotation of the operator's namespace. Empty if
     there is none."""
     return str((namespace or {}).get("metadata", {}).get("annotations", {}).get(rules.CONTROL_PLANE_ANNOTATION, ""))
+
+
+def update_record(module: Module) -> dict[str, Any]:
+    """Record every context that responds, and keep the entries of the others. Returns ``changed``, ``diff`` and
+    ``contexts``. Raises ModuleError if a context leads to another cluster than recorded."""
+    params, client = module.params, module.client()
+    contexts = Contexts(params, by="name")
+    before = read_record(client, params["operator_namespace"]) or {}
+
+    def query(name: str) -> dict[str, str]:
+        other, recorded = contexts.client(name), before.get(contexts[name]["context"], {})
+        return {**read_cluster_identity(other), "server": find_recorded_server(other, recorded)}
+
+    answers, problems = query_all(contexts, query, _DEADLINE)
+    _require_known(before, contexts, problems)
+    observed = {name: {"context": contexts[name]["context"], "uid": answer["uid"]} for name, answer in answers.items()}
+    may_be_control_plane = contexts.may_be_control_plane
+    uids = {name: answer["uid"] for name, answer in answers.items()}
+    problems_found: list[object] = list(
+        rules.check_recorded_clusters(observed, before, params["context"], may_be_control_plane)
+    )
+    problems_found += rules.check_duplicate_clusters(
+        uids, {name: entry["plane"] for name, entry in contexts.items()}, may_be_control_plane
+    )
+    problems_found += [
+        make_other_cluster_error(name, "record it", expected, uid)
+        for name, uid in uids.items()
+        if (expected := contexts[name].get("uid")) and uid != expected
+    ]
+    if problems_found:
+        raise ModuleError("nothing was recorded:\n" + "\n".join(f"  {finding}" for finding in problems_found))
+    after = before | {
+        contexts[name]["context"]: {key: answers[name][key] for key in RECORDED_FIELDS} for name in answers
+    }
+    hosts_before = {
+        name: host for name, host in read_recorded_names(client, params["operator_namespace"]).items() if host
+    }
+    hosts = hosts_before | {
+        entry["context"]: name
+        for name, entry in contexts.items()
+        if entry["context"] in hosts_before or entry["context"] != entry["kubeconfig_context"]
+    }
+    return _apply(module, client, _make_data(before, hosts_before), _make_data(after, hosts)) | {"contexts": after}
+
+
+def _make_data(record: ContextRecord, hosts: Mapping[str, str]) -> dict[str, str]:
+    """The data of the ConfigMap. ``hosts``: name in KubeBlocks → inventory host, if the kubeconfig has another name."""
+    texts = {
+        key: json.dumps(value, indent=1, sort_keys=True) for key, value in (("contexts", record), ("hosts", hosts))
+    }
+    return {key: text for key, text in texts.items() if text != "{}"}
+
+
+def _require_known(before: ContextRecord, contexts: Contexts, problems: Mapping[str, Exception]) -> None:
+    unknown = [
+        problem if isinstance(problem, ApiError) else ModuleError(f"{name}: {problem}")
+        for name, problem in problems.items()
+        if contexts[name]["context"] not in before
+    ]
+    if unknown:
+        raise ModuleError(
+            "cannot record these contexts, because they do not respond and have no entry yet:\n"
+            + "\n".join(f"  {problem}" for problem in unknown)
+        )
+
+
+def _apply(module: Module, client: Client, before: Mapping[str, str], after: Mapping[str, str]) -> dict[str, Any]:
+    body = {
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"namespace": module.params["operator_namespace"], "name": RECORD_CONFIG_MAP},
+        "data": dict(after),
+    }
+    if after != before and not module.check_mode:
+        client.apply(object_path(body), body)
+    old = {**body, "data": dict(before)} if before else None
+    return {"changed": after != before, "diff": Change(old, body).diff()}

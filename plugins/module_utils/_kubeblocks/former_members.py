@@ -13,8 +13,9 @@ from .._kube.cluster_info import read_cluster_uid
 from .._kube.parallel import query_with_retry
 from .._module import Module
 from .._report import Finding
-from .clusters import get_placement, list_databases
+from .clusters import list_clusters
 from .marks import read_marks
+from .rules.cluster_object import get_placement
 from .rules.former_members import check_former_pods, find_former_clusters
 
 _SECONDS = 6.0
@@ -66,7 +67,7 @@ def stop_former_members(
     if not selected_marks:
         return []
     stopped = []
-    for context, pods in find_former_pods(clients, selected_marks, list_databases(control).clusters or {}).items():
+    for context, pods in find_former_pods(clients, selected_marks, list_clusters(control)).items():
         for pod in pods:
             path = f"/api/v1/namespaces/{pod['namespace']}/pods/{pod['name']}"
             if not module.check_mode:
@@ -83,7 +84,7 @@ def check_former_members(contexts: Contexts, marks: Mapping[str, Mapping[str, An
     clients = contexts.clients() if marks else {}
     if contexts.control not in clients:
         return []
-    pods = find_former_pods(clients, marks, list_databases(clients[contexts.control]).clusters or {})
+    pods = find_former_pods(clients, marks, list_clusters(clients[contexts.control]))
     return make_findings(pods, {context: entry["name"] for context, entry in contexts.items()})
 
 

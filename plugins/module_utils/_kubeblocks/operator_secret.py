@@ -4,15 +4,33 @@
 from __future__ import annotations
 
 import base64
+import hashlib
 import json
+import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeVar
 
+from .._contexts import Contexts
 from .._kube.client import Client
-from .._kube.errors import ApiError
-from .._kube.objects import collection_path, contains, object_path
+from .._kube.cluster_info import (
+    find_recorded_server,
+    get_api_endpoint,
+    read_cluster_uid,
+    read_in_cluster_endpoint,
+    read_version,
+    require_cluster_uid,
+)
+from .._kube.credentials import create_token, find_renewal_reason, parse_token_claims, service_account_path
+from .._kube.errors import ApiError, CredentialError, ModuleError
+from .._kube.objects import Change, collection_path, contains, decode_secret, object_path
+from .._kube.parallel import query_all
+from .._module import Module
+from .context_record import read_record
+from .marks import get_unavailable_contexts, read_marks
+from .operator import get_operator_contexts, list_operator_deployments
 from .rules.operator import TOKEN_KEY, render_kubeconfig, token_key
 
+_DEADLINE = 30.0
 _Result = TypeVar("_Result")
 
 
@@ -83,3 +101,108 @@ def write_secret(client: Client, observed: Mapping[str, Any] | None, secret: dic
     removed = dict.fromkeys((observed.get("data") or {}).keys() - secret["data"].keys())
     version = {"resourceVersion": observed["metadata"]["resourceVersion"]}
     client.patch(object_path(secret), {"metadata": version, "type": secret["type"], "data": removed | secret["data"]})
+
+
+def update_credentials(module: Module) -> dict[str, Any]:
+    """Update the Secret. Valid tokens are kept, the others are replaced."""
+    return retry_conflicts(lambda: _update(module))
+
+
+def _update(module: Module) -> dict[str, Any]:
+    """Read the Secret, and write what is missing. Raises ApiError with a conflict if it was changed in between."""
+    params, client = module.params, module.client()
+    contexts = Contexts(params)
+    observed = read_operator_secret(client, params["operator_namespace"], params["secret"])
+    values = decode_secret(observed)
+
+    own_uid = read_cluster_uid(client) if contexts.may_be_control_plane else ""
+    record = read_record(client, params["operator_namespace"]) or {}
+
+    def update(context: str) -> dict[str, Any]:
+        recorded, token = record.get(context, {}), values.get(token_key(context), "")
+        return _make_entry(module, contexts.client(context), contexts[context], token, own_uid, recorded)
+
+    answers, problems = query_all(contexts.data, update, _DEADLINE)
+    marks, deployments = (
+        read_marks(client, params["operator_namespace"]),
+        list_operator_deployments(client, params["operator_namespace"]),
+    )
+    # The operator does not start if an entry is missing.
+    unavailable = [name for name in get_unavailable_contexts(marks, deployments) if name in problems]
+    for context, entry in read_entries(values, unavailable).items():
+        answers[context] = {**entry, "reason": ""}
+        del problems[context]
+    if problems:
+        lines = "\n".join(f"  {problem}" for problem in problems.values())
+        raise ModuleError(f"cannot prepare the operator's credentials, and nothing was written:\n{lines}")
+    entries = {context: answers[context] for context in contexts.data}
+    in_use = [context for body in deployments for context in get_operator_contexts(body) if context not in entries]
+    secret = make_secret(params["operator_namespace"], params["secret"], entries | read_entries(values, in_use))
+    changed = not is_up_to_date(observed, secret)
+    if changed and not module.check_mode:
+        write_secret(client, observed, secret)
+    return {
+        "changed": changed,
+        "secret": params["secret"],
+        "kubeconfig_hash": hashlib.sha256(render_kubeconfig(entries).encode()).hexdigest(),
+        "removed_contexts": sorted({*list_secret_contexts(decode_secret(secret)), *marks} - {*entries}),
+        "tokens": [_make_token_result(context, entry) for context, entry in entries.items()],
+        "diff": Change(observed, secret).diff(),
+    }
+
+
+def _make_entry(
+    module: Module, client: Client, entry: Mapping[str, Any], token: str, own_uid: str, recorded: Mapping[str, str]
+) -> dict[str, Any]:
+    """The entry of one context: its server, CA and a valid token. A new token is only created by the recorded cluster
+    (``recorded``). ``own_uid``: UID of the control plane, in case this data plane is the same cluster."""
+    params = module.params
+    namespace, account = params["operator_namespace"], params["service_account"]
+    account_body = client.get(service_account_path(namespace, account))
+    if account_body is None and not module.check_mode:
+        raise ModuleError(
+            f"{client.context}: cannot create a token: ServiceAccount {namespace}/{account} does not exist. Run "
+            "the role data_plane first, or create the ServiceAccount if data_plane_manage_access is false."
+        )
+    reason = find_renewal_reason(
+        parse_token_claims(token), account_body["metadata"]["uid"] if account_body else "", time.time()
+    )
+    if reason and not module.check_mode:
+        if recorded.get("uid"):
+            require_cluster_uid(client, recorded["uid"], "create a token")
+        token = create_token(client, namespace, account, params["token_seconds"])
+        if not entry.get("server"):  # otherwise the operator uses another address
+            _require_accepted(client, token)
+    if entry.get("may_be_control_plane") and read_cluster_uid(client) == own_uid:
+        endpoint = read_in_cluster_endpoint(client)
+    else:
+        endpoint = get_api_endpoint(client, entry.get("server") or find_recorded_server(client, recorded))
+    return {
+        **endpoint,
+        "token": token if not (reason and module.check_mode) else "",
+        "reason": reason,
+    }
+
+
+def _require_accepted(client: Client, token: str) -> None:
+    """Raises ModuleError if the API server refuses the token. Proxies such as Rancher's only accept their own."""
+    try:
+        read_version(client.with_token(token))
+    except CredentialError as problem:
+        raise ModuleError(
+            f"{client.context}: cannot use {client.server} for the operator: it refuses tokens of ServiceAccounts. Use "
+            "a context that leads to the API server itself. In Rancher, this is the authorized cluster endpoint."
+        ) from problem
+
+
+def _make_token_result(context: str, answer: Mapping[str, Any]) -> dict[str, Any]:
+    claims = parse_token_claims(answer["token"])
+    expires = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(claims["exp"])) if claims.get("exp") else ""
+    return {
+        "context": context,
+        "renewed": bool(answer["reason"]),
+        "reason": answer["reason"],
+        "expires": expires,
+        "granted_seconds": int(claims.get("exp", 0) - claims.get("iat", 0)),
+        "server": answer["server"],
+    }

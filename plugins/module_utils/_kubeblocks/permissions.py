@@ -165,6 +165,23 @@ def get_control_plane_permissions(namespace: str, cluster_namespaces: Iterable[s
     return deduplicate(needed)
 
 
+def get_dependent_permissions(namespaces: Iterable[str], *, in_data_plane: bool) -> list[Permission]:
+    """What a PostgreSQL needs in addition: for its passwords, its proxies, and the check of its image."""
+    kinds = [("", "secrets"), *([("apps", "deployments"), ("batch", "jobs")] if in_data_plane else [])]
+    verbs = ("get", "list", "create", "patch", "delete")
+    return [each for name in namespaces for kind in kinds for each in make_permissions(*kind, verbs, namespace=name)]
+
+
+def get_budget_permissions(namespaces: Iterable[str]) -> list[Permission]:
+    """For a data plane with several members of a database."""
+    verbs = ("get", "create", "patch")
+    return [
+        each
+        for name in namespaces
+        for each in make_permissions("policy", "poddisruptionbudgets", verbs, namespace=name)
+    ]
+
+
 def get_failover_permissions(namespace: str) -> list[Permission]:
     """What marking a context needs on the control plane in addition. Checked early, not only during a failover."""
     needed = [

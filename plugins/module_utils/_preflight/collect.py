@@ -24,8 +24,10 @@ from .._kube.rbac import ALL_PERMISSIONS, Permission, deduplicate, get_chart_per
 from .._kubeblocks.operator import find_missing_operator_permissions
 from .._kubeblocks.permissions import (
     EXCESSIVE_PERMISSIONS,
+    get_budget_permissions,
     get_control_plane_permissions,
     get_data_plane_permissions,
+    get_dependent_permissions,
     get_load_balancer_check_permissions,
     get_load_balancer_permissions,
     get_mesh_permissions,
@@ -64,7 +66,8 @@ def _query_cluster(config: ClientConfig, questions: ContextQuestions) -> Context
     try:
         client = Client(config)
     except ApiError as problem:
-        return {"error": {"kind": "missing", "message": f"cannot {problem.verb} {problem.target}: {problem.reason}"}}
+        kind = "missing" if problem.verb == "find" else "unusable"
+        return {"error": {"kind": kind, "message": f"cannot {problem.verb} {problem.target}: {problem.reason}"}}
     forbidden: list[str] = []
     facts: dict[str, Any] = {"error": None, "uid": "", "server": client.server, "version": ""}
     try:
@@ -159,10 +162,9 @@ def query_all_contexts(params: Mapping[str, Any], rendered: Mapping[str, Rendere
         )
 
     answers, problems = query_all(contexts, query, params["deadline"])
+    with_bad_record = [contexts.control] if isinstance(problems.get(contexts.control), ModuleError) else []
     failed: dict[str, ContextFacts] = {
-        name: {
-            "error": {"kind": "record" if isinstance(problem, ModuleError) else "no_answer", "message": str(problem)}
-        }
+        name: {"error": {"kind": "record" if name in with_bad_record else "no_answer", "message": str(problem)}}
         for name, problem in problems.items()
     }
     return {name: {**answers, **failed}[name] for name in contexts}
@@ -200,6 +202,7 @@ def _make_questions(
 ) -> ContextQuestions:
     namespace, manages_access = params["operator_namespace"], params["manage_access"]
     databases = [database["namespace"] for database in params["databases"]]
+    dependents = [database["namespace"] for database in params["databases"] if database.get("engine")]
     may_be_control_plane = bool(context.get("may_be_control_plane"))
     scope = FactScope(
         namespace,
@@ -216,13 +219,16 @@ def _make_questions(
 
     def on_control_plane() -> list[Permission]:
         needed = get_control_plane_permissions(namespace, databases) + _get_mesh_permissions(context, params)
+        needed += get_dependent_permissions(dependents, in_data_plane=False)
         return deduplicate(needed + get_chart_permissions(rendered["control"].objects(), namespace))
 
     def on_data_plane() -> list[Permission]:
         needed = get_data_plane_permissions(
             databases, namespace, manage_access=manages_access, may_be_control_plane=may_be_control_plane
         )
-        needed += _get_mesh_permissions(context, params)
+        needed += _get_mesh_permissions(context, params) + get_dependent_permissions(dependents, in_data_plane=True)
+        if params["replicas"] > len(params["placement"] or Contexts(params).data):
+            needed += get_budget_permissions(databases[:1])
         if _has_load_balancers(context, params):
             needed += get_load_balancer_check_permissions()
         if not context.get("pools"):

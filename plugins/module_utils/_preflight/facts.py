@@ -11,15 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from .._helm.lock import (
-    find_interrupted_releases,
-    get_lease_holder,
-    get_lease_minutes,
-    get_named_releases,
-    read_lease,
-)
 from .._helm.releases import RenderedCharts, list_releases
-from .._helm.run_id import get_run_id
 from .._kube.client import Client
 from .._kube.cluster_info import (
     get_node_addresses,
@@ -38,10 +30,22 @@ from .._kubeblocks.operator import get_pod_settings, list_installed_operators, l
 from .._kubeblocks.permissions import POD_ROLE
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
 from .._kubeblocks.tokens import get_token_lifetimes, read_seconds_since_renewal
+from .._run import get_run_id
+from .._run_lock import (
+    find_interrupted_releases,
+    get_lease_holder,
+    get_lease_minutes,
+    get_named_releases,
+    read_lease,
+)
 from .pods import read_member_pods, read_operator_pods
 
-_DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
-_ZONE = "topology.kubernetes.io/zone"
+_DEFAULT_CLASS = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
+# Older clouds only have the second one.
+_ZONE = ("topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone")
+_REGION = ("topology.kubernetes.io/region", "failure-domain.beta.kubernetes.io/region")
+# Starts of the names of Pods that serve Services of type LoadBalancer.
+_LOAD_BALANCERS = ("kube-vip", "openelb", "porter-manager", "purelb", "lbnodeagent", "kube-loxilb", "ako-")
 # Parameters of a StorageClass that identify the storage system behind it.
 _BACKEND = ("clusterid", "server", "monitors", "endpoint", "portal", "portals", "nfsserver", "pool-server")
 
@@ -235,7 +239,9 @@ def _hash(value: Any) -> str:
 def _read_storage(client: Client) -> dict[str, Any]:
     classes = client.list("/apis/storage.k8s.io/v1/storageclasses")
     drivers = client.list("/apis/storage.k8s.io/v1/csidrivers", metadata_only=True)
-    defaults = [entry for entry in classes if entry["metadata"].get("annotations", {}).get(_DEFAULT_CLASS) == "true"]
+    defaults = [
+        entry for entry in classes if _get_first(entry["metadata"].get("annotations"), _DEFAULT_CLASS) == "true"
+    ]
     return {
         "storage_classes": sorted(entry["metadata"]["name"] for entry in classes),
         "default_classes": sorted(entry["metadata"]["name"] for entry in defaults),
@@ -275,8 +281,21 @@ def _read_nodes(client: Client) -> dict[str, Any]:
         "ready_nodes": sum(1 for node in nodes if is_ready(node)),
         "boot_ids": unique_sorted(info["bootID"] for info in infos),
         "machine_ids": unique_sorted(info["machineID"] for info in infos),
-        "zones": unique_sorted(node["metadata"].get("labels", {}).get(_ZONE, "") for node in nodes),
+        "zones": unique_sorted(map(get_zone, nodes)),
     }
+
+
+def get_zone(node: Mapping[str, Any]) -> str:
+    """The zone of a node, with its region if the zone alone can be anywhere, such as ``0`` and ``1`` in Azure. Empty if
+    it is unknown."""
+    labels = node["metadata"].get("labels")
+    zone, region = _get_first(labels, _ZONE), _get_first(labels, _REGION)
+    return f"{region}/{zone}" if zone and region and not zone.startswith(region) else zone
+
+
+def _get_first(values: Mapping[str, str] | None, names: Sequence[str]) -> str:
+    """The first of these labels or annotations that exists."""
+    return next((value for name in names if (value := (values or {}).get(name))), "")
 
 
 def _read_load_balancers(client: Client) -> dict[str, Any]:
@@ -290,11 +309,28 @@ def _read_load_balancers(client: Client) -> dict[str, Any]:
         for controller in client.list("/apis/apps/v1/deployments", metadata_only=True, labels=labels)
     ]
     namespaces = unique_sorted(controller["metadata"]["namespace"] for controller in controllers)
+    pods = client.list("/api/v1/pods", metadata_only=True)
     return {
+        "other_load_balancers": unique_sorted(
+            name
+            for pod in pods
+            for name in _LOAD_BALANCERS
+            if _get_name(pod).startswith(name) and _serves_load_balancers(client, pod)
+        ),
         "cilium_pools": unique_sorted(map(_get_name, pools)),
         "metallb_namespaces": [namespace for namespace in namespaces if not _is_in_use(client, namespace)],
         "strict_arp": _is_arp_strict(client.get("/api/v1/namespaces/kube-system/configmaps/kube-proxy") or {}),
     }
+
+
+def _serves_load_balancers(client: Client, pod: Mapping[str, Any]) -> bool:
+    """kube-vip may also serve the address of the API server alone."""
+    if not _get_name(pod).startswith("kube-vip") or "cloud-provider" in _get_name(pod):
+        return True
+    body = client.get(f"/api/v1/namespaces/{pod['metadata']['namespace']}/pods/{_get_name(pod)}") or {}
+    containers = (body.get("spec") or {}).get("containers") or []
+    settings = [(entry["name"], entry.get("value")) for each in containers for entry in each.get("env") or []]
+    return ("svc_enable", "true") in settings
 
 
 def _is_in_use(client: Client, namespace: str) -> bool:

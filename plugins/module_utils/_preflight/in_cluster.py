@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from .._contexts import Contexts
-from .._etcd.members import get_pod_phase, list_member_pods
 from .._kube.client import Client
 from .._kube.credentials import find_missing_permissions
 from .._kube.networks import split_server
@@ -30,7 +29,9 @@ from .._kube.probe_pod import (
     parse_reach_results,
     run_probe,
 )
+from .._kubeblocks.members import list_member_pods
 from .._kubeblocks.rules.context_record import get_operator_endpoints
+from .._kubeblocks.rules.members import get_pod_phase
 from .._kubeblocks.rules.operator import render_kubeconfig
 from .._kubeblocks.rules.pod_settings import PodSettings, adapt_pod_settings, make_settings_from_values
 from .._report import Finding

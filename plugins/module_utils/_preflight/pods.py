@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from .._engines import ENGINES
 from .._helm.releases import RenderedCharts
 from .._kube.client import Client
 from .._kube.errors import ApiError
@@ -43,12 +44,13 @@ def read_operator_pods(
 
 
 def read_member_pods(
-    client: Client, database: Mapping[str, str], image: str, resources: Mapping[str, Any]
+    client: Client, database: Mapping[str, Any], image: str, resources: Mapping[str, Any]
 ) -> dict[str, Any]:
     """The same for the members of a database. KubeBlocks adds a container without requests to each, and the etcd addon
     sets no securityContext."""
-    namespace, labels = database["namespace"], Database(database["namespace"], database["name"], "etcd").labels
-    spec = {
+    engine = next((each for each in ENGINES if each.name == database.get("engine")), ENGINES[0])
+    namespace, labels = database["namespace"], Database(database["namespace"], database["name"], engine.name).labels
+    spec: dict[str, Any] = engine.make_pod_spec(image, database.get("resources", {})) or {
         "containers": [
             {"name": "etcd", "image": image, "resources": resources},
             {"name": "kbagent", "image": image, "resources": {"limits": {"cpu": "0", "memory": "0"}}},
@@ -56,6 +58,8 @@ def read_member_pods(
     }
     return {
         "owner": f"{namespace}/{database['name']}",
+        "engine": engine.name,
+        "ports": {port["name"]: port["containerPort"] for port in spec["containers"][0].get("ports", [])},
         "namespace": namespace,
         "labels": labels,
         "refusal": find_refusal(client, namespace, labels, spec),

@@ -6,25 +6,6 @@ argument_specs:
       - Saves a snapshot of one member, checks it, and deletes old ones.
     author: The kubeblocks.multicluster authors
     options:
-      backup_context:
-        description: Context of the control plane, C(kubeblocks_context) or the host's name.
-        type: str
-      backup_kubeconfig:
-        description: Path of the kubeconfig, C(kubeblocks_kubeconfig). Without it, E(KUBECONFIG) or C(~/.kube/config).
-        type: path
-      backup_contexts:
-        description: All contexts, from the inventory.
-        type: list
-        elements: dict
-      backup_operator_namespace:
-        description: Namespace of the operator, C(kubeblocks_namespace).
-        type: str
-      backup_namespace:
-        description: Namespace of the etcd Cluster.
-        type: str
-      backup_name:
-        description: Name of the etcd Cluster.
-        type: str
       backup_folder:
         description: Folder on this host for the backups. With C(backup_s3), snapshots are only there until they are uploaded.
         type: path
@@ -41,10 +22,6 @@ argument_specs:
       backup_restore_test:
         description: Whether to also restore each snapshot in the member's Pod, as a test. This needs twice the room.
         type: bool
-      backup_credentials_secret:
-        description: If etcd requires a user, the Secret with C(username) and C(password) of one with the role C(root). It is in the
-          namespace of the etcd, in the control plane.
-        type: str
       backup_timeout:
         description: Seconds to save, check and copy a snapshot.
         type: int

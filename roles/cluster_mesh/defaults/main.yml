@@ -1,9 +1,4 @@
 ---
-cluster_mesh_context: "{{ kubeblocks_context | default(inventory_hostname) }}"
-cluster_mesh_kubeconfig: "{{ kubeblocks_kubeconfig | default(omit) }}"
-cluster_mesh_contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
-cluster_mesh_operator_namespace: "{{ kubeblocks_namespace | default('kb-system') }}"
-cluster_mesh_expected_uid: "{{ (preflight_result.preflight_report.contexts[inventory_hostname].uid) | default('') }}"
 cluster_mesh_manage: true
 cluster_mesh_id: 0
 cluster_mesh_name: "{{ inventory_hostname }}"
@@ -20,20 +15,12 @@ cluster_mesh_api_server: ""
 cluster_mesh_service_type: NodePort
 cluster_mesh_node_port: 32379
 cluster_mesh_endpoints: []
-cluster_mesh_service_annotations: {}
 cluster_mesh_certificates: certgen
-cluster_mesh_certificate_days: 1095
-cluster_mesh_renew_days: 60
 cluster_mesh_cache_ttl: 60s
 cluster_mesh_hubble: true
 cluster_mesh_chart_repo: https://helm.cilium.io
 cluster_mesh_chart_ref: cilium
-cluster_mesh_helm_binary: "{{ kubeblocks_helm_binary | default(omit) }}"
-cluster_mesh_image_registry: "{{ kubeblocks_image_registry | default('quay.io') }}"
 cluster_mesh_image_digests: true
 cluster_mesh_values: {}
-cluster_mesh_accept: "{{ preflight_accept | default([]) }}"
-cluster_mesh_wait_timeout: 300
-cluster_mesh_connectivity_image: "{{ kubeblocks_image_registry | default('docker.io') }}/library/python:3.13-alpine"
-cluster_mesh_connectivity_pull_secrets: []
+cluster_mesh_connectivity_image: "{{ __common_docker }}/library/python:3.13-alpine"
 cluster_mesh_connectivity_junit: ""

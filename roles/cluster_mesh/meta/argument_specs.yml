@@ -7,22 +7,6 @@ argument_specs:
         it is 0.
     author: The kubeblocks.multicluster authors
     options: &options
-      cluster_mesh_context:
-        description: Context of this host, C(kubeblocks_context) or the host's name.
-        type: str
-      cluster_mesh_kubeconfig:
-        description: Path of the kubeconfig, C(kubeblocks_kubeconfig). Without it, E(KUBECONFIG) or C(~/.kube/config).
-        type: path
-      cluster_mesh_contexts:
-        description: All contexts, from the inventory.
-        type: list
-        elements: dict
-      cluster_mesh_operator_namespace:
-        description: Namespace of the operator, with the records of contexts and marks.
-        type: str
-      cluster_mesh_expected_uid:
-        description: UID of this context's cluster, as verified by preflight.
-        type: str
       cluster_mesh_manage:
         description: Whether to install Cilium. If false, an existing installation is only checked.
         type: bool
@@ -84,20 +68,11 @@ argument_specs:
           with a load balancer, because the other clusters are configured before it exists.
         type: list
         elements: str
-      cluster_mesh_service_annotations:
-        description: Annotations of the Service of the mesh API, for example for a cloud's load balancer.
-        type: dict
       cluster_mesh_certificates:
         description: What signs the certificates. C(certgen) is Cilium's own Job. With C(managed), this collection signs
           them, for clusters that cannot pull the image of that Job.
         type: str
         choices: [certgen, managed]
-      cluster_mesh_certificate_days:
-        description: Validity of managed certificates in days.
-        type: int
-      cluster_mesh_renew_days:
-        description: How many days before their expiry managed certificates are replaced.
-        type: int
       cluster_mesh_cache_ttl:
         description: Time after which the backends of an unreachable cluster are removed, from Cilium 1.19 on. With
           C(0s) they are kept, and requests to them fail while the cluster is dead.
@@ -112,33 +87,16 @@ argument_specs:
       cluster_mesh_chart_ref:
         description: Name, path or URL of the chart.
         type: str
-      cluster_mesh_helm_binary:
-        description: Path of helm, C(kubeblocks_helm_binary). By default helm from the PATH.
-        type: path
-      cluster_mesh_image_registry:
-        description: Registry of the images, C(kubeblocks_image_registry) or quay.io.
-        type: str
       cluster_mesh_image_digests:
         description: Whether to pin images to the digests in the chart.
         type: bool
       cluster_mesh_values:
         description: Additional Helm values. They override those of the role. Set them for each host if clusters differ.
         type: dict
-      cluster_mesh_accept:
-        description: Ids of findings to accept, C(preflight_accept).
-        type: list
-        elements: str
-      cluster_mesh_wait_timeout:
-        description: Seconds to wait for Cilium, and until the clusters are connected.
-        type: int
       cluster_mesh_connectivity_image:
         description: Image of the Pods that test the mesh. It needs C(python3). The registry is
           C(kubeblocks_image_registry) or docker.io.
         type: str
-      cluster_mesh_connectivity_pull_secrets:
-        description: imagePullSecrets of these Pods, in the operator's namespace of every cluster. Empty for those of the operator's Pods.
-        type: list
-        elements: str
       cluster_mesh_connectivity_junit:
         description: File for the results of the playbook mesh_connectivity, as JUnit XML. Empty to write none.
         type: path

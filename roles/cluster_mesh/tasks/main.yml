@@ -2,7 +2,7 @@
 # Runs once for all hosts. The first host may not be in the mesh itself.
 - name: Plan the mesh
   ansible.builtin.import_tasks: plan.yml
-  when: cluster_mesh_contexts | selectattr('mesh', 'defined') | length > 0
+  when: __common_has_mesh
   tags: [cluster_mesh]
 
 # Otherwise nobody could tell whether the new version works.
@@ -49,6 +49,6 @@
 - name: Verify the mesh
   ansible.builtin.import_tasks: verify.yml
   when:
-    - cluster_mesh_contexts | selectattr('mesh', 'defined') | length > 0 and not ansible_check_mode
+    - __common_has_mesh and not ansible_check_mode
     - ansible_play_hosts | last in ansible_play_batch
   tags: [cluster_mesh]

@@ -1,26 +1,36 @@
 ---
-__control_plane_contexts: "{{ __control_plane_identity.identity.data_planes }}"
+__control_plane_secret: kubeblocks-contexts
+__control_plane_charts:
+  - release: "{{ kubeblocks_release }}"
+    ref: "{{ kubeblocks_chart_ref }}"
+    version: "{{ kubeblocks_version }}"
+    values: "{{ __control_plane_values | combine(control_plane_values, recursive=true) }}"
+  - release: kb-addon-etcd
+    ref: "{{ kubeblocks_etcd_chart_ref }}"
+    version: "{{ kubeblocks_etcd_chart_version }}"
+    values: "{{ __control_plane_etcd_values | combine(control_plane_etcd_values, recursive=true) }}"
+__control_plane_contexts: "{{ __common_lock.identity.data_planes }}"
 # Marked contexts must stay marked. Without this value, Helm would remove the marks.
-__control_plane_marked: "{{ __control_plane_contexts | intersect(__control_plane_lock.marked_contexts) }}"
+__control_plane_marked: "{{ __control_plane_contexts | intersect(__common_lock.marked_contexts) }}"
 __control_plane_annotations:
   kubeblocks.multicluster/kubeconfig-hash: "{{ __control_plane_credentials.kubeconfig_hash }}"
 # The operator's image and settings, for the CronJob that renews its tokens.
 __control_plane_image: "{{ __control_plane_default_image | combine(control_plane_values.image | default({}, true), recursive=true) }}"
 __control_plane_default_image:
-  registry: "{{ control_plane_image_registry }}"
-  tag: "{{ control_plane_version }}"
+  registry: "{{ __common_docker }}"
+  tag: "{{ kubeblocks_version }}"
   tools: {repository: apecloud/kubeblocks-tools}
   imagePullSecrets: []
 __control_plane_values:
   image:
-    registry: "{{ control_plane_image_registry }}"
+    registry: "{{ __common_docker }}"
   dataProtection:
     image:
-      registry: "{{ control_plane_image_registry }}"
+      registry: "{{ __common_docker }}"
     podAnnotations: "{{ __control_plane_annotations }}"
   podAnnotations: "{{ __control_plane_annotations }}"
   multiCluster:
-    kubeConfig: "{{ control_plane_secret }}"
+    kubeConfig: "{{ __control_plane_secret }}"
     mountPath: /var/run/secrets/kubeblocks.io/multicluster
     contexts: "{{ __control_plane_contexts | join(',') }}"
     contextsDisabled: "{{ __control_plane_marked | join(',') }}"
@@ -28,7 +38,7 @@ __control_plane_values:
   upgradeAddons: false
 __control_plane_etcd_values:
   image:
-    registry: "{{ control_plane_etcd_image_registry }}"
+    registry: "{{ __common_quay }}"
   images:
-    registry: "{{ control_plane_image_registry }}"
-__control_plane_namespace_list: "{{ ([control_plane_namespace] + control_plane_cluster_namespaces) | unique }}"
+    registry: "{{ __common_docker }}"
+__control_plane_namespace_list: "{{ ([kubeblocks_namespace] + kubeblocks_database_namespaces) | unique }}"

@@ -4,4 +4,4 @@ galaxy_info:
   description: Prepares one data plane for the operator and its databases
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
-dependencies: []
+dependencies: [kubeblocks.multicluster.common]

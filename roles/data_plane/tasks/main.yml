@@ -1,8 +1,6 @@
 ---
-- name: Verify the cluster's identity
-  ansible.builtin.import_tasks: identity.yml
-  tags: [data_plane]
-
 - name: Create the namespaces and the operator's ServiceAccount
-  ansible.builtin.import_tasks: objects.yml
+  ansible.builtin.import_tasks: ../../common/tasks/objects.yml
+  vars:
+    __common_objects: "{{ lookup('ansible.builtin.template', 'objects.yml.j2') | from_yaml_all | select | list }}"
   tags: [data_plane]

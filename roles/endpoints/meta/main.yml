@@ -4,4 +4,4 @@ galaxy_info:
   description: Open the members of an etcd to clients, and say which addresses are true
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
-dependencies: []
+dependencies: [kubeblocks.multicluster.common]

@@ -6,25 +6,6 @@ argument_specs:
       - Creates or updates the Cluster with an explicit placement, and waits until its members form one healthy etcd.
     author: The kubeblocks.multicluster authors
     options:
-      etcd_context:
-        description: Context of the control plane.
-        type: str
-      etcd_kubeconfig:
-        description: Path of the kubeconfig, C(kubeblocks_kubeconfig). Without it, E(KUBECONFIG) or C(~/.kube/config).
-        type: path
-      etcd_expected_uid:
-        description: UID of this context's cluster, as verified by preflight.
-        type: str
-      etcd_contexts:
-        description: All contexts, from the inventory.
-        type: list
-        elements: dict
-      etcd_operator_namespace:
-        description: Namespace of the operator, with the record of contexts.
-        type: str
-      etcd_operator_release:
-        description: Name of the operator's Helm release.
-        type: str
       etcd_namespace:
         description: Namespace of the Cluster, in every context.
         type: str
@@ -80,13 +61,6 @@ argument_specs:
       etcd_take_over:
         description: Whether to take over existing databases whose Clusters were lost with their control plane.
         type: bool
-      etcd_accept:
-        description: Ids of findings to accept, C(preflight_accept).
-        type: list
-        elements: str
-      etcd_wait_timeout:
-        description: Seconds to wait until the members form one healthy etcd and KubeBlocks reports it.
-        type: int
       etcd_heartbeat_interval:
         description: etcd's heartbeat interval in milliseconds. C(0) chooses it by the distance between the members.
         type: int

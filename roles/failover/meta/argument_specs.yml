@@ -7,25 +7,6 @@ argument_specs:
         safe, and waits until the operator works again.
     author: The kubeblocks.multicluster authors
     options: &options
-      failover_context:
-        description: Context of the control plane, C(kubeblocks_context) or the host's name.
-        type: str
-      failover_kubeconfig:
-        description: Path of the kubeconfig, C(kubeblocks_kubeconfig). Without it, E(KUBECONFIG) or C(~/.kube/config).
-        type: path
-      failover_contexts:
-        description: All contexts, from the inventory.
-        type: list
-        elements: dict
-      failover_operator_namespace:
-        description: Namespace of the operator, C(kubeblocks_namespace).
-        type: str
-      failover_operator_release:
-        description: Name of the operator's Helm release.
-        type: str
-      failover_secret:
-        description: Name of the Secret with the operator's kubeconfig.
-        type: str
       failover_names:
         description: Contexts to mark or unmark. By default all dead ones, and in failback all marked ones.
         type: list
@@ -50,35 +31,21 @@ argument_specs:
         description: In failback, PersistentVolumeClaims (namespace/name) that may be deleted.
         type: list
         elements: str
-      failover_databases:
-        description: Databases to check while the control plane does not respond. Otherwise all Clusters are checked.
-        type: list
-        elements: dict
       failover_window:
         description: Seconds for which the verdicts must be stable, at least 10. If they change, up to twice this time is used.
         type: float
       failover_samples:
         description: Minimum number of samples with the same verdict, at least 3.
         type: int
-      failover_engine:
+      failover_method:
         description: How the mark is written. C(helm) upgrades the release from its own record, C(patch) patches both
           Deployments.
         type: str
         choices: [auto, helm, patch]
-      failover_helm_binary:
-        description: Name or path of helm, C(kubeblocks_helm_binary).
-        type: str
       failover_in_cluster:
         description: Whether to use a temporary Pod in the control plane as another vantage, or only running members.
         type: str
         choices: [always, members]
-      failover_probe_image:
-        description: Image of this Pod. It needs a shell and kubectl.
-        type: str
-      failover_pull_secrets:
-        description: imagePullSecrets of this Pod. Empty for those of the operator's Pods.
-        type: list
-        elements: str
       failover_drill_mode:
         description: In the drill, C(paper) only shows what would happen. C(real) marks the contexts, waits, and unmarks
           them.
@@ -98,18 +65,8 @@ argument_specs:
       failover_drill_repair_command:
         description: Command that reconnects them.
         type: str
-      failover_drill_credentials_secret:
-        description: If etcd requires a user, the Secret with C(username) and C(password) for the test writes. It is in
-          the namespace of the etcd, in the control plane.
-        type: str
-      failover_request_timeout:
-        description: Seconds that one request may take.
-        type: float
       failover_watch_timeout:
         description: Seconds to wait until the operator works. After that, the previous state is restored.
-        type: int
-      failover_sync_timeout:
-        description: Seconds after which an operator that cannot sync its caches exits.
         type: int
       failover_members_timeout:
         description: In failback, seconds to wait until the members vote again.

@@ -4,4 +4,4 @@ galaxy_info:
   description: Marks data planes as unavailable, and takes the marks away
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
-dependencies: []
+dependencies: [kubeblocks.multicluster.common]

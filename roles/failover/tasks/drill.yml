@@ -1,6 +1,10 @@
 ---
-- name: Verify the control plane's identity
-  ansible.builtin.import_tasks: identity.yml
+- name: Stop for a PostgreSQL
+  ansible.builtin.fail:
+    msg: >-
+      Nothing was done: this collection has no drill for PostgreSQL yet. Run it without kubeblocks_database. It then shows
+      what would be left of all databases, but checks only the writes to etcd.
+  when: __common_database == __common_postgresql
   tags: [failover]
 
 - name: Show what would happen if these contexts were dead

@@ -1,4 +1,10 @@
 ---
+# The command that breaks a cluster runs before the first module that writes.
+- name: Drill | Verify which clusters the contexts lead to
+  kubeblocks.multicluster.context_identity_info:
+    request_timeout: "{{ kubeblocks_request_timeout or 3 }}"
+  register: __failover_identity
+
 - name: Drill | Require confirmation
   ansible.builtin.assert:
     that:
@@ -17,7 +23,7 @@
 - name: Drill | Check that etcd responds
   kubeblocks.multicluster.etcd_write_check:
     endpoints: "{{ __failover_remaining_endpoints }}"
-    credentials_secret: "{{ __failover_credentials_secret if failover_drill_credentials_secret else omit }}"
+    credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
   check_mode: true
 
 - name: Drill | Create a directory for its status files
@@ -45,7 +51,7 @@
       touch "$status/stop"
       {{ failover_drill_repair_command or 'true' }}
       for try in $(seq 12); do
-        {{ ansible_playbook_python | dirname }}/ansible-playbook {{ __failover_inventories }} \
+        {{ ansible_playbook_python | dirname }}/ansible-playbook {{ __common_inventories }} \
           kubeblocks.multicluster.failback -e @"$status/variables.json" && exit
         sleep 10
       done
@@ -60,7 +66,7 @@
 - name: Drill | Start test writes
   kubeblocks.multicluster.etcd_write_check:
     endpoints: "{{ __failover_remaining_endpoints }}"
-    credentials_secret: "{{ __failover_credentials_secret if failover_drill_credentials_secret else omit }}"
+    credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
     seconds: "{{ __failover_drill_limit + __failover_undo_limit }}"
     stop_file: "{{ __failover_status_dir.path }}/stop"
     progress_file: "{{ __failover_status_dir.path }}/progress"
@@ -97,7 +103,7 @@
       vars:
         __failover_state: marked
         failover_purpose: "{{ 'failure' if failover_drill_break_command else 'maintenance' }}"
-        failover_reason: a drill
+        __failover_is_drill: true
   always:
     - name: Drill | Save the result of marking
       ansible.builtin.set_fact:

@@ -1,8 +1,4 @@
 ---
-- name: Verify the control plane's identity
-  ansible.builtin.import_tasks: identity.yml
-  tags: [failover]
-
 - name: Reconnect clusters that have returned to the mesh
   ansible.builtin.import_tasks: peers.yml
   vars:

@@ -1,8 +1,4 @@
 ---
-- name: Verify the control plane's identity
-  ansible.builtin.import_tasks: identity.yml
-  tags: [failover]
-
 - name: Mark contexts as unavailable
   ansible.builtin.import_tasks: mark.yml
   vars:

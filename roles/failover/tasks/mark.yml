@@ -11,31 +11,23 @@
 
 - name: Mark | Check, update the operator, and wait for it
   kubeblocks.multicluster.context_mark:
-    kubeconfig: "{{ __failover_identity.identity.kubeconfig }}"
-    context: "{{ __failover_identity.identity.context }}"
-    contexts: "{{ failover_contexts }}"
     state: "{{ __failover_state }}"
     names: "{{ failover_names }}"
     simulate: "{{ __failover_simulate | default(false) }}"
     purpose: "{{ failover_purpose }}"
+    drill: "{{ __failover_is_drill | default(false) }}"
     reason: "{{ failover_reason }}"
+    command: ansible-playbook {{ __common_inventories }}
     accept: "{{ failover_accept }}"
     orphans: "{{ failover_orphans }}"
     delete_claims: "{{ failover_delete_claims }}"
-    databases: "{{ failover_databases }}"
-    operator_namespace: "{{ failover_operator_namespace }}"
-    operator_release: "{{ failover_operator_release }}"
-    secret: "{{ failover_secret }}"
+    databases: ["{{ __common_database }}"]
     in_cluster: "{{ failover_in_cluster }}"
-    probe_image: "{{ failover_probe_image }}"
-    pull_secrets: "{{ failover_pull_secrets }}"
+    probe_image: "{{ kubeblocks_probe_image }}"
     window: "{{ failover_window }}"
     samples: "{{ failover_samples }}"
-    engine: "{{ failover_engine }}"
-    helm_binary: "{{ failover_helm_binary }}"
-    request_timeout: "{{ failover_request_timeout }}"
+    method: "{{ failover_method }}"
     watch_timeout: "{{ failover_watch_timeout }}"
-    sync_timeout: "{{ failover_sync_timeout }}"
     members_timeout: "{{ failover_members_timeout }}"
   register: failover_result
   # A cluster that has just returned has not been alive for long enough yet.
@@ -45,12 +37,6 @@
   # A later task stops the run. If this one failed, Ansible would print all samples and hide the table.
   failed_when: failover_result.verdicts is not defined
 
-# On the Ansible host the module displays the table itself. On other hosts, use -v.
-- name: Mark | Show the table
-  ansible.builtin.debug:
-    verbosity: 1
-    msg: "{{ failover_result.table | join('\n') }}"
-
 - name: Mark | Show what would prevent the failover
   ansible.builtin.debug:
     msg: "{{ failover_result.blockers }}"
@@ -58,7 +44,7 @@
 
 - name: Mark | Stop if it was refused
   ansible.builtin.fail:
-    msg: "{{ failover_result.msg }}"
+    msg: "{{ failover_result.msg.splitlines() | first }} see the lines above."
   when: failover_result.refused and not __failover_simulate | default(false)
 
 # This also updates a returned cluster, whose list may contain clusters that died in the meantime.

@@ -9,18 +9,12 @@ __failover_reachable_addresses: >-
 __failover_remaining_endpoints: >-
   {{ __failover_reachable_addresses | map(attribute='host') | zip(__failover_reachable_addresses | map(attribute='port')) | map('join', ':')
      | unique }}
-__failover_credentials_secret:
-  kubeconfig: "{{ __failover_identity.identity.kubeconfig }}"
-  context: "{{ __failover_identity.identity.context }}"
-  namespace: "{{ etcd_namespace | default('etcd') }}"
-  name: "{{ failover_drill_credentials_secret }}"
-__failover_inventories: >-
-  {{ ansible_inventory_sources | default([]) | map('quote') | map('regex_replace', '^', '-i ') | join(' ') }}
 # Seconds for a drill to check, mark and wait, and then to check again, unmark and wait. After that, the watchdog undoes it.
 __failover_drill_limit: "{{ (2 * failover_window + failover_drill_seconds) | int }}"
 __failover_undo_limit: "{{ (4 * failover_window + failover_drill_seconds + failover_members_timeout) | int }}"
-# Variables with which the watchdog runs the playbook failback, in addition to those of the command line: all of this role.
-__failover_variables: "{{ query('ansible.builtin.varnames', '^failover_') | reject('search', 'context$|kubeconfig|result') }}"
-__failover_undo: >-
-  {{ dict(__failover_variables | zip(query('ansible.builtin.vars', *__failover_variables)))
-     | combine({'failover_context': __failover_identity.identity.context, 'failover_kubeconfig': __failover_identity.identity.kubeconfig}) }}
+# Variables with which the watchdog runs the playbook failback, in addition to those of the command line: those of this
+# role, and the shared ones that it needs.
+__failover_variables: >-
+  {{ query('ansible.builtin.varnames', '^failover_(?!.*result)',
+           '^kubeblocks_(namespace|release|database|helm_binary|probe_image|bash_image|pull_secrets|request_timeout)$') }}
+__failover_undo: "{{ dict(__failover_variables | zip(query('ansible.builtin.vars', *__failover_variables))) }}"

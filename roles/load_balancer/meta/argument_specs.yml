@@ -6,33 +6,11 @@ argument_specs:
       - Installs MetalLB if C(load_balancer_addresses) of this host is set. Otherwise does nothing.
     author: The kubeblocks.multicluster authors
     options:
-      load_balancer_context:
-        description: Context of this host, C(kubeblocks_context) or the host's name.
-        type: str
-      load_balancer_kubeconfig:
-        description: Path of the kubeconfig, C(kubeblocks_kubeconfig). Without it, E(KUBECONFIG) or C(~/.kube/config).
-        type: path
-      load_balancer_contexts:
-        description: All contexts, from the inventory.
-        type: list
-        elements: dict
-      load_balancer_operator_namespace:
-        description: Namespace of the operator, with the record of contexts.
-        type: str
-      load_balancer_expected_uid:
-        description: UID of this context's cluster, as verified by preflight.
-        type: str
       load_balancer_addresses:
         description: Address ranges for this context's load balancers, each a CIDR or C(first-last). Set it for each
           host. Ranges of different contexts must not overlap. Empty to install no MetalLB.
         type: list
         elements: str
-      load_balancer_namespace:
-        description: Namespace of MetalLB.
-        type: str
-      load_balancer_release:
-        description: Name of the Helm release.
-        type: str
       load_balancer_version:
         description: Version of the chart and of MetalLB. Versions before 0.15.3 do not report whether their
           configuration is valid.
@@ -43,27 +21,12 @@ argument_specs:
       load_balancer_chart_ref:
         description: Name, path or URL of the chart.
         type: str
-      load_balancer_helm_binary:
-        description: Path of helm, C(kubeblocks_helm_binary). By default helm from the PATH.
-        type: path
-      load_balancer_image_registry:
-        description: Registry of the images, C(kubeblocks_image_registry) or quay.io.
-        type: str
       load_balancer_values:
         description: Additional Helm values. They override those of the role.
         type: dict
       load_balancer_class:
         description: loadBalancerClass that MetalLB serves. Empty for Services without a class.
         type: str
-      load_balancer_pool:
-        description: Name of the IPAddressPool and its L2Advertisement.
-        type: str
-      load_balancer_auto_assign:
-        description: Whether Services that request no pool get addresses from this one.
-        type: bool
-      load_balancer_avoid_buggy_ips:
-        description: Whether to skip addresses that end with 0 or 255.
-        type: bool
       load_balancer_layer2:
         description: Whether to announce the addresses by layer 2 (ARP, NDP).
         type: bool
@@ -80,10 +43,3 @@ argument_specs:
           C(metallb_configuration).
         type: list
         elements: dict
-      load_balancer_accept:
-        description: Ids of findings to accept, C(preflight_accept).
-        type: list
-        elements: str
-      load_balancer_wait_timeout:
-        description: Seconds to wait for MetalLB, for its webhook, and until it accepts its configuration.
-        type: int

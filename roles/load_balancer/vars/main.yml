@@ -7,11 +7,11 @@ __load_balancer_values:
   controller:
     enabled: true
     logLevel: info
-    image: {repository: "{{ load_balancer_image_registry }}/metallb/controller", tag: "v{{ load_balancer_version }}"}
+    image: {repository: "{{ __common_quay }}/metallb/controller", tag: "v{{ load_balancer_version }}"}
   speaker:
     enabled: true
     logLevel: info
-    image: {repository: "{{ load_balancer_image_registry }}/metallb/speaker", tag: "v{{ load_balancer_version }}"}
+    image: {repository: "{{ __common_quay }}/metallb/speaker", tag: "v{{ load_balancer_version }}"}
     memberlist: {enabled: true}
     # kubeadm gives control plane nodes a label that excludes them. Without other nodes, nobody would announce addresses.
     ignoreExcludeLB: true
@@ -23,9 +23,14 @@ __load_balancer_namespace:
   apiVersion: v1
   kind: Namespace
   metadata:
-    name: "{{ load_balancer_namespace }}"
+    name: metallb-system
     labels:
       kubeblocks.multicluster/in-use: "true"
       pod-security.kubernetes.io/enforce: privileged
       pod-security.kubernetes.io/audit: privileged
       pod-security.kubernetes.io/warn: privileged
+__load_balancer_charts:
+  - release: metallb
+    ref: "{{ load_balancer_chart_ref }}"
+    version: "{{ load_balancer_version }}"
+    values: "{{ __load_balancer_values | combine(load_balancer_values, recursive=true) }}"

@@ -4,4 +4,4 @@ galaxy_info:
   description: Finds what would go wrong before anything is written
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
-dependencies: []
+dependencies: [kubeblocks.multicluster.common]

@@ -4,4 +4,4 @@ galaxy_info:
   description: Replaces members of an etcd that cannot recover by themselves
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
-dependencies: []
+dependencies: [kubeblocks.multicluster.common]

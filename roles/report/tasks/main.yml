@@ -1,40 +1,53 @@
 ---
 - name: Read the state of every context
-  kubeblocks.multicluster.status_report:
-    contexts: "{{ report_contexts }}"
-    operator_namespace: "{{ report_operator_namespace }}"
-    operator_release: "{{ report_operator_release }}"
-    secret: "{{ report_secret }}"
-    namespace: "{{ report_namespace }}"
-    name: "{{ report_name }}"
-    replicas: "{{ report_replicas }}"
+  kubeblocks.multicluster.status_info:
+    namespace: "{{ __common_database.namespace }}"
+    name: "{{ __common_database.name }}"
+    others: "{{ __common_keys if kubeblocks_database in __common_keys else [] }}"
+    replicas: "{{ etcd_replicas | default(omit) }}"
   run_once: true
   register: report_result
   tags: [report]
 
-# On the Ansible host the module displays the table itself. On other hosts, use -v.
-- name: Show the report
-  ansible.builtin.debug:
-    verbosity: 1
-    msg: "{{ report_result.table | join('\n') }}"
-  run_once: true
-  tags: [report]
-
 - name: Read the state of the mesh
   kubeblocks.multicluster.mesh_info:
-    contexts: "{{ report_contexts }}"
-    operator_namespace: "{{ report_operator_namespace }}"
     request_timeout: 5
     deadline: 15
   run_once: true
   register: report_mesh
-  when: report_contexts | selectattr('mesh', 'defined') | length > 0
+  when: __common_has_mesh
   tags: [report]
 
-- name: Show the state of the mesh
-  ansible.builtin.debug:
-    verbosity: 1
-    msg: "{{ report_mesh.table | join('\n') }}"
+# No cluster changes with it, and an inventory may be read-only.
+- name: Write the page for the person on call
+  ansible.builtin.template:
+    src: on-call.md.j2
+    dest: "{{ report_page }}"
+    mode: "0644"
+  diff: false
   run_once: true
-  when: report_mesh.table is defined
+  register: __report_page
+  changed_when: false
+  failed_when: false
+  when:
+    - __report_is_of_site | default(false)
+    - report_page | length > 0
+    - not ansible_check_mode
+  tags: [report]
+
+- name: Say where it is
+  ansible.builtin.debug:
+    msg: "{{ (__report_page.msg ~ '. Set report_page.') if __report_page.msg | default('') else 'Print ' ~ report_page }}"
+  run_once: true
+  when: __report_page is not skipped
+  tags: [report]
+
+# site has checked its databases itself, unless --check or --tags left them out.
+- name: End with an error if somebody has to act
+  ansible.builtin.fail:
+    msg: "{{ report_result.status_report.failures | join(', and ') }}. The first lines above say what to do."
+  run_once: true
+  when:
+    - report_result.status_report.failures | length > 0
+    - not __report_is_of_site | default(false)
   tags: [report]

@@ -6,25 +6,6 @@ argument_specs:
       - Continues an etcd that has lost its quorum with the member that has the latest data, or restores a backup into a new etcd.
     author: The kubeblocks.multicluster authors
     options:
-      restore_context:
-        description: Context of the control plane, C(kubeblocks_context) or the host's name.
-        type: str
-      restore_kubeconfig:
-        description: Path of the kubeconfig, C(kubeblocks_kubeconfig). Without it, E(KUBECONFIG) or C(~/.kube/config).
-        type: path
-      restore_contexts:
-        description: All contexts, from the inventory.
-        type: list
-        elements: dict
-      restore_operator_namespace:
-        description: Namespace of the operator, C(kubeblocks_namespace).
-        type: str
-      restore_namespace:
-        description: Namespace of the etcd Cluster.
-        type: str
-      restore_name:
-        description: Name of the etcd Cluster.
-        type: str
       restore_give_up:
         description: The lost members, by the names of their Pods, exactly. Writes that only they have are lost.
         type: list
@@ -45,9 +26,6 @@ argument_specs:
         description: C(lease.held=ID) continues although the run with this ID may still be active. The message has the ID.
         type: list
         elements: str
-      restore_request_timeout:
-        description: Seconds that one request may take.
-        type: float
       restore_timeout:
         description: Seconds to copy and restore the data of one member.
         type: int

@@ -4,4 +4,4 @@ galaxy_info:
   description: Continues an etcd that has lost its quorum, or restores a backup
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
-dependencies: []
+dependencies: [kubeblocks.multicluster.common]

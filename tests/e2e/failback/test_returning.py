@@ -63,7 +63,7 @@ def delete_remaining_objects(lab: Lab, context: str) -> None:
 
 def restart_leader(lab: Lab) -> None:
     def list_leaders() -> list[dict[str, Any]]:
-        members = call_module("etcd_members_info", {"contexts": make_contexts(lab), **REUSED})["etcd_members"]
+        members = call_module("database_members_info", {"contexts": make_contexts(lab), **REUSED})["members"]
         return [member for member in members if member["member_id"] and member["member_id"] == member["leader_id"]]
 
     (leader,) = wait_for(list_leaders, lambda leaders: len(leaders) == 1)
@@ -91,14 +91,14 @@ class TestReusedName:
             yield
 
     def test_reused_name_is_refused(self, lab: Lab) -> None:
-        preflight = run_with_short_window(lab, "preflight", **NEW_DATABASE, preflight_accept=TWO_DATA_PLANES)
+        preflight = run_with_short_window(lab, "preflight", **NEW_DATABASE, kubeblocks_accept=TWO_DATA_PLANES)
         assert preflight.code != 0 and "[mark.name_taken]" in preflight.output, preflight.output
         with pytest.raises(AssertionError, match=f"{MARKED}: cannot create Cluster again/again while marked"):
             create_etcd(lab, REUSED, placement=NEW_DATABASE["etcd_placement"])
 
     def test_old_members_do_not_affect_new_database(self, lab: Lab) -> None:
         accept = [*TWO_DATA_PLANES, "mark.name_taken"]
-        site = run_with_short_window(lab, "site", **NEW_DATABASE, preflight_accept=accept)
+        site = run_with_short_window(lab, "site", **NEW_DATABASE, kubeblocks_accept=accept)
         assert site.code == 0, site.output
         etcdctl(lab, "k8s-1", "again-etcd-0", "put", "new", "data")
         faults.heal(lab, None, print)

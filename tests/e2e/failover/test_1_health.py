@@ -109,9 +109,7 @@ def test_healthy_clusters(lab: Lab) -> None:
     quorums = result["quorums"][KEY]
     assert {quorum["verdict"] for context, quorum in quorums.items() if context} == {"NO_SPARE"}
     assert quorums[""]["spare_now"] == 1
-    assert quorums["k8s-1"]["message"] == (
-        "2 of 3 voters are healthy, and the quorum is 2: if k8s-2 or k8s-3 fails too, writes stop"
-    )
+    assert quorums["k8s-1"]["message"] == ("2 of 3 members vote: if k8s-2 or k8s-3 fails too, writes stop")
 
 
 def test_check_leaves_no_processes_in_members(lab: Lab) -> None:

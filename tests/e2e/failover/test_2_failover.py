@@ -13,10 +13,10 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import (
-    PEER_PORT,
-    STAND_IN_LABEL,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import PEER_PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import save_copies
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import STAND_IN_LABEL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.etcd_clients import Writer
 from helpers.failover import (
     MARKS,
@@ -52,7 +52,6 @@ from helpers.playbooks import (
     BIN,
     AuditLog,
     PlaybookResult,
-    call_module,
     kubectl,
     make_command,
     make_contexts,
@@ -65,14 +64,14 @@ from lab.settings import Lab
 
 DEAD, OTHER = "k8s-2", "k8s-3"
 PARTITION = faults.Fault(DEAD, "partition")
-BY_PATCH: dict[str, Any] = {"failover_engine": "patch", "failover_names": [DEAD]}
+BY_PATCH: dict[str, Any] = {"failover_method": "patch", "failover_names": [DEAD]}
 
 
 @pytest.fixture(scope="module")
 def lab(balanced_lab: Lab, balanced_site: PlaybookResult) -> Lab:
     # The random day has edited the Cluster, and these tests expect that site changes nothing.
     control = {"context": "control", "kubeconfig": str(balanced_lab.kubeconfig), "request_timeout": 60}
-    call_module("cluster_copy", {**control, "contexts": make_contexts(balanced_lab), **ETCD})
+    save_copies(Module({**control, "contexts": make_contexts(balanced_lab), "operator_namespace": "kb-system", **ETCD}))
     create_plain_etcd(balanced_lab)
     create_canary(balanced_lab)
     return balanced_lab
@@ -157,14 +156,14 @@ class TestMarked:
         audit = AuditLog(lab)
         checked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", "--check"))
         assert checked.code == 0, checked.output
-        assert "etcd/etcd with k8s-2 marked: 2 of 3 voters are healthy" in checked.output
+        assert "etcd/etcd with k8s-2 marked: 2 of 3 members vote" in checked.output
         assert audit.writes() == {node.name: [] for node in lab.nodes}
         assert have_marks(lab)
 
     def test_failover_without_chart_image_and_dns(self, lab: Lab) -> None:
         unavailable: dict[str, Any] = {
             "kubeblocks_chart_ref": "/nowhere",
-            "failover_probe_image": "lab.invalid/nowhere:1",
+            "kubeblocks_probe_image": "lab.invalid/nowhere:1",
         }
         with stop_dns(lab):
             result = retry_while_uncertain(

@@ -48,7 +48,7 @@ def test_update(mesh_lab: Lab, mesh_site: PlaybookResult, chart: Path) -> None:
     get_mesh_info(mesh_lab, wait=True, wait_for_probes=False, wait_timeout=600)  # earlier tests have disconnected it
     before = count_revisions(mesh_lab)
     missing_image = {"image": {"override": "lab.invalid/missing:1"}}
-    stopped = update(mesh_lab, chart, cluster_mesh_values=missing_image, cluster_mesh_wait_timeout=20)
+    stopped = update(mesh_lab, chart, cluster_mesh_values=missing_image, kubeblocks_wait_timeout=20)
     assert stopped.code != 0, stopped.output
     assert count_revisions(mesh_lab) == {**before, FIRST: before[FIRST] + 1}
     updated = update(mesh_lab, chart)

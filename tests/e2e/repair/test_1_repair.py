@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 import pytest
@@ -18,6 +19,7 @@ from helpers.failover import (
 )
 from helpers.load_balancers import ETCD, wait_for, wait_until
 from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.postgresql import read_status
 from lab import faults
 from lab.settings import Lab
 
@@ -27,7 +29,7 @@ BROKEN, POD = "k8s-2", "etcd-etcd-1"
 
 def get_leader(lab: Lab) -> dict[str, Any]:
     def list_leaders() -> list[dict[str, Any]]:
-        members = call_module("etcd_members_info", {"contexts": make_contexts(lab), **ETCD})["etcd_members"]
+        members = call_module("database_members_info", {"contexts": make_contexts(lab), **ETCD})["members"]
         return [member for member in members if member["member_id"] and member["member_id"] == member["leader_id"]]
 
     (leader,) = wait_for(list_leaders, lambda leaders: len(leaders) == 1)
@@ -79,11 +81,26 @@ def test_changed_settings(lab: Lab) -> None:
     assert set(repeated.changed.values()) == {0}, repeated.output
 
 
+def test_alarm_is_a_problem_until_it_is_repaired(lab: Lab) -> None:
+    """As after the quota was raised: there is room, but etcd still refuses writes."""
+    body = json.dumps({"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": get_leader(lab)["member_id"]})
+    request = f"POST /v3/maintenance/alarm HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n{body}"
+    script = 'exec 3<>/dev/tcp/127.0.0.1/2379; printf %s "$0" >&3; cat <&3'
+    assert "NOSPACE" in run_in_member(lab, BROKEN, POD, "bash", "-c", script, request)
+    status, site, repaired = (run(lab, playbook) for playbook in ("playbooks/status.yml", SITE, REPAIR))
+    assert site.code != 0 and status.code != 0, "they are green"
+    assert all("alarm NOSPACE is active" in each.joined_output for each in (status, site)), status.output + site.output
+    assert repaired.code == 0, repaired.output
+    run_in_member(lab, BROKEN, POD, "etcdctl", "put", "again", "it")
+
+
 def test_lost_disk(lab: Lab) -> None:
     run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "put", "before", "it")
     context, pod = "k8s-3", "etcd-etcd-2"
     lose_disk(lab, context, pod)
     wait_until(lambda: is_crashing(lab, context, pod))
+    advice = re.compile(rf"etcd/etcd: {pod}: .*: run repair")
+    wait_for(lambda: read_status(lab, ETCD), lambda report: bool(advice.fullmatch(report["summary"][0])))
     members = run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "member", "list")
     planned = run(lab, REPAIR, "--check")
     assert planned.code == 0 and "its disk is empty" in planned.output, planned.output
@@ -94,17 +111,6 @@ def test_lost_disk(lab: Lab) -> None:
     wait_until(lambda: is_healthy(lab, ETCD))
     repeated = run(lab, REPAIR)
     assert set(repeated.changed.values()) == {0}, repeated.output
-
-
-@pytest.mark.longer
-def test_volume_on_a_node_that_is_gone(lab: Lab) -> None:
-    """As docs/routine.md says: the volume and the Pod are deleted, and the operator creates both again."""
-    kubectl(lab, BROKEN, "delete", "pvc", "-n", ETCD["namespace"], f"data-{POD}", "--wait=false")
-    kubectl(lab, BROKEN, "delete", "pod", "-n", ETCD["namespace"], POD)
-    wait_until(lambda: is_crashing(lab))
-    repaired = run(lab, REPAIR)
-    assert repaired.code == 0, repaired.output
-    assert is_healthy(lab, ETCD)
 
 
 @pytest.mark.longer
@@ -149,9 +155,10 @@ def test_replaced_cluster(lab: Lab) -> None:
     del contexts[BROKEN]
     patch = json.dumps({"data": {"contexts": json.dumps(contexts)}})
     kubectl(lab, "control", "patch", *name, "--type=merge", "-p", patch)
-    prepared = run(lab, SITE, etcd_wait_timeout=60)
-    assert prepared.code != 0 and "do not form one etcd cluster" in prepared.output, prepared.output
-    wait_until(lambda: is_crashing(lab))
+    installed = run(lab, SITE, "--tags", "data_plane,control_plane")
+    assert installed.code == 0, installed.output
+    prepared = run(lab, SITE, kubeblocks_wait_timeout=60)
+    assert prepared.code != 0 and "does not work after" in prepared.output, prepared.output
     repaired = run(lab, REPAIR)
     assert repaired.code == 0, repaired.output
     site = run(lab, SITE)

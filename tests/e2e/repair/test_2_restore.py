@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import re
+import socket
 from pathlib import Path
 
 import pytest
@@ -28,15 +30,16 @@ LARGE = 64  # MiB; more than the memory limit of a container of the operator
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def folder(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """For the backups of a large etcd."""
+    put = "head -c 96000 /dev/urandom | base64 -w 0 | etcdctl put large/$i >/dev/null"
+    fill = f"for i in $(seq {LARGE * 8}); do {put}; done"
+    run_in_member(lab, *SURVIVOR, "bash", "-c", fill)
     return tmp_path_factory.mktemp("backups")
 
 
 def test_backup(lab: Lab, folder: Path) -> None:
     """The snapshot is binary, and goes through the real API server and kubelet."""
-    put = "head -c 96000 /dev/urandom | base64 -w 0 | etcdctl put large/$i >/dev/null"
-    fill = f"for i in $(seq {LARGE * 8}); do {put}; done"
-    run_in_member(lab, *SURVIVOR, "bash", "-c", fill)
     planned = run(lab, BACKUP, "--check", backup_folder=str(folder))
     assert planned.code == 0 and list(folder.iterdir()) == [], planned.output
     saved = run(lab, BACKUP, backup_folder=str(folder), backup_restore_test=True, backup_keep=1)
@@ -48,6 +51,15 @@ def test_backup(lab: Lab, folder: Path) -> None:
     assert manifest["size"] == snapshot.stat().st_size > LARGE * 2**20
     for context, pod in ({SURVIVOR[0]: SURVIVOR[1]} | LOST).items():
         assert "kubeblocks-multicluster" not in run_in_member(lab, context, pod, "ls", "/var/run/etcd")
+
+
+def test_backups_are_named(lab: Lab, folder: Path) -> None:
+    """Also to somebody who has another folder."""
+    (name,) = (path.stem for path in folder.glob("*.db"))
+    own = run(lab, RESTORE, "--check", backup_folder=str(folder))
+    assert re.search(rf"^{name} +\d+ minutes +[\d.]+ MiB$", own.output, re.MULTILINE), own.output
+    for result in (run(lab, "playbooks/status.yml"), run(lab, RESTORE, "--check", backup_folder=str(folder / "other"))):
+        assert f" on {socket.gethostname()}, in {folder}: {name}" in result.output, result.output
 
 
 def test_restore_is_refused_with_a_quorum(lab: Lab) -> None:
@@ -101,12 +113,20 @@ def test_two_of_three_clusters_are_lost_and_return(lab: Lab) -> None:
 
 @pytest.mark.longer
 def test_backup_is_restored_into_a_new_database(lab: Lab, folder: Path) -> None:
+    saved = run(lab, BACKUP, backup_folder=str(folder), backup_keep=1)
+    assert saved.code == 0, saved.output
     (name,) = (path.stem for path in folder.glob("*.db"))
     refused = run(lab, RESTORE, restore_folder=str(folder), restore_backup=name)
     assert refused.code != 0 and "[restore.not_empty]" in refused.output, refused.output
     created = run(lab, SITE, etcd_name=NEW["name"])
     assert created.code == 0, created.output
-    restored = run(lab, RESTORE, restore_name=NEW["name"], restore_folder=str(folder), restore_backup=name)
+    restored = run(
+        lab,
+        RESTORE,
+        kubeblocks_database="{namespace}/{name}".format(**NEW),
+        restore_folder=str(folder),
+        restore_backup=name,
+    )
     assert restored.code == 0, restored.output
     count = run_in_member(lab, "k8s-2", "restored-etcd-1", "etcdctl", "get", "large/", "--prefix", "--keys-only")
     assert len(count.split()) == LARGE * 8

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 import pytest
@@ -17,13 +18,25 @@ from lab.settings import Lab
 
 NAMES = {"namespace": "older", "name": "older"}
 CLUSTER = ("clusters.apps.kubeblocks.io", "older", "-n", "older")
+pytestmark = pytest.mark.longer  # tests/etcd has the dangers of an update
 OLDER: dict[str, Any] = {"etcd_namespace": "older", "etcd_name": "older", **MESH}
 
 
 def read_versions(lab: Lab) -> list[str]:
     options = {"contexts": make_contexts(lab), **NAMES}
-    found = wait_for(lambda: call_module("etcd_members_info", options), lambda result: result["healthy"])
-    return [member["version"] for member in found["etcd_members"]]
+    found = wait_for(lambda: call_module("database_members_info", options), lambda result: result["healthy"])
+    return [member["version"] for member in found["members"]]
+
+
+def create_again(lab: Lab) -> None:
+    """If an earlier test has created it, the data planes still have copies of the deleted Cluster, so site asks."""
+    accept = []
+    if kubectl(lab, "control", "delete", "--ignore-not-found", *CLUSTER):
+        refused = run(lab, SITE, **OLDER, etcd_version=OLDER_ETCD_VERSION)
+        accept = re.findall(r"cluster\.name_taken=\w+", refused.output)
+        assert refused.code != 0 and accept, refused.output
+    created = run(lab, SITE, **OLDER, etcd_version=OLDER_ETCD_VERSION, kubeblocks_accept=accept)
+    assert created.code == 0, created.output
 
 
 def has_memory(lab: Lab, limit: str) -> bool:
@@ -57,12 +70,9 @@ def test_update(lab: Lab) -> None:
     assert read_versions(lab) == 3 * [ETCD_VERSION]
 
 
-@pytest.mark.longer
 def test_version_stays_when_something_else_changes(lab: Lab) -> None:
     """Without a version, KubeBlocks would choose the newest one at each change."""
-    kubectl(lab, "control", "delete", *CLUSTER)
-    created = run(lab, SITE, **OLDER, etcd_version=OLDER_ETCD_VERSION)
-    assert created.code == 0, created.output
+    create_again(lab)
     resized = run(lab, SITE, **OLDER, etcd_version="", etcd_resources={"limits": {"cpu": "1", "memory": "900Mi"}})
     assert resized.code == 0, resized.output
     wait_until(lambda: has_memory(lab, "900Mi"))
@@ -70,11 +80,8 @@ def test_version_stays_when_something_else_changes(lab: Lab) -> None:
     assert read_versions(lab) == 3 * [OLDER_ETCD_VERSION]
 
 
-@pytest.mark.longer
 def test_killed_update(lab: Lab) -> None:
-    kubectl(lab, "control", "delete", *CLUSTER)
-    created = run(lab, SITE, **OLDER, etcd_version=OLDER_ETCD_VERSION)
-    assert created.code == 0, created.output
+    create_again(lab)
     result, changes = run_until_complete(lab, lab.inventory, "site", **OLDER, etcd_version=ETCD_VERSION)
     assert result.code == 0, result.output
     assert any("delete pod" in change for change in changes), changes

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from helpers.labs import running
 from helpers.load_balancers import check_status_report
 from helpers.playbooks import AuditLog, PlaybookResult, copy_inventory, kubectl, run_playbook
 from lab.demo import write_and_read
@@ -29,8 +31,22 @@ def check_run(pods_lab: Lab) -> tuple[PlaybookResult, dict[str, list[str]]]:
 
 @pytest.fixture(scope="module")
 def site(pods_lab: Lab, check_run: tuple[PlaybookResult, dict[str, list[str]]]) -> PlaybookResult:
-    """The first run of ``site.yml``."""
-    return run_playbook(pods_lab, SITE)
+    """The first run of ``site.yml``. As in AWX, the environment has the address and the token of an administrator of
+    another cluster, which kubernetes.core would use instead of the kubeconfig."""
+    with running(Lab("tfifth", range=7, data_planes=1, profile="api")) as other:
+        account = ("serviceaccount", "other", "--namespace", "default")
+        kubectl(other, "control", "create", *account)
+        binding = ("clusterrolebinding", "other", "--clusterrole=cluster-admin", "--serviceaccount=default:other")
+        kubectl(other, "control", "create", *binding)
+        credential: dict[str, Any] = {
+            "K8S_AUTH_HOST": f"https://{other.nodes[0].address}:6443",
+            "K8S_AUTH_API_KEY": kubectl(other, "control", "create", "token", "other"),
+            "K8S_AUTH_VERIFY_SSL": "False",
+        }
+        audit = AuditLog(other, "system:serviceaccount:default:other")
+        result = run_playbook(pods_lab, SITE, "-e", f"ansible_python_interpreter={sys.executable}", **credential)
+        assert audit.events("control") == []
+        return result
 
 
 def test_check_mode_shows_all_changes_and_writes_nothing(
@@ -44,7 +60,7 @@ def test_check_mode_shows_all_changes_and_writes_nothing(
         "kind: ServiceAccount",
         "clusters.apps.kubeblocks.io",
         "Secret kubeblocks-contexts",
-        "Releases | Install the operator",
+        "Releases | Install kubeblocks",
         "Cluster etcd",
         "apps.kubeblocks.io/multi-cluster-placement: k8s-1,k8s-2,k8s-3",
     ):
@@ -57,13 +73,13 @@ def test_site_creates_one_etcd_in_three_contexts(pods_lab: Lab, site: PlaybookRe
 
 
 def is_one_etcd(report: str) -> bool:
-    rows = re.findall(r"(k8s-\d) +v[\d.]+ +in use +(etcd-etcd-\d) Running +([0-9a-f]+) +(leader|-) ", report)
+    rows = re.findall(r"(k8s-\d) +in use +(etcd-etcd-\d) +(leader|follower) +[\d.]+ MiB +[\d.]+ GiB", report)
     expected = [("k8s-1", "etcd-etcd-0"), ("k8s-2", "etcd-etcd-1"), ("k8s-3", "etcd-etcd-2")]
     return (
-        [(context, pod) for context, pod, _, _ in rows] == expected
-        and len({member for _, _, member, _ in rows}) == 3
-        and [role for _, _, _, role in rows].count("leader") == 1
-        and "operator ready, Cluster Running" in report
+        [(context, pod) for context, pod, _ in rows] == expected
+        and [role for _, _, role in rows].count("leader") == 1
+        and "etcd/etcd: 3 of 3 members vote: any one more cluster may fail\nCONTEXT" in report
+        and "control ready - Cluster Running" in " ".join(report.split())
     )
 
 
@@ -84,9 +100,9 @@ def test_output_has_no_credentials(pods_lab: Lab, site: PlaybookResult) -> None:
 
 
 def test_second_run_changes_nothing(pods_lab: Lab, site: PlaybookResult) -> None:
-    """It also sends few requests to each data plane: three roles verify its identity, the members are queried
-    twice, and one request looks for what deleted databases have left. There are more requests if a member responds late
-    or an election is in progress."""
+    """It also sends few requests to each data plane: each module verifies its identity, the members are queried twice,
+    and three requests look for what deleted databases have left and what somebody else has created. There are more if a
+    member responds late or an election is in progress."""
     for _try in range(3):
         audit = AuditLog(pods_lab)
         repeated = run_playbook(pods_lab, SITE)
@@ -95,7 +111,7 @@ def test_second_run_changes_nothing(pods_lab: Lab, site: PlaybookResult) -> None
         writes = [line for lines in audit.writes().values() for line in lines]
         assert all("/leases/kubeblocks-multicluster" in line for line in writes), writes
         requests = {node.name: audit.count(node.name).total() for node in pods_lab.nodes[1:]}
-        if max(requests.values()) <= 47:
+        if max(requests.values()) <= 49:
             return
     raise AssertionError(requests)
 

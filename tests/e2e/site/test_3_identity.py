@@ -68,7 +68,7 @@ def test_rebuilt_cluster_is_refused(rebuilt: tuple[Lab, str, str, str]) -> None:
     site = run_playbook(lab, SITE)
     assert site.code != 0
     assert expected in join_lines(site)
-    accept = '{"preflight_accept": ["identity.changed", "identity.other_control_plane"]}'
+    accept = '{"kubeblocks_accept": ["identity.changed", "identity.other_control_plane"]}'
     accepted = run_playbook(lab, SITE, "-e", accept)
     assert accepted.code != 0, "these findings cannot be accepted"
     assert expected in join_lines(accepted)

@@ -37,7 +37,7 @@ def lab(pods_lab: Lab) -> Lab:
 def run_preflight(lab: Lab, *, check: bool = False, **changed: Any) -> dict[str, Any]:
     contexts = make_contexts(lab, servers=changed.pop("servers", None))
     options = make_preflight_options(contexts, databases=EXISTING, **FROM_INSIDE)
-    result = call_module("preflight_report", options | changed, check=check)
+    result = call_module("preflight_info", options | changed, check=check)
     report: dict[str, Any] = result["preflight_report"]
     return report
 

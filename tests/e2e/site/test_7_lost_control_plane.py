@@ -3,8 +3,12 @@ plane then."""
 
 from __future__ import annotations
 
+import json
+from pathlib import Path
+
 import pytest
 
+from helpers.hostile import IMPOSTOR, MARK, attack
 from helpers.killed_runs import kill_run
 from helpers.playbooks import kubectl, run_playbook
 from lab import faults
@@ -30,12 +34,24 @@ def list_containers(lab: Lab) -> list[str]:
 
 @pytest.fixture(scope="module")
 def lost(pods_lab: Lab) -> str:
-    """The UID of the lost control plane. Its databases go on, and an empty cluster has its name and address."""
+    """The UID of the lost control plane. Its databases go on, and an empty cluster has its name and address. One data
+    plane is hostile."""
     site = run_playbook(pods_lab, SITE)
     assert site.code == 0, site.output
+    attack(pods_lab)
     uid = get_uid(pods_lab)
     faults.fail(pods_lab, faults.Fault("control", "rebuild"), print)
     return uid
+
+
+def test_backup_and_endpoints_do_not_need_it(pods_lab: Lab, lost: str, tmp_path: Path) -> None:
+    """The new control plane does not know the database. Most data planes have the same copy of it."""
+    saved = run_playbook(pods_lab, "playbooks/backup.yml", "-e", f"backup_folder={tmp_path}")
+    assert saved.code == 0, saved.output
+    (manifest,) = (json.loads(path.read_text()) for path in tmp_path.glob("*.json"))
+    shown = run_playbook(pods_lab, "playbooks/endpoints.yml")
+    assert shown.code == 0 and "etcd-etcd-2" in shown.output, shown.output
+    assert IMPOSTOR not in (manifest["member"], *shown.output.split())
 
 
 def test_databases_are_taken_over(pods_lab: Lab, lost: str) -> None:
@@ -47,9 +63,12 @@ def test_databases_are_taken_over(pods_lab: Lab, lost: str) -> None:
         kill_run(pods_lab, task, seconds, "-e", f"control_plane_lost={lost}", playbook=REPLACE)
     replaced = run_playbook(pods_lab, REPLACE, "-e", f"control_plane_lost={lost}")
     assert replaced.code == 0, replaced.output
-    assert "operator ready, Cluster Running" in replaced.output
+    assert "control ready - Cluster Running" in replaced.joined_output
     assert list_containers(pods_lab) == containers
     assert write_and_read(pods_lab)
+    kinds = "pods,configmaps,clusters.apps.kubeblocks.io"
+    created = kubectl(pods_lab, "control", "get", kinds, "-n", "etcd", "-o", "json")
+    assert MARK not in created and "componentSpecs" in created
     repeated = run_playbook(pods_lab, SITE)
     assert repeated.code == 0 and set(repeated.changed.values()) == {0}, repeated.output
 

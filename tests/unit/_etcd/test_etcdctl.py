@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcdctl import MemberPod, choose_container
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway import Credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 
 CREDENTIALS = Credentials("root", "s3cret")
 

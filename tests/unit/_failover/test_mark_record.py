@@ -19,20 +19,20 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.plan import FailoverPlan
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.observe import HealthReport
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.sample import HealthSample
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import (
-    Databases,
-    parse_database,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import Databases
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import (
     Marks,
     decode_marks,
     encode_marks,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import (
+    parse_database,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 
 DEAD, PLANES = "k8s-2", ("k8s-1", "k8s-2", "k8s-3")
 MAX_BYTES = 1024 * 1024  # of all values in a ConfigMap
-DOCUMENT = Path(__file__).parents[3] / "docs" / "failover.md"
+DOCUMENT = Path(__file__).parents[3] / "docs" / "failover-reference.md"
 
 
 def make_record(count: int) -> Marks:
@@ -64,7 +64,7 @@ def make_record(count: int) -> Marks:
         [cast("HealthSample", {"databases": databases, "views": {}})], {}, cast("Any", members), {}, "", 0.0
     )
     plan = SimpleNamespace(
-        module=Module({"run_id": "host/b00t/1/2/3", "reason": "a fire"}),
+        module=Module({"run_id": "host/b00t/1/2/3", "purpose": "failure", "drill": False, "reason": "a fire"}),
         state=SimpleNamespace(marks={}, marked=[], record={DEAD: {"uid": "1", "server": "https://a", "ca_hash": "b"}}),
         health=health,
         marked_after=[DEAD],

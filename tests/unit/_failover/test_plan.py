@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.mark import _require_verdicts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.operator_state import OperatorState
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.plan import require_valid_options
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import UNKNOWN, Verdict
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 
@@ -28,3 +31,18 @@ def test_identity_of_a_cluster_that_has_returned(uid: str, expected: tuple[str, 
     state = OperatorState("control", [], record, {"k8s-2": {"identity": marked}}, {}, {}, {}, {}, ())
     recorded = state.get_identity_when_marked("k8s-2").recorded
     assert recorded and (recorded["uid"], recorded["ca_hash"]) == expected
+
+
+def test_host_that_can_ask_no_member() -> None:
+    """For example because its credential may not run commands in Pods. Then nothing is known, and not all is well."""
+    verdicts = {"k8s-1": Verdict(UNKNOWN, "?"), "k8s-2": Verdict(UNKNOWN, "?")}
+
+    def check(names: list[str], *problems: str) -> None:
+        health = SimpleNamespace(samples=[{"problems": dict.fromkeys(problems, "forbidden")}], verdicts=verdicts)
+        plan: Any = SimpleNamespace(health=health, module=Module({"names": names}))
+        _require_verdicts(plan)
+
+    check(["k8s-1"], "k8s-1", "k8s-2")
+    check([], "k8s-1")
+    with pytest.raises(ModuleError, match="no command can be run in any member from this host"):
+        check([], "k8s-1", "k8s-2")

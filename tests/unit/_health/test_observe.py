@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.observe import is_complete
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import (
     ALIVE,
@@ -14,7 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
     UNKNOWN,
     Verdict,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.modules import context_health_info, context_mark
 
 

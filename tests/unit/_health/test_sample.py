@@ -68,7 +68,7 @@ class SlowClient:
 def test_api_server_that_is_slow_for_large_lists_responds() -> None:
     clients: Any = {"k8s-1": SlowClient()}
     contexts = Contexts({"contexts": [{"context": "k8s-1", "plane": "data"}], "request_timeout": 3})
-    databases = Databases([Database("db", "one", "etcd", ["k8s-1"], 1)])
+    databases = Databases([Database("db", "one", "etcd", ["k8s-1"], 1, definition="etcd-3")])
     sample = HealthSampler(contexts, {}, clients).sample(0, databases, ControlPlaneProbe("none"))
     assert sample["views"][HOST]["k8s-1"]["api"] is True
     assert "Read timed out" in sample["problems"]["k8s-1"]

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+from typing import Any
+
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
@@ -30,6 +33,17 @@ def test_a_new_ca_can_sign() -> None:
     assert 3649 * DAY < result["left"] < 3651 * DAY
     assert isinstance(serialization.load_pem_private_key(CA["ca.key"], None), rsa.RSAPrivateKey)
     assert CA["ca.key"].startswith(b"-----BEGIN RSA PRIVATE KEY-----")
+
+
+def test_rotated_ca() -> None:
+    """The kubeconfig has the new one and the expired old one."""
+
+    def get_days_left(*days: int) -> int:
+        pem = b"".join(certificates.create_ca("one", days=each)["ca.crt"] for each in days)
+        client: Any = SimpleNamespace(certificate_authority=pem, uses_plugin=True)
+        return int(certificates.read_expiry(client)["authority_left"] // DAY)
+
+    assert [get_days_left(0, 100), get_days_left(0, 10, 100), get_days_left(0)] == [99, 9, -1]
 
 
 def test_problems_of_cas() -> None:

@@ -6,7 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.crd_source import get_crd_version, read_crds
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.crd_source import (
+    _NEEDED,
+    get_crd_version,
+    read_crds,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.collect import find_crd_problems
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.context_facts import ContextFacts
@@ -22,15 +26,19 @@ UNUSABLE = {
     b"<html>Log in</html>": "it contains text",
     f"{CRD}\n---\nkind: Secret".encode(): "it contains Secret",
     b"---": "it contains no object",
+    f"{CRD}\nmetadata: {{name: a}}\n{CRD}".encode(): "objects follow each other without a line '---'",
+    f"{CRD}\nmetadata: {{name: clusters.apps.kubeblocks.io}}".encode(): "it has 1, and KubeBlocks also needs component",
 }
 
 
 def test_files_of_a_directory(tmp_path: Path) -> None:
-    for name, text in {"b.yaml": f"{CRD}\nb: 1\nstatus: 1", "a.yml": f"{CRD}\na: 1", "README.md": "no"}.items():
-        (tmp_path / name).write_text(text)
-    kind = {"kind": "CustomResourceDefinition"}
-    assert read_crds(str(tmp_path)) == [{**kind, "a": 1}, {**kind, "b": 1}]
-    assert read_crds(str(tmp_path / "b.yaml")) == [{**kind, "b": 1}]
+    """The files need no separators between them."""
+    names = sorted(_NEEDED)
+    for name in names:
+        (tmp_path / f"{name}.yaml").write_text(f"{CRD}\nmetadata: {{name: {name}}}\nstatus: 1")
+    (tmp_path / "README.md").write_text("no")
+    assert [body["metadata"]["name"] for body in read_crds(str(tmp_path))] == names
+    assert all("status" not in body for body in read_crds(str(tmp_path)))
     assert find_crd_problems(str(tmp_path), NOT_APPLIED) == []
 
 

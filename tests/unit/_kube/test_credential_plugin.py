@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health import sample
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.control_plane_probe import (
     ControlPlaneProbe,
@@ -23,7 +24,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import ClientConfig
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import Databases
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 
 VERSION = "client.authentication.k8s.io/v1"
 ANSWER = """

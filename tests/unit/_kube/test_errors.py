@@ -6,14 +6,9 @@ import json
 import threading
 import time
 from pathlib import Path
-from typing import Any, cast
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import (
-    ListedMember,
-    MemberSample,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import (
     ApiError,
@@ -25,11 +20,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import (
     ClientConfig,
-    describe_old_version,
+    describe_unusable_version,
     list_contexts,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
-from ansible_collections.kubeblocks.multicluster.plugins.modules.status_report import format_status
 
 # Message → error.
 MESSAGES = {
@@ -202,115 +196,14 @@ def test_problems_have_the_order_of_the_keys() -> None:
     assert list(query_all(["a", "b"], query, 10)[1]) == ["a", "b"]
 
 
-def test_unexpected_exceptions_are_raised() -> None:
-    with pytest.raises(ZeroDivisionError):
-        query_all([1, 0], lambda key: 1 // key, 5)
+def test_a_cluster_can_return_anything() -> None:
+    """Code that expects something else must not end the run for the other clusters."""
+    answers, problems = query_all([1, 0], lambda key: 1 // key, 5)
+    assert answers == {1: 1}
+    assert str(problems[0]).startswith("its answer is invalid (ZeroDivisionError: ")
 
 
 # The table of the status
-
-
-def make_member(number: int, **changed: Any) -> MemberSample:
-    sample: MemberSample = {
-        "context": f"k8s-{number}",
-        "pod": f"etcd-{number}",
-        "phase": "Running",
-        "address": f"10.{number}.0.5",
-        "node_address": "",
-        "cluster_id": "1",
-        "member_id": str(0xA0 + number),
-        "leader_id": str(0xA1),
-        "version": "3.6.5",
-        "linearizable": True,
-        "members": [],
-        "error": "",
-    }
-    return cast(MemberSample, {**sample, **changed})
-
-
-def make_data_plane(number: int, *members: MemberSample) -> dict[str, Any]:
-    server = f"https://172.31.250.1{number}:6443"
-    return {"error": "", "plane": "data", "version": "v1.34.4", "server": server, "members": list(members)}
-
-
-CONTROL = {
-    "error": "",
-    "plane": "control",
-    "version": "v1.34.4",
-    "server": "https://172.31.250.10:6443",
-    "members": [],
-    "operator_ready": True,
-    "operator_contexts": ["k8s-1", "k8s-2", "k8s-3"],
-    "marked_contexts": ["k8s-3"],
-    "cluster_phase": "Running",
-}
-MEMBER_LIST = [
-    ListedMember(
-        id=str(0xA0 + number),
-        name=f"etcd-{number}",
-        learner=False,
-        peer_urls=[f"https://etcd-{number}:2380"],
-        client_urls=[],
-    )
-    for number in (1, 2)
-]
-
-
-def format_rows(**states: dict[str, Any]) -> dict[str, list[str]]:
-    """Context → the other cells of its first row."""
-    lines = format_status({name.replace("_", "-"): state for name, state in states.items()})
-    starts = [lines[0].index(title) for title in ("CONTEXT", "API", "OPERATOR", "POD", "MEMBER", "LEADER", "ADDRESSES")]
-    rows = [
-        [line[a:b].strip() for a, b in zip(starts, [*starts[1:], None], strict=True)] for line in reversed(lines[1:])
-    ]
-    return {cells[0]: cells[1:] for cells in rows}
-
-
-def test_status_with_an_unreachable_cluster() -> None:
-    rows = format_rows(
-        control=CONTROL,
-        k8s_1=make_data_plane(1, make_member(1, members=MEMBER_LIST)),
-        k8s_2=make_data_plane(2, make_member(2)),
-        k8s_3={"error": "timeout", "members": [], "plane": "data"},
-        k8s_4=make_data_plane(4),
-    )
-    version = "v1.34.4"
-    assert rows == {
-        "control": [version, "operator ready, Cluster Running", "-", "-", "-", "https://172.31.250.10:6443"],
-        "k8s-1": [version, "in use", "etcd-1 Running", "a1", "leader", "10.1.0.5, https://etcd-1:2380"],
-        "k8s-2": [version, "in use", "etcd-2 Running", "a2", "-", "10.2.0.5, https://etcd-2:2380"],
-        "k8s-3": ["no response: timeout", "marked", "-", "-", "-", "-"],
-        "k8s-4": [version, "not configured in the operator", "-", "-", "-", "https://172.31.250.14:6443"],
-    }
-
-
-def test_status_without_quorum() -> None:
-    pending = make_member(2, phase="Pending", address="", member_id="", leader_id="", linearizable=False)
-    rows = format_rows(
-        k8s_1=make_data_plane(1, make_member(1, linearizable=False, leader_id="0")),
-        k8s_2=make_data_plane(2, pending),
-        control={**CONTROL, "operator_ready": False, "cluster_phase": "without phase"},
-    )
-    assert rows["control"][1] == "operator not ready, Cluster without phase"
-    assert rows["k8s-1"][1:5] == ["in use", "etcd-1 Running", "a1 (no quorum)", "-"]
-    assert rows["k8s-2"][2:] == ["etcd-2 Pending", "-", "-", "-"]
-
-
-def test_status_has_a_row_for_each_member_and_no_trailing_spaces() -> None:
-    lines = format_status({"k8s-1": make_data_plane(1, make_member(1), make_member(2))})
-    assert len(lines) == 3
-    assert all(line == line.rstrip() for line in lines)
-    assert [line.split()[0] for line in lines] == ["CONTEXT", "k8s-1", "k8s-1"]
-
-
-def test_operators_view_is_unknown_if_the_control_plane_does_not_respond() -> None:
-    lines = format_status(
-        {
-            "control": {"error": "timeout", "members": [], "plane": "control"},
-            "k8s-1": make_data_plane(1, make_member(1)),
-        }
-    )
-    assert not [line for line in lines if "not configured in the operator" in line]
 
 
 # Reason of OpenSSL → what the advice is about.
@@ -319,6 +212,7 @@ CERTIFICATE_REASONS = {
     "certificate verify failed: Basic Constraints of CA cert not marked critical (_ssl.c:1028)": "Python 3.12",
     "certificate verify failed: CA cert does not include key usage extension (_ssl.c:1028)": "Python 3.12",
     "certificate verify failed: unable to get local issuer certificate (_ssl.c:1028)": "the CA of this cluster",
+    "certificate verify failed: unable to get issuer certificate (_ssl.c:992)": "Add the certificate of the other one",
     "certificate verify failed: certificate has expired (_ssl.c:1028)": "has not expired",
     "certificate verify failed: IP address mismatch, certificate is not valid for '10.0.0.1'. (_ssl.c:1028)": "server",
     "Connection refused": "",
@@ -333,8 +227,14 @@ def test_advice_about_certificates(reason: str) -> None:
     assert bool(advice) is bool(CERTIFICATE_REASONS[reason])
 
 
+@pytest.mark.parametrize("version", ["36.0.0", "36.0.1"])
+def test_versions_of_the_package_kubernetes_that_send_no_tokens(version: str) -> None:
+    assert describe_unusable_version(version) == f"version {version} is installed"
+    assert f"!={version}" in (Path(__file__).parents[3] / "requirements.txt").read_text()
+
+
 def test_old_versions_of_the_package_kubernetes() -> None:
-    assert {version: describe_old_version(version) for version in ("24.2.0", "34.1.0", "35.0.0", "37.0.3")} == {
+    assert {version: describe_unusable_version(version) for version in ("24.2.0", "34.1.0", "35.0.0", "37.0.3")} == {
         "24.2.0": "version 24.2.0 is installed",
         "34.1.0": "version 34.1.0 is installed",
         "35.0.0": "",

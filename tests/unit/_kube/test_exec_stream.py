@@ -19,6 +19,7 @@ from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import exec_stream
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exec_stream import ExecStream
@@ -184,3 +185,51 @@ def test_output_is_not_kept_in_memory(server: Server, tmp_path: Path) -> None:
     tracemalloc.stop()
     assert size == count * 32 * 1024
     assert peak < 1 << 20
+
+
+# What a hostile API server could send at the end of a command → the reason.
+ENDS = {
+    b"[]": "does not say how the command ended",
+    b"{": "does not say how the command ended",
+    b'{"details": {"causes": [{"reason": "ExitCode", "message": "x"}]}}': "does not say how the command ended",
+    b'{"details": 1}': "does not say how the command ended",
+    b"[" * 100_000: "does not say how the command ended",
+}
+
+
+@pytest.mark.parametrize("status", ENDS, ids=range(len(ENDS)))
+def test_invalid_status(server: Server, tmp_path: Path, status: bytes) -> None:
+    server.frames = [make_frame(STATUS, part) for part in (status[:60_000], status[60_000:]) if part] + [CLOSE_FRAME]
+    stream = open_stream(server, tmp_path)
+    assert read_all(stream) == b""
+    with pytest.raises(ApiError, match=ENDS[status]):
+        assert stream.exit_code
+
+
+def test_invalid_frame(server: Server, tmp_path: Path) -> None:
+    server.frames = [b"\xf3\x01x"]
+    with pytest.raises(ApiError, match="its answer is invalid"):
+        open_stream(server, tmp_path).read()
+
+
+def test_message_that_never_ends(server: Server, tmp_path: Path) -> None:
+    """Its length is announced as 1 GB, and a byte comes from time to time."""
+
+    def drip() -> Iterator[bytes]:
+        yield b"\x82\x7f" + struct.pack(">Q", 2**30) + bytes([STDOUT])
+        for _number in range(100):
+            time.sleep(0.1)
+            yield b"x"
+
+    server.frames = drip()
+    began = time.monotonic()
+    with pytest.raises(ApiError, match="it did not end in time"):
+        open_stream(server, tmp_path).read_all(1)
+    assert time.monotonic() - began < 5
+
+
+def test_large_output(server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(exec_stream, "MAX_BYTES", 50_000)
+    server.frames = itertools.repeat(make_frame(STDOUT, bytes(10_000)), 10)
+    with pytest.raises(ApiError, match="its output has more than"):
+        open_stream(server, tmp_path).read_all(20)

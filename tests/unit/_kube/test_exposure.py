@@ -8,10 +8,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import (
-    Exposure,
-    make_client_services,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import make_client_services
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import (
     CLOUDS,
     INTERNAL,
@@ -26,6 +23,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.expo
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.networks import is_in_ranges
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import Exposure
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.networks import (
     check_load_balancer_class,
     check_metallb,
@@ -96,6 +94,10 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "clouds: not named": (lambda: check_nodes_cloud("gce"), [(OTHER_CLOUD, A, FAIL)]),
     "clouds: another one is named": (lambda: check_nodes_cloud("azure", "aws", "gke"), [(OTHER_CLOUD, A, FAIL)]),
     "clouds: without a preset": (lambda: check_nodes_cloud("hcloud", "aws"), [(OTHER_CLOUD, A, FAIL)]),
+    "clouds: instances of Alibaba": (lambda: check_nodes_cloud("cn-hangzhou.i-x"), [(OTHER_CLOUD, A, FAIL)]),
+    "clouds: instances of Alibaba, named": (lambda: check_nodes_cloud("cn-hangzhou.i-x", "ack"), []),
+    "clouds: unknown": (lambda: check_nodes_cloud("vultr", "aws"), [(OTHER_CLOUD, A, FAIL)]),
+    "clouds: own machines": (lambda: check_nodes_cloud("vsphere"), []),
     "clouds: on the internet": (lambda: check_nodes_cloud("gce", scope=INTERNET), []),
     "clouds: own annotation": (lambda: check_nodes_cloud("gce", annotations={"a/type": "Internal"}), []),
     "clouds: Hetzner, internal": (

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import base64
 import json
+import os
 import stat
+import subprocess
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -13,11 +16,12 @@ from typing import Any
 import pytest
 from kubernetes.config import kube_config
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.environment import prepare_task_environment
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import (
     ClientConfig,
     find_replaced_entries,
-    load_configuration,
+    load_access,
     write_portable_kubeconfig,
 )
 
@@ -80,7 +84,7 @@ def test_several_files(tmp_path: Path, private: Path) -> None:
         [{"name": "two", "context": {"cluster": "two", "user": "two"}}],
         [{"name": "two", "user": {"token": "2"}}],
     ]
-    assert load_configuration(config)[0].ssl_ca_cert == f"{tmp_path}/b/ca.pem"
+    assert load_access(config).configuration.ssl_ca_cert == f"{tmp_path}/b/ca.pem"
 
 
 def write_like_kubeadm(path: Path, token: str) -> str:
@@ -92,6 +96,51 @@ def write_like_kubeadm(path: Path, token: str) -> str:
     }
     path.write_text(json.dumps(content))
     return str(path)
+
+
+@pytest.mark.parametrize("content", ["", "# nothing\n---\n", "null", None])
+def test_empty_file_before_another_one(tmp_path: Path, content: str | None) -> None:
+    """As after ``touch``. kubectl ignores it."""
+    if content is not None:
+        (tmp_path / "empty").write_text(content)
+    kubeconfig = f"{tmp_path}/empty:{write(tmp_path / 'one', {}, {})}"
+    assert load_access(ClientConfig("one", kubeconfig)).configuration.host == "https://192.0.2.1"
+    with pytest.raises(ApiError, match="it has no contexts"):
+        load_access(ClientConfig("one", f"{tmp_path}/empty"))
+
+
+def test_token_in_a_file(tmp_path: Path, private: Path) -> None:
+    """``kubectl create token`` ends it with a new line, which no HTTP header may have."""
+    (tmp_path / "token").write_text("of-an-administrator\n")
+    config = ClientConfig("one", write(tmp_path / "one", {}, {"tokenFile": "token"}))
+    assert "Bearer of-an-administrator" in load_access(config).configuration.api_key.values()
+    written = json.loads(Path(write_portable_kubeconfig(config, str(private))).read_text())
+    assert written["users"][0]["user"] == {"token": "of-an-administrator"}
+
+
+def test_groups_of_an_impersonated_user_are_refused(tmp_path: Path) -> None:
+    config = ClientConfig("one", write(tmp_path / "one", {}, {"as": "somebody", "as-groups": ["admins"]}))
+    with pytest.raises(ApiError, match="as-groups of its user is not supported, only as"):
+        load_access(config)
+
+
+def test_environment_for_kubernetes_core(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    proxy = {"proxy-url": "http://me:it's secret@127.0.0.1:3128"}
+    access = load_access(ClientConfig("one", write(tmp_path / "one", proxy, {"as": "somebody"})))
+    monkeypatch.setenv("K8S_AUTH_HOST", "https://other")
+    monkeypatch.setenv("HELM_KUBETOKEN", "of another cluster")
+    environment = prepare_task_environment(access, "one", str(tmp_path))
+    assert stat.S_IMODE(Path(environment["PYTHONPATH"].partition(":")[0]).stat().st_mode) == 0o700
+    show = "import json, os; print(json.dumps({k: v for k, v in os.environ.items() if k[:5] in ('K8S_A', 'HELM_')}))"
+    output = subprocess.check_output([sys.executable, "-c", show], env=os.environ | environment)
+    assert json.loads(output) == {
+        "K8S_AUTH_PROXY": "http://127.0.0.1:3128",
+        "K8S_AUTH_NO_PROXY": "none.invalid",
+        "K8S_AUTH_PROXY_HEADERS_PROXY_BASIC_AUTH": "me:it's secret",
+        "K8S_AUTH_IMPERSONATE_USER": "somebody",
+    }
+    with pytest.raises(ModuleError, match=r"would use K8S_AUTH_HOST, HELM_KUBETOKEN from the environment"):
+        prepare_task_environment(access, "one", "")
 
 
 def test_entries_with_the_same_name_in_several_files(tmp_path: Path) -> None:
@@ -115,7 +164,7 @@ def test_contexts_with_the_same_certificates(tmp_path: Path, monkeypatch: pytest
     path = write(tmp_path / "one", {"certificate-authority-data": data}, {"token": "x"})
 
     def read_ca(_number: int) -> str:
-        return Path(load_configuration(ClientConfig("one", path))[0].ssl_ca_cert).read_text()
+        return Path(load_access(ClientConfig("one", path)).configuration.ssl_ca_cert).read_text()
 
     with ThreadPoolExecutor(8) as pool:
         assert {*pool.map(read_ca, range(8))} == {f"only in {tmp_path}"}

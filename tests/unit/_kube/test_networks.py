@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.networks import is_host, is_url
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.networks import (
+    complete_range,
+    is_host,
+    is_url,
+)
 
-HOSTS = ["10.0.0.1", "fd00::1", "::", "etcd-0", "a.example.org", "UPPER.example", "a_b.example", "1"]
+HOSTS = ["10.0.0.1", "fd00::1", "::", "etcd-0", "a.example.org", "a.example.org.", "UPPER.example", "a_b.example", "1"]
 NO_HOSTS = [
     "",
     " ",
@@ -22,6 +26,9 @@ NO_HOSTS = [
     "a/b",
     "a:1",
     "a" * 300,
+    "a" * 64,
+    "a..b",
+    "\N{KELVIN SIGN}.example",
     "ä.example",
 ]
 URLS = ["http://a:2380", "https://10.0.0.1:2380", "http://[fd00::1]:2380", "HTTP://etcd-0.etcd.svc:1"]
@@ -37,6 +44,9 @@ NO_URLS = [
     "unix://a:2380",
     "http://[$(id)]:2380",
     "http://a:123456",
+    "http://a:65536",
+    "http://[1]:2380",
+    "http://[10.0.0.1]:2380",
 ]
 
 
@@ -48,3 +58,9 @@ def test_hosts(text: str) -> None:
 @pytest.mark.parametrize("text", [*URLS, *NO_URLS])
 def test_urls(text: str) -> None:
     assert is_url(text) == (text in URLS)
+
+
+def test_single_addresses() -> None:
+    ranges = {"192.0.2.8": "192.0.2.8/32", "fd00::8": "fd00::8/128", "192.0.2.8/29": "192.0.2.8/29"}
+    ranges |= {"192.0.2.8-192.0.2.9": "192.0.2.8-192.0.2.9"}
+    assert {text: complete_range(text) for text in ranges} == ranges

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import _keep_resolved_definition
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.cluster_changes import (
     require_safe_change,
 )
@@ -35,7 +36,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import (
     PLACEMENT_ANNOTATION,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.modules.etcd_cluster import _keep_resolved_definition
 
 # Object → its path.
 PATHS = {

@@ -122,7 +122,7 @@ def test_percentile_is_a_measured_value(values: list[float], share: float, expec
         (Outcome(0, {"changed": False, "marked": []}), "marked nothing"),
         (Outcome(0, {"changed": False, "marked": ["k8s-3"]}), "changed nothing"),
         (
-            Outcome(0, {"changed": True, "marked": ["k8s-3"], "engine": "patch", "why_not_helm": "helm is missing"}),
+            Outcome(0, {"changed": True, "marked": ["k8s-3"], "method": "patch", "why_not_helm": "helm is missing"}),
             "marked k8s-3 by patch, because helm is missing",
         ),
     ],

@@ -8,15 +8,16 @@ import sys
 from pathlib import Path
 from typing import Any
 
-ROLE = Path(__file__).parents[3] / "roles" / "failover"
+ROLES = Path(__file__).parents[3] / "roles"
 PYTHON = {"ansible_python_interpreter": sys.executable}
-IDENTITY = {"context": "east", "kubeconfig": "/kubeconfig"}
 FIRST = {
     "hosts": "all",
     "connection": "local",
     "gather_facts": False,
-    "vars_files": [str(ROLE / "defaults/main.yml"), str(ROLE / "vars/main.yml")],
-    "vars": {**PYTHON, "__failover_identity": {"identity": IDENTITY}},
+    "vars_files": [
+        str(ROLES / role / part / "main.yml") for role in ("common", "failover") for part in ("defaults", "vars")
+    ],
+    "vars": PYTHON,
     "tasks": [
         {
             "ansible.builtin.copy": {
@@ -24,13 +25,12 @@ FIRST = {
                 "dest": "{{ playbook_dir }}/variables.json",
                 "mode": "0600",
             },
-            "vars": {"failover_engine": "patch"},
+            "vars": {"failover_method": "patch", "kubeblocks_namespace": "operator"},
         }
     ],
 }
 SECOND = {
     **FIRST,
-    "vars": PYTHON,
     "tasks": [{"ansible.builtin.debug": {"msg": "{{ failover_names | first }} in {{ mine }}"}}],
 }
 
@@ -48,14 +48,15 @@ def run(folder: Path, play: dict[str, Any], *words: str) -> str:
 def test_undo_gets_all_variables(tmp_path: Path) -> None:
     """Those of the command line, also from a file that is gone, and those of the role."""
     given = tmp_path / "given.yml"
-    given.write_text("{failover_context: east, kubeblocks_kubeconfig: /kubeconfig, cluster_mesh_version: 1.18.0}")
+    given.write_text("{kubeblocks_kubeconfig: /kubeconfig, cluster_mesh_version: 1.18.0}")
     words = ["-e", f"@{given}", "-e", '{"failover_names": ["k8s-2"]}', "-e", "mine='{{ inventory_hostname }}'"]
     run(tmp_path, FIRST, *words)
     given.unlink()
     file = tmp_path / "variables.json"
     variables = json.loads(file.read_text())
-    expected = {"cluster_mesh_version": "1.18.0", "kubeblocks_kubeconfig": "/kubeconfig", "failover_engine": "patch"}
-    expected |= {f"failover_{key}": value for key, value in IDENTITY.items()}
+    expected = {"cluster_mesh_version": "1.18.0", "kubeblocks_kubeconfig": "/kubeconfig", "failover_method": "patch"}
+    expected["kubeblocks_namespace"] = "operator"
+    assert "kubeblocks_context" not in variables, "all hosts would get that of the control plane"
     assert expected.items() <= variables.items()
     assert variables["mine"] == "{{ inventory_hostname }}" and variables["failover_members_timeout"] == 300
     assert "k8s-2 in east" in run(tmp_path, SECOND, "-e", f"@{file}")

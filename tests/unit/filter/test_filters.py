@@ -36,14 +36,14 @@ HOSTVARS: dict[str, dict[str, Any]] = {
     "control": {},
     "k8s-1": {"kubeblocks_context": "admin@one", "kubeblocks_kubeconfig": "/one", "kubeblocks_server": "https://one"},
     "k8s-2": {"kubeblocks_context": "", "kubeblocks_kubeconfig": "", "kubeblocks_server": None, "other": 1},
-    "k8s-3": {"failure_domain": "north", "kubeblocks_control_plane_is_data_plane": "yes"},
+    "k8s-3": {"failure_domain": 0, "kubeblocks_control_plane_is_data_plane": "yes"},
     "k8s-4": {"kubeblocks_control_plane_is_data_plane": "false"},
 }
 CONTROL = {"name": "control", "context": "control", "plane": "control"}
 ONE = {"name": "k8s-1", "context": "admin@one", "plane": "data", "kubeconfig": "/one", "server": "https://one"}
 TWO = {"name": "k8s-2", "context": "k8s-2", "plane": "data"}
-THREE = {"name": "k8s-3", "context": "k8s-3", "plane": "data", "failure_domain": "north", "may_be_control_plane": True}
-CONTROL_THREE = {"name": "k8s-3", "context": "k8s-3", "plane": "control", "failure_domain": "north"}
+THREE = {"name": "k8s-3", "context": "k8s-3", "plane": "data", "failure_domain": "0", "may_be_control_plane": True}
+CONTROL_THREE = {"name": "k8s-3", "context": "k8s-3", "plane": "control", "failure_domain": "0"}
 
 # Name → groups, expected contexts.
 INVENTORIES: dict[str, tuple[dict[str, list[str]], list[dict[str, Any]]]] = {

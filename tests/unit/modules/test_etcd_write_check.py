@@ -27,7 +27,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.writ
     NumberedWriter,
     make_unique_prefix,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.modules import etcd_write_check
 from ansible_collections.kubeblocks.multicluster.plugins.modules.etcd_write_check import ARGUMENT_SPEC, run
 

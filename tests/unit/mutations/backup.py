@@ -42,7 +42,7 @@ MUTATIONS: Mutations = {
         ("return usable[first:]", "return usable", "restored into a new database"),
         ("if other:", "if False:", "two environments"),
     ],
-    ("_backup/rules/source.py", "_backup/rules/test_source.py", "test_source"): [
+    ("_etcd/rules/backup_source.py", "_etcd/rules/test_backup_source.py", "test_source"): [
         ("len(clusters) > 1", "len(clusters) > 2", "two etcds"),
         ("for status in healthy})", "for status in statuses.values()})", "a former member without a quorum"),
         ("healthy[name].is_leader, name)", "name)", "a follower"),
@@ -50,7 +50,7 @@ MUTATIONS: Mutations = {
         ("not is_listed(name), ", "", "one that only it lists"),
         ("} | dict(problems)", "}", "no quorum"),
     ],
-    ("_backup/rules/source.py", "_backup/rules/test_source.py", "test_space"): [
+    ("_etcd/rules/backup_source.py", "_etcd/rules/test_backup_source.py", "test_space"): [
         (">= needed", "> needed", "enough"),
         ('copies * sizes["database"] + _RESERVE', 'copies * sizes["database"]', "one MiB too little"),
         ('copies * sizes["database"]', 'sizes["database"]', "enough for one copy but not for two"),

@@ -6,7 +6,7 @@ from helpers.mutations import Mutations
 
 MUTATIONS: Mutations = {
     ("_endpoints/rules/addresses.py", "_endpoints/rules/test_addresses.py", "test_members_and_their_addresses"): [
-        (" and CLIENT_PORT in get_ports(service)", "", "peer Service without the client port is not used"),
+        (" and client_port in get_ports(service)", "", "peer Service without the client port is not used"),
         (
             'service["spec"]["selector"][POD_NAME_LABEL] == pod and',
             "",
@@ -27,23 +27,23 @@ MUTATIONS: Mutations = {
     ): [
         ('vantage in ("", source)', "True", None),
     ],
-    ("_endpoints/render.py", "_endpoints/test_render.py", "test_env"): [
+    ("_etcd/render.py", "_etcd/test_render.py", "test_env"): [
         (', key=lambda endpoint: not endpoint["reached"]', ', key=lambda _: ""', "one not reached"),
         ("if _get_ip_version(host) == 6", "if False", "IPv6 too"),
     ],
-    ("_endpoints/render.py", "_endpoints/test_render.py", "test_haproxy"): [
+    ("_etcd/render.py", "_etcd/test_render.py", "test_haproxy"): [
         ("if _get_ip_version(host) == 6", "if False", "IPv6 too"),
         ('== "https" else []', '== "http" else []', "https"),
     ],
-    ("_endpoints/render.py", "_endpoints/test_render.py", "test_server_names_of_haproxy_are_unique"): [
+    ("_etcd/render.py", "_etcd/test_render.py", "test_server_names_of_haproxy_are_unique"): [
         ("itertools.count(2)", "itertools.count(1)", None),
         ("if text not in unique", "if True", None),
     ],
-    ("_endpoints/render.py", "_endpoints/test_render.py", "test_envoy"): [
+    ("_etcd/render.py", "_etcd/test_render.py", "test_envoy"): [
         ('"STATIC" if all(', '"STATIC" if any(', "a DNS name"),
         ('"STATIC" if all(', '"STRICT_DNS" if all(', "three"),
     ],
-    ("_endpoints/render.py", "_endpoints/test_render.py", "test_dns"): [
+    ("_etcd/render.py", "_etcd/test_render.py", "test_dns"): [
         ('[endpoint for endpoint in endpoints if endpoint["reached"]]', "endpoints", "one not reached"),
         ('0 if endpoint["leader"] else 10', "10", "https"),
         ('"_etcd-client-ssl" if', '"_etcd-client" if', "https"),
@@ -52,7 +52,7 @@ MUTATIONS: Mutations = {
         ("addresses or list(records)[:1]", "addresses", "DNS names only"),
         ("dict.fromkeys(", "list(", "one host"),
     ],
-    ("_endpoints/render.py", "_endpoints/test_render.py", "test_kubernetes"): [
+    ("_etcd/render.py", "_etcd/test_render.py", "test_kubernetes"): [
         ('"true" if endpoint["reached"] else "false"', '"true"', "one not reached"),
         ('(_get_ip_version(endpoint["host"]), endpoint["port"])', '(4, endpoint["port"])', "IPv6 too"),
         ('(_get_ip_version(endpoint["host"]), endpoint["port"])', "(4, 30001)", "ports"),

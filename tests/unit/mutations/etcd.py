@@ -5,7 +5,12 @@ from __future__ import annotations
 from helpers.mutations import Mutations
 
 MUTATIONS: Mutations = {
-    ("_etcd/rules/quorum.py", "_etcd/rules/test_placement.py", "test_quorum_and_tolerance"): [
+    ("_kubeblocks/rules/members.py", "_etcd/rules/test_members.py", "test_missing_members"): [
+        ('for sample in samples if sample["error"]]', "for sample in []]", None),
+        ("len(samples) < expected", "len(samples) < expected - 1", None),
+        ("len(samples) < expected", "len(samples) <= expected", None),
+    ],
+    ("_kubeblocks/rules/quorum.py", "_etcd/rules/test_placement.py", "test_quorum_and_tolerance"): [
         ("return voters // 2 + 1", "return voters // 2", 3),
         ("return voters // 2 + 1", "return (voters + 1) // 2", 4),
     ],
@@ -38,10 +43,7 @@ MUTATIONS: Mutations = {
         ("status and version and members", "status and version", "X-Etcd-Cluster-Id"),
     ],
     ("_etcd/rules/members.py", "_etcd/rules/test_members.py", "test_member_problems"): [
-        ('for sample in samples if sample["error"]]', "for sample in []]", "one Pod is pending"),
         ('for sample in samples if not sample["error"]]', "for sample in samples]", "one Pod is pending"),
-        ("len(samples) < replicas", "len(samples) < replicas - 1", "a Pod of the member list is missing"),
-        ("len(samples) < replicas", "len(samples) <= replicas", "one etcd"),
         ('if not sample["linearizable"]', "if False", "one member without a quorum"),
         ("len(clusters) > 1", "len(clusters) > 2", "two clusters"),
         ('if "0" in leaders', 'if leaders == ["0"]', "one member without a leader"),
@@ -55,7 +57,7 @@ MUTATIONS: Mutations = {
         ("len(voters) != replicas", "len(voters) > replicas", "too few voters"),
         ("not in member_ids]", "in ()]", "a Pod that is not in the member list answers"),
     ],
-    ("_etcd/rules/placement.py", "_etcd/rules/test_placement_findings.py", "test_findings"): [
+    ("_kubeblocks/rules/placement.py", "_etcd/rules/test_placement_findings.py", "test_findings"): [
         ("for context in placement\n        if context not in data_planes", "for context in ()", "names: unknown"),
         (
             "for context in operator_contexts\n        if context not in data_planes",
@@ -78,6 +80,8 @@ MUTATIONS: Mutations = {
         ("placement.count(context) > 1}", "placement.count(context) > 2}", "names: duplicate"),
         ("if context in marked", "if False", "names: marked"),
         ("if context in marked", "if marked", "names: another context is marked"),
+    ],
+    ("_etcd/rules/placement.py", "_etcd/rules/test_placement_findings.py", "test_findings"): [
         ("if survives_any_domain_loss(replicas, placement, domains):", "if True:", "spread: four over three"),
         ("if survives_any_domain_loss(replicas, placement, domains):", "if False:", "spread: even"),
         (
@@ -132,7 +136,7 @@ MUTATIONS: Mutations = {
     ("_etcd/rules/services.py", "_kube/test_exposure.py", "test_client_services_have_no_labels_of_kubeblocks"): [
         ('"labels": {DATABASE_LABEL', '"labels": {**database.labels, DATABASE_LABEL', None),
     ],
-    ("_etcd/rules/quorum.py", "_failover/rules/test_mark_model.py", "test_quorums"): [
+    ("_kubeblocks/rules/quorum.py", "_failover/rules/test_mark_model.py", "test_quorums"): [
         ("voters // 2 + 1", "(voters + 1) // 2", 2),
         ('if member["voter"]]', "]", 1),
         ('if member["healthy"]]', "]", 1),
@@ -144,9 +148,9 @@ MUTATIONS: Mutations = {
         ("len(members) - len(voters)", "len(members)", 1),
         ('Counter(str(member["domain"]) for member in voters)', "by_domain", 1),
         ('Counter(str(member["domain"]) for member in healthy)', "by_domain", 1),
-        ("if remaining < required:", "if remaining <= required:", 1),
+        ("if left < 0:", "if left <= 0:", 1),
     ],
-    ("_etcd/rules/quorum.py", "_health/rules/test_verdict.py", "test_quorum_against_a_model"): [
+    ("_kubeblocks/rules/quorum.py", "_health/rules/test_verdict.py", "test_quorum_against_a_model"): [
         ("voters // 2 + 1", "(voters + 1) // 2", None),
         ('if member["voter"]]', "]", None),
         ('if member["healthy"]]', "]", None),
@@ -155,16 +159,20 @@ MUTATIONS: Mutations = {
         ("NO_SPARE if spare == 0", "NO_SPARE if spare <= 0", None),
         ("spare - count for", "spare for", None),
         ("len(healthy) - required", "len(remaining) - required", None),
-        ("if remaining < required:", "if remaining <= required:", None),
+        ("if left < 0:", "if left <= 0:", None),
     ],
-    ("_etcd/rules/quorum.py", "_health/rules/test_verdict.py", "test_loss_of_a_declared_failure_domain"): [
+    ("_kubeblocks/rules/quorum.py", "_health/rules/test_verdict.py", "test_loss_of_a_declared_failure_domain"): [
         ("failure_domains or {}", "{}", None),
         ("return declared.get(context, context)", "return context", None),
     ],
-    ("_etcd/rules/quorum.py", "_health/rules/test_verdict.py", "test_member_in_an_unknown_domain_counts_as_lost"): [
+    (
+        "_kubeblocks/rules/quorum.py",
+        "_health/rules/test_verdict.py",
+        "test_member_in_an_unknown_domain_counts_as_lost",
+    ): [
         ('member["domain"] and member', "member", None),
     ],
-    ("_etcd/rules/quorum.py", "_health/rules/test_verdict.py", "test_message_names_fatal_domains"): [
+    ("_kubeblocks/rules/quorum.py", "_health/rules/test_verdict.py", "test_message_names_fatal_domains"): [
         ("return declared.get(context, context)", 'return declared.get(context, "")', None),
         ("if spare < 0]", "if spare <= 0]", None),
     ],

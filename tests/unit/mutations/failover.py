@@ -39,7 +39,7 @@ MUTATIONS: Mutations = {
         ("if context not in marked), ", "), ", ("k8s-1",)),
     ],
     ("_failover/rules/stand_in_services.py", "_kubeblocks/rules/test_marks.py", "test_stand_in_service"): [
-        ('if entry["port"] == PEER_PORT]', "]", None),
+        ('if entry["port"] == port]', "]", None),
         ('"loadBalancerClass": ABSENT_CLASS,', "", None),
         ("make_valid_name(context)", "make_valid_name(pod)", None),
     ],
@@ -97,9 +97,9 @@ MUTATIONS: Mutations = {
         ("context not in contexts or", "", "created for another context"),
         ("or ADOPTED_LABEL.items() <= labels.items()", "", "adopted"),
         ("ADOPTED_LABEL.items() <= labels.items()", "ADOPTED_LABEL.keys() <= labels.keys()", "not adopted"),
-        ('body["kind"] in _SHARED_KINDS and', "False and", "a ServiceAccount that other Clusters may use"),
+        ('body["kind"] in SHARED_KINDS and', "False and", "a ServiceAccount that other Clusters may use"),
         ('("RoleBinding", "ServiceAccount")', '("ServiceAccount",)', "a RoleBinding that other Clusters may use"),
-        ('body["kind"] in _SHARED_KINDS and', "", "a Secret of a deleted Cluster"),
+        ('body["kind"] in SHARED_KINDS and', "", "a Secret of a deleted Cluster"),
         (
             "for cluster in _select_namespace(clusters, namespace)\n",
             "for cluster in clusters.values()\n",

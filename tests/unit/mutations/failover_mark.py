@@ -58,7 +58,7 @@ MUTATIONS: Mutations = {
             "*looked_up, *marked_after]",
             "no kubeconfig entry for two marked contexts",
         ),
-        ("return without_entry + unknown", "return unknown + without_entry", "everything"),
+        ("[*without_entry, *unknown]", "[*unknown, *without_entry]", "everything"),
         ("        *_check_control_plane(facts),\n", "", "another control plane"),
         ("    if uid and uid == recorded_uid:", "    if uid:", "another control plane"),
         ("    if uid and uid == recorded_uid:", "    if uid == recorded_uid:", "an unknown control plane"),

@@ -68,7 +68,7 @@ MUTATIONS: Mutations = {
         ('if name in database.pods else ""', "", None),
         ('view["reads"] and view', "view", None),
     ],
-    ("_health/rules/member_probe.py", "_health/rules/test_member_probe.py", "test_parse_output"): [
+    ("_etcd/rules/probe.py", "_health/rules/test_member_probe.py", "test_parse_output"): [
         ('"quorum" if by_quorum else "own"', '"own"', None),
     ],
     (

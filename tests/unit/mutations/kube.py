@@ -5,8 +5,14 @@ from __future__ import annotations
 from helpers.mutations import Mutations
 
 MUTATIONS: Mutations = {
+    ("_kube/proxy.py", "_kube/test_proxy.py", "test_excluded_servers"): [
+        (" and not is_domain_only", "", "*.api.corp.test"),
+        ('host.endswith(f".{domain}")', "host.endswith(domain)", "orp.test"),
+        ("if int(digits) != port:", "if False:", "api.corp.test:443"),
+    ],
     ("_kube/exposure.py", "_kube/test_exposure.py", "test_findings"): [
-        ("each.startswith(prefix)", "each", "clouds: not named"),
+        ("provider not in _WITHOUT_CLOUD", "True", "clouds: own machines"),
+        ("if _ACK_ID.match(provider) else known", "", "clouds: named"),
         ("if scope == INTERNET or any(map(", "if any(map(", "clouds: on the internet"),
         ("or any(map(_selects_internal, annotations.items()))", "", "clouds: own annotation"),
         ("if name not in clouds\n", "", "clouds: named"),

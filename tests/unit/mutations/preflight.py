@@ -111,7 +111,7 @@ MUTATIONS: Mutations = {
         ("parse_version(one) > parse_version(other)", "one != other", "older version"),
         ("bool(parse_version(other)) and ", "", "unknown version to install"),
     ],
-    ("_preflight/rules/inventory.py", "_preflight/rules/test_cluster.py", "test_findings"): [
+    ("_kubeblocks/rules/inventory.py", "_preflight/rules/test_cluster.py", "test_findings"): [
         ('context["context"] == other["context"]', "False", "inventory: two hosts with one name"),
         ("_get_source(context) == _get_source(other)", "False", "inventory: two hosts with one context"),
         ('return context.get("kubeconfig") or "",', 'return "",', "inventory: one context name in two kubeconfigs"),
@@ -177,7 +177,7 @@ MUTATIONS: Mutations = {
         ("seconds < _CA_DAYS * DAY", "seconds <= _CA_DAYS * DAY", "CA: 30 days"),
         ("seconds < _CREDENTIAL_DAYS * DAY", "seconds <= _CREDENTIAL_DAYS * DAY", "credential: three days"),
     ],
-    ("_preflight/rules/inventory.py", "_preflight/rules/test_conditions.py", "test_findings"): [
+    ("_preflight/rules/operator_values.py", "_preflight/rules/test_conditions.py", "test_findings"): [
         ("if not context_problems and any(", "if any(", "values: a space"),
         ("any(key in multi_cluster for", "all(key in multi_cluster for", "values: only disabled"),
         ('or "name" not in entry', "", "values: a pull Secret without a name"),

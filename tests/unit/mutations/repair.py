@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from helpers.mutations import Mutations
 
-_STATE, _STEPS, _DISK = (f"_repair/rules/{name}.py" for name in ("state", "steps", "disk"))
-_MODEL = "_repair/rules/test_steps_model.py"
+_STATE, _STEPS, _DISK = (f"_etcd/repair/rules/{name}.py" for name in ("state", "steps", "disk"))
+_MODEL = "_etcd/repair/rules/test_steps_model.py"
 
 MUTATIONS: Mutations = {
-    ("_repair/rules/given_up.py", "_repair/rules/test_given_up.py", "test_all_combinations"): [
+    ("_etcd/repair/rules/given_up.py", "_etcd/repair/rules/test_given_up.py", "test_all_combinations"): [
         ("if traces.data and goes_on", "if traces.data", "old"),
         ("if traces.data and goes_on", "if goes_on", "unknown"),
         ("WITHOUT_POD if is_marked else UNCLEAR", "UNCLEAR", "new"),
@@ -18,11 +18,11 @@ MUTATIONS: Mutations = {
         ('bool(service.get("podService")) and ', "", "not for each Pod"),
         ("== UNIQUE", "!= 'x'", "in all contexts"),
     ],
-    ("_repair/rules/copies.py", "_repair/rules/test_copies.py", "test_services_of_members"): [
+    ("_kubeblocks/rules/missing_objects.py", "_kubeblocks/rules/test_missing_objects.py", "test_services_of_members"): [
         ("has_unique_services and ", "", False),
         (" and _is_of_member(body)", "", True),
     ],
-    (_STATE, "_repair/rules/test_state.py", "test_safe_changes"): [
+    (_STATE, "_etcd/repair/rules/test_state.py", "test_safe_changes"): [
         ("if member.is_healthy and not member.is_damaged", "if member.is_healthy", None),
         (' and entry["id"] != without', "", None),
         ('return entry["learner"] or ', "return ", None),
@@ -30,16 +30,16 @@ MUTATIONS: Mutations = {
         (">= quorum(voters + 1)", ">= quorum(voters)", None),
         (" or voters == 1", "", None),
     ],
-    (_STATE, "_repair/rules/test_state.py", "test_address_of_a_member_with_another_name"): [
+    (_STATE, "_etcd/repair/rules/test_state.py", "test_address_of_a_member_with_another_name"): [
         ('not entry["name"] and member.peer_url in', "member.peer_url in", None),
         ('if entry["id"] == member.data_id), None)', "), None)", None),
     ],
-    (_STATE, "_repair/rules/test_state.py", "test_members_with_wrong_data"): [
+    (_STATE, "_etcd/repair/rules/test_state.py", "test_members_with_wrong_data"): [
         ("if count >= quorum(voters)", "if count", "no majority"),
         (" and value[1] == right[1]", "", "compacted elsewhere"),
         ("len(damaged) + counts[right] == len(hashes)", "True", "compacted elsewhere"),
     ],
-    (_STATE, "_repair/rules/test_state.py", "test_state"): [
+    (_STATE, "_etcd/repair/rules/test_state.py", "test_state"): [
         ("if member.obstacle:", "if False:", "unavailable"),
         (" if is_unneeded(facts, member) else COPIED", "", "has a copy of another member's data"),
         ("if member.is_damaged:", "if False:", "its data is damaged"),
@@ -62,36 +62,36 @@ MUTATIONS: Mutations = {
         ("    if facts.learners:\n        return\n", "", 5),
         ("if not facts.list_entries(member):\n            yield", "if True:\n            yield", 3),
     ],
-    (_STEPS, "_repair/rules/test_state.py", "test_copy_that_runs_in_place_of_the_original"): [
+    (_STEPS, "_etcd/repair/rules/test_state.py", "test_copy_that_runs_in_place_of_the_original"): [
         (" and is_removal_safe(facts, entry)", "", None),
     ],
-    (_STEPS, "_repair/rules/test_state.py", "test_learner_in_a_marked_context_is_only_removed_for_others"): [
+    (_STEPS, "_etcd/repair/rules/test_state.py", "test_learner_in_a_marked_context_is_only_removed_for_others"): [
         ("if any(not facts.list_entries(member) for member in available):", "if True:", None),
     ],
-    (_STEPS, "_repair/rules/test_state.py", "test_copies_are_left_alone"): [
+    (_STEPS, "_etcd/repair/rules/test_state.py", "test_copies_are_left_alone"): [
         ("not in (UNAVAILABLE, COPIED)", "not in (UNAVAILABLE,)", None),
     ],
-    (_STEPS, "_repair/rules/test_state.py", "test_alarm_is_cleared_last"): [
+    (_STEPS, "_etcd/repair/rules/test_state.py", "test_alarm_is_cleared_last"): [
         ("if facts.is_corrupt and ", "if ", None),
         ("and not facts.is_undecided ", "", None),
         ("and all(describe_member(facts, each) == FINE for each in members)", "", None),
         ("if member.obstacle != MARKED]", "if not member.obstacle]", None),
         ("if member.obstacle != MARKED]", "]", None),
     ],
-    (_DISK, "_repair/rules/test_disk.py", "test_unknown_disks"): [
+    (_DISK, "_etcd/repair/rules/test_disk.py", "test_unknown_disks"): [
         ('"end" not in lines or ', "", "cut off"),
         ('lines.get("wal-dir") or ', "", "the log is elsewhere"),
         ('or not lines.get("data-dir")', "", "no data folder"),
         ("fields.get(1) == _METADATA and ", "", "only other records"),
     ],
-    (_DISK, "_repair/rules/test_disk.py", "test_incomplete_configuration"): [
+    (_DISK, "_etcd/repair/rules/test_disk.py", "test_incomplete_configuration"): [
         ("peers.get(pod) != peer_url", "pod not in peers", None),
     ],
-    (_DISK, "_repair/rules/test_disk.py", "test_data"): [
+    (_DISK, "_etcd/repair/rules/test_disk.py", "test_data"): [
         ("length + padding", "length", None),
         ("field & _LENGTH_MASK", "field", None),
     ],
-    ("_etcd/rules/leader.py", "_etcd/rules/test_leader.py", "test_choice"): [
+    ("_kubeblocks/rules/leader.py", "_kubeblocks/rules/test_leader.py", "test_choice"): [
         ("leader.pod == requested or ", "", "the leader is requested although its context is to be avoided"),
         ("not requested and leader.context not in avoided", "not requested", "the leader has to move"),
         ("not requested and leader.context not in avoided", "leader.context not in avoided", "a member is requested"),

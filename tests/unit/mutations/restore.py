@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from helpers.mutations import Mutations
 
-_LOSS = ("_restore/rules/quorum_loss.py", "_restore/rules/test_quorum_loss.py")
+_LOSS = ("_etcd/restore/rules/quorum_loss.py", "_etcd/restore/rules/test_quorum_loss.py")
 MUTATIONS: Mutations = {
     (*_LOSS, "test_findings"): [
         ("if voter.state == UNCLEAR]", "if False]", "it is not clear"),
@@ -49,15 +49,19 @@ MUTATIONS: Mutations = {
     (*_LOSS, "test_names_of_lost_members"): [
         ("if voter.state == LOST)", ")", None),
     ],
-    ("_restore/rules/progress.py", "_restore/rules/test_progress.py", "test_data_is_never_replaced_with_a_quorum"): [
+    (
+        "_etcd/restore/rules/progress.py",
+        "_etcd/restore/rules/test_progress.py",
+        "test_data_is_never_replaced_with_a_quorum",
+    ): [
         ("if has_quorum:", "if has_quorum and progress == NONE:", "prepared"),
     ],
-    ("_restore/rules/progress.py", "_restore/rules/test_progress.py", "test_every_start_leads_to_the_end"): [
+    ("_etcd/restore/rules/progress.py", "_etcd/restore/rules/test_progress.py", "test_every_start_leads_to_the_end"): [
         ("in (PREPARED, REPLACED)", "in (PREPARED,)", "replaced"),
         ("in (PREPARED, REPLACED)", "in (REPLACED,)", "prepared"),
         ("in (PREPARED, REPLACED)", "in (PREPARED, REPLACED, OUTDATED)", "outdated"),
     ],
-    ("_restore/rules/new_database.py", "_restore/rules/test_new_database.py", "test_findings"): [
+    ("_etcd/restore/rules/new_database.py", "_etcd/restore/rules/test_new_database.py", "test_findings"): [
         ("if missing and not was_begun:", "if missing:", "an interrupted run, without a quorum"),
         ("if missing and not was_begun:", "if False:", "a member is missing"),
         ("if keys and not was_begun:", "if keys:", "an interrupted run, with keys"),

@@ -12,4 +12,3 @@ etcd_replicas: 3
 # etcd_peer_exposure: load_balancer                     # how members reach each other; cannot be changed later
 # etcd_peer_clouds: [ack, vke]                          # clouds whose annotations are added to load balancers
 # etcd_peer_scope: internal                             # or internet, which you must accept: see docs/endpoints.md
-# etcd_wait_timeout: 300                                # seconds until the members must form one etcd

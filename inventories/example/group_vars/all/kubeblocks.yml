@@ -1,4 +1,5 @@
 ---
+# docs/variables.md has all of them.
 # kubeblocks_kubeconfig: ~/.kube/config                 # default: KUBECONFIG, then this file
 # kubeblocks_namespace: kb-system                       # namespace of the operator
 kubeblocks_version: 1.0.2
@@ -10,3 +11,5 @@ kubeblocks_version: 1.0.2
 # kubeblocks_helm_binary: helm
 # kubeblocks_etcd_chart_version: 1.0.2
 # kubeblocks_experimental: true                         # allow versions that were not tested with this collection
+# kubeblocks_accept: [placement.domains]                # ids of findings that do not stop site
+# kubeblocks_wait_timeout: 300                          # seconds for each step of site, such as a Helm release

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ..._kube.versions import parse_version
-from ..._report import Finding, shorten_list
+from ..._report import FatalFinding, Finding, shorten_list
 from .config import NODE_PORT, TUNNEL, MeshConfig, select_members
 from .versions import MINORS, parse_release_minor
 
@@ -36,8 +36,8 @@ def check_cas(
     """Checks that all CAs are valid and the same. ``cas``: context → ``problem``, ``fingerprint`` and ``left``
     (seconds), None if there is none."""
     present = {context: entry for context, entry in cas.items() if entry}
-    findings = [
-        Finding(
+    findings: list[Finding] = [
+        FatalFinding(
             "mesh.ca",
             context,
             f"its Secret cilium-ca is invalid: {entry['problem']}",
@@ -60,7 +60,7 @@ def check_cas(
             remediation = (
                 "Copy the same Secret cilium-ca to every cluster. Where it is in use, rotate the CA with tls.caBundle"
             )
-            findings.append(Finding("mesh.ca_differs", context, message, impact, remediation))
+            findings.append(FatalFinding("mesh.ca_differs", context, message, impact, remediation))
     days = (
         leaf_days
         if leaf_days is not None

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from itertools import combinations
 from typing import Any
 
-from ..._report import FAIL, WARN, Finding
+from ..._report import FAIL, WARN, FatalFinding, Finding
 from .versions import DEFAULT_VERSION, MINORS, parse_release_minor
 
 NODE_PORT, LOAD_BALANCER = "NodePort", "LoadBalancer"
@@ -86,7 +86,7 @@ def _check_name(config: MeshConfig) -> list[Finding]:
         "name 'default'"
     )
     return [
-        Finding(
+        FatalFinding(
             "mesh.name",
             config.context,
             f"its name in the mesh is {name!r} ({problem})",
@@ -106,7 +106,7 @@ def _check_id(config: MeshConfig) -> list[Finding]:
     impact = "it is part of every Pod's identity, and Cilium's agents do not start with an invalid ID"
     message = f"its ID in the mesh is {config.id}"
     return [
-        Finding(
+        FatalFinding(
             "mesh.id",
             config.context,
             message,
@@ -124,7 +124,9 @@ def _check_max_clusters(config: MeshConfig) -> list[Finding]:
         "Cilium supports only 255 and 511, and it can never be changed",
     )
     return [
-        Finding("mesh.max_clusters", config.context, message, impact, "Set it to 255, unless there are more clusters")
+        FatalFinding(
+            "mesh.max_clusters", config.context, message, impact, "Set it to 255, unless there are more clusters"
+        )
     ]
 
 
@@ -135,7 +137,9 @@ def _check_version(config: MeshConfig) -> list[Finding]:
     impact = f"this collection supports {known}, and the version must be complete and without a v"
     message = f"cluster_mesh_version is {config.version!r}"
     return [
-        Finding("mesh.version", config.context, message, impact, "Set it to a release of one of these minor versions")
+        FatalFinding(
+            "mesh.version", config.context, message, impact, "Set it to a release of one of these minor versions"
+        )
     ]
 
 
@@ -143,7 +147,7 @@ def _check_pod_cidrs(config: MeshConfig) -> list[Finding]:
     if not config.pod_cidrs:
         impact = "Cilium's default, 10.0.0.0/8, would be the same in every cluster"
         return [
-            Finding(
+            FatalFinding(
                 "mesh.pod_cidr",
                 config.context,
                 "it has no networks for Pods",
@@ -151,14 +155,14 @@ def _check_pod_cidrs(config: MeshConfig) -> list[Finding]:
                 _suggest_option("pod_cidrs", "networks"),
             )
         ]
-    findings = []
+    findings: list[Finding] = []
     for text in config.pod_cidrs:
         try:
             ipaddress.IPv4Network(text)
         except ValueError as problem:
             message, impact = f"{text!r} is not a valid IPv4 network ({problem})", "Pods get their addresses from it"
             findings.append(
-                Finding("mesh.pod_cidr", config.context, message, impact, _suggest_option("pod_cidrs", "networks"))
+                FatalFinding("mesh.pod_cidr", config.context, message, impact, _suggest_option("pod_cidrs", "networks"))
             )
     return findings
 
@@ -217,7 +221,7 @@ def _check_endpoints(config: MeshConfig) -> list[Finding]:
         return []
     impact = "the other clusters need its address before the load balancer exists"
     remediation = "Set cluster_mesh_endpoints to the address or name that the load balancer will have"
-    return [Finding("mesh.endpoints", config.context, "its mesh API has no address yet", impact, remediation)]
+    return [FatalFinding("mesh.endpoints", config.context, "its mesh API has no address yet", impact, remediation)]
 
 
 def _check_api_server(config: MeshConfig) -> list[Finding]:
@@ -255,20 +259,20 @@ _CHECKS_OF_ONE: tuple[Callable[[MeshConfig], list[Finding]], ...] = (
 
 
 def _check_duplicates(members: Sequence[MeshConfig]) -> list[Finding]:
-    findings = []
+    findings: list[Finding] = []
     for one, other in combinations(members, 2):
         both = f"{one.context} and {other.context} both"
         if one.cluster == other.cluster:
             message, remediation = f"{both} have the name {other.cluster!r}", "Change cluster_mesh_name of one"
             findings.append(
-                Finding(
+                FatalFinding(
                     "mesh.name_duplicate", other.context, message, "the mesh identifies clusters by name", remediation
                 )
             )
         if one.id == other.id:
             message, remediation = f"{both} have the ID {other.id}", "Change cluster_mesh_id of one"
             impact = "their Pods would have the same identities, and both clusters would reject each other"
-            findings.append(Finding("mesh.id_duplicate", other.context, message, impact, remediation))
+            findings.append(FatalFinding("mesh.id_duplicate", other.context, message, impact, remediation))
     return findings
 
 
@@ -306,7 +310,7 @@ def _check_datapaths(members: Sequence[MeshConfig]) -> list[Finding]:
 
 def _check_equal_max_clusters(members: Sequence[MeshConfig]) -> list[Finding]:
     return [
-        Finding(
+        FatalFinding(
             "mesh.max_clusters",
             config.context,
             (

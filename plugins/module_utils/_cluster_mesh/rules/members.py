@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ..._kube.networks import parse_networks
-from ..._report import WARN, Finding, shorten_list
+from ..._report import WARN, FatalFinding, Finding, shorten_list
 from .config import NODE_PORT, MeshConfig, Network, parse_cidrs, select_members
 
 
@@ -61,12 +61,12 @@ def check_nodes(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping[st
             )
         if count == 0:
             impact = "the other clusters need the addresses of its nodes"
-            findings.append(Finding("mesh.nodes", config.context, "it has no node", impact, "Add a node"))
+            findings.append(FatalFinding("mesh.nodes", config.context, "it has no node", impact, "Add a node"))
         if count > 1 and config.service_type == NODE_PORT and len(config.endpoints) == 1:
             message = f"the other clusters reach its mesh API only at {config.endpoints[0]}, but it has {count} nodes"
             remediation = "Add more addresses to cluster_mesh_endpoints, or leave it empty to use all nodes"
             findings.append(
-                Finding(
+                FatalFinding(
                     "mesh.endpoints",
                     config.context,
                     message,

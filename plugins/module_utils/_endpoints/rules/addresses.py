@@ -7,9 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, TypedDict
 from urllib.parse import urlsplit
 
-from ..._etcd.rules.services import CLIENT_PORT, MEMBER_LABEL, get_load_balancer_addresses, get_ports
-from ..._kube.networks import format_host_port
+from ..._kube.networks import format_host_port, is_host
 from ..._kubeblocks.rules.database import POD_NAME_LABEL, Database
+from ..._kubeblocks.rules.services import MEMBER_LABEL, get_load_balancer_addresses, get_ports
 
 HOST = "host"  # the Ansible host, which is a vantage like the contexts
 ADVERTISED, PEER, MESH = "advertised", "peer", "mesh"
@@ -36,17 +36,16 @@ class Member(TypedDict):
     addresses: list[Address]
 
 
-def collect_members(database: Database, clusters: Mapping[str, Mapping[str, Any]]) -> list[Member]:
+def collect_members(database: Database, clusters: Mapping[str, Mapping[str, Any]], client_port: int) -> list[Member]:
     """Every member with its addresses.
 
-    ``clusters``: data plane's context → ``error``, ``samples`` (see ``_etcd/rules/members.py``), ``own`` and ``peers``
+    ``clusters``: data plane's context → ``error``, ``samples`` (MemberSample), ``own`` and ``peers``
     (Services).
     """
     samples = {sample["pod"]: sample for entry in clusters.values() for sample in entry.get("samples", [])}
     member_list = _get_member_list(clusters)
     leaders = {sample["leader_id"] for sample in samples.values()} - {"0"}
     leader_names = {member["name"] for member in member_list.values() if member["id"] in leaders}
-    pods = database.pods or sorted(samples)
     return [
         {
             "member": pod,
@@ -54,15 +53,17 @@ def collect_members(database: Database, clusters: Mapping[str, Mapping[str, Any]
             "leader": pod in leader_names,
             "learner": bool(member_list.get(pod, {}).get("learner")),
             "error": _get_error(clusters.get(context, {}), samples.get(pod)),
-            "addresses": _get_addresses(pod, clusters.get(context, {}), samples.get(pod), member_list.get(pod, {})),
+            "addresses": _get_addresses(
+                pod, clusters.get(context, {}), samples.get(pod), member_list.get(pod, {}), client_port
+            ),
         }
-        for pod in pods
-        for context in [database.get_context(pod) or samples.get(pod, {}).get("context", "")]
+        for pod in database.pods
+        for context in [database.get_context(pod) or (samples[pod]["context"] if pod in samples else "")]
     ]
 
 
 def _get_member_list(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
-    """Name → entry of etcd's member list, from the first that returned one."""
+    """Name → entry of the member list, from the first that returned one."""
     lists = [entry["member_list"] for entry in clusters.values() if entry.get("member_list")]
     lists += [
         sample["members"] for entry in clusters.values() for sample in entry.get("samples", []) if sample["members"]
@@ -77,41 +78,49 @@ def _get_error(entry: Mapping[str, Any], sample: Mapping[str, Any] | None) -> st
 
 
 def _get_addresses(
-    pod: str, entry: Mapping[str, Any], sample: Mapping[str, Any] | None, listed_member: Mapping[str, Any]
+    pod: str,
+    entry: Mapping[str, Any],
+    sample: Mapping[str, Any] | None,
+    listed_member: Mapping[str, Any],
+    client_port: int,
 ) -> list[Address]:
-    """The best address first: Services for clients, then peer Services, then what etcd advertises if there are no
+    """The best address first: Services for clients, then peer Services, then what it advertises if there are no
     others."""
     urls = [urlsplit(url) for url in listed_member.get("client_urls", [])]
     scheme = urls[0].scheme if urls else "http"
     addresses: list[tuple[str, str, int]] = []
     for service in entry.get("own", []):
         if service["metadata"]["labels"].get(MEMBER_LABEL) == pod:
-            addresses += _get_client_addresses(service, sample)
+            addresses += _get_client_addresses(service, sample, client_port)
     for service in entry.get("peers", []):
-        if service["spec"]["selector"][POD_NAME_LABEL] == pod and CLIENT_PORT in get_ports(service):
-            addresses += _get_peer_addresses(service)
+        if service["spec"]["selector"][POD_NAME_LABEL] == pod and client_port in get_ports(service):
+            addresses += _get_peer_addresses(service, client_port)
     if not addresses:
-        addresses = [(ADVERTISED, url.hostname or "", url.port or CLIENT_PORT) for url in urls]
+        addresses = [(ADVERTISED, url.hostname or "", url.port or client_port) for url in urls]
     return [
-        {"kind": kind, "host": host, "port": port, "scheme": scheme, "reached": {}} for kind, host, port in addresses
+        {"kind": kind, "host": host, "port": port, "scheme": scheme, "reached": {}}
+        for kind, host, port in addresses
+        if is_host(host)
     ]
 
 
-def _get_client_addresses(service: Mapping[str, Any], sample: Mapping[str, Any] | None) -> list[tuple[str, str, int]]:
+def _get_client_addresses(
+    service: Mapping[str, Any], sample: Mapping[str, Any] | None, client_port: int
+) -> list[tuple[str, str, int]]:
     kind, metadata = service["spec"].get("type"), service["metadata"]
     if kind == "LoadBalancer":
-        return [("load_balancer", host, CLIENT_PORT) for host in get_load_balancer_addresses(service)]
+        return [("load_balancer", host, client_port) for host in get_load_balancer_addresses(service)]
     if kind == "NodePort":
-        node = (sample or {}).get("node_address", "")
-        return [("node_port", node, int(service["spec"]["ports"][0]["nodePort"]))] if node else []
-    return [(MESH, f"{metadata['name']}.{metadata['namespace']}.svc", CLIENT_PORT)]
+        node, port = (sample or {}).get("node_address", ""), service["spec"]["ports"][0].get("nodePort")
+        return [("node_port", node, port)] if node and port in range(2**16) else []
+    return [(MESH, f"{metadata['name']}.{metadata['namespace']}.svc", client_port)]
 
 
-def _get_peer_addresses(service: Mapping[str, Any]) -> list[tuple[str, str, int]]:
+def _get_peer_addresses(service: Mapping[str, Any], client_port: int) -> list[tuple[str, str, int]]:
     metadata = service["metadata"]
     if service["spec"].get("type") == "LoadBalancer":
-        return [(PEER, host, CLIENT_PORT) for host in get_load_balancer_addresses(service)]
-    return [(PEER, f"{metadata['name']}.{metadata['namespace']}.svc", CLIENT_PORT)]
+        return [(PEER, host, client_port) for host in get_load_balancer_addresses(service)]
+    return [(PEER, f"{metadata['name']}.{metadata['namespace']}.svc", client_port)]
 
 
 def sort_members(members: Iterable[Member], left_out: Iterable[str] = ()) -> list[Member]:
@@ -190,5 +199,8 @@ def find_endpoint_problems(members: Sequence[Member], left_out: Iterable[str], d
         elif not is_reached(member):
             problems.append(f"{name}: it is not reachable at {', '.join(map(format_host_port, member['addresses']))}")
     if not members and not problems:
-        problems.append(f"{database.namespace}/{database.name}: it has no members")
+        problems.append(
+            f"{database.key}: its members are unknown: the control plane does not know this Cluster, and no two data "
+            "planes have the same copy of it"
+        )
     return problems

@@ -7,9 +7,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ..._kube.exposure import GLOBAL_SERVICE, LOAD_BALANCER, MESH, make_annotations
-from ..._kubeblocks.rules.database import PLACEMENT_ANNOTATION, UNIQUE, UNIQUE_KEY
-from .settings import parse_size
+from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster, parse_size
+from ..._kubeblocks.rules.database import UNIQUE, UNIQUE_KEY
 
+ETCD = "etcd"  # name of the engine, and prefix of its ComponentDefinitions
 # The Service only exists in the cluster of its member. KubeBlocks would copy it, and take the address from any of the
 # clusters.
 _UNIQUE_SERVICE = {UNIQUE_KEY: UNIQUE}
@@ -18,33 +19,19 @@ _SERVICE_TYPES = {MESH: "ClusterIP", LOAD_BALANCER: "LoadBalancer"}
 
 def make_cluster(params: Mapping[str, Any]) -> dict[str, Any]:
     """The Cluster object, with the placement in the given order and a peer Service for each member."""
-    claim: dict[str, Any] = {
-        "accessModes": ["ReadWriteOnce"],
-        "resources": {"requests": {"storage": params["storage"]}},
-    }
-    if params["storage_class"]:
-        claim["storageClassName"] = params["storage_class"]
     component = {
         "name": "etcd",
         "componentDef": params["definition"],
         "replicas": params["replicas"],
-        "volumeClaimTemplates": [{"name": "data", "spec": claim}],
+        "volumeClaimTemplates": [make_claim(params["storage"], params["storage_class"])],
         "services": [_make_peer_service(params)],
     }
     if params["version"]:
         component["serviceVersion"] = params["version"]
     if params["resources"]:
         component["resources"] = params["resources"]
-    return {
-        "apiVersion": "apps.kubeblocks.io/v1",
-        "kind": "Cluster",
-        "metadata": {
-            "namespace": params["namespace"],
-            "name": params["name"],
-            "annotations": {PLACEMENT_ANNOTATION: ",".join(params["placement"])},
-        },
-        "spec": {"terminationPolicy": params["termination_policy"], "componentSpecs": [component]},
-    }
+    names = (params["namespace"], params["name"])
+    return make_placed_cluster(*names, params["placement"], params["termination_policy"], component)
 
 
 def _make_peer_service(params: Mapping[str, Any]) -> dict[str, Any]:
@@ -76,14 +63,14 @@ def keep_other_settings(observed: Mapping[str, Any] | None, desired: dict[str, A
     specs = {each["name"]: each["spec"] for each in before.get("volumeClaimTemplates") or []}
     for claim in own["volumeClaimTemplates"]:
         existing_spec = specs.get(claim["name"], {})
-        size, requested = (parse_size(_get_storage(spec)) for spec in (existing_spec, claim["spec"]))
+        size, requested = (parse_size(get_storage(spec)) for spec in (existing_spec, claim["spec"]))
         claim["spec"] = {**existing_spec, **claim["spec"]}  # without a StorageClass, it would get the default one
         if size > requested:  # volumes cannot shrink, and KubeBlocks would refuse all later changes
             claim["spec"]["resources"] = existing_spec["resources"]
     desired["spec"]["componentSpecs"] = _replace(existing, merged)
 
 
-def _get_storage(spec: Mapping[str, Any]) -> str:
+def get_storage(spec: Mapping[str, Any]) -> str:
     return str(((spec.get("resources") or {}).get("requests") or {}).get("storage", ""))
 
 

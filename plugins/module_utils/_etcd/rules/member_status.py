@@ -7,9 +7,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from .members import ListedMember, MemberList, parse_member
-
-MARKED = "its context is marked as unavailable"  # why a member is left out
+from ..._kubeblocks.rules.members import ListedMember
+from .members import MemberList, parse_member
 
 
 @dataclass(frozen=True)
@@ -48,9 +47,9 @@ def parse_status(answer: Any) -> MemberStatus | None:
         status = answer[0]["Status"]
         header = status["header"]
         return MemberStatus(
-            cluster_id=str(header["cluster_id"]),
-            member_id=str(header["member_id"]),
-            leader_id=str(status.get("leader", 0)),
+            cluster_id=str(int(header["cluster_id"])),
+            member_id=str(int(header["member_id"])),
+            leader_id=str(int(status.get("leader", 0))),
             index=int(status.get("raftIndex", 0)),
             applied=int(status.get("raftAppliedIndex", 0)),
             revision=int(header.get("revision", 0)),

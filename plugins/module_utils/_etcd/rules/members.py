@@ -6,9 +6,10 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, NamedTuple, NotRequired, TypedDict
+from typing import Any, NamedTuple
 
 from ..._kube.networks import is_host, is_url
+from ..._kubeblocks.rules.members import ListedMember, MemberSample, MemberState, find_missing_members
 
 _MEMBER_LIST = re.compile(r"X-Etcd-Cluster-Id: ([0-9a-f]+) (\[.*\])$", re.MULTILINE)
 _RAFT_STATUS = re.compile(r'^"raft\.status": (\{.*\}),?$', re.MULTILINE)
@@ -18,51 +19,11 @@ _ALARM = re.compile(r'"reason": ?"ALARM ([A-Z_]+)"')
 _READ = "read yes"
 
 
-class ListedMember(TypedDict):
-    """An entry of etcd's member list."""
-
-    id: str
-    name: str
-    learner: bool
-    peer_urls: list[str]
-    client_urls: list[str]
-
-
 class MemberList(NamedTuple):
     """The members of an etcd and its cluster ID. Empty if they are unknown."""
 
     cluster_id: str = ""
     members: Sequence[ListedMember] = ()
-
-
-class MemberState(TypedDict):
-    """What a member knows. ``leader_id``: 0 if there is none. ``linearizable``: whether a read through this member
-    reached the quorum. ``members``: the member list, from the leader only, because one is enough. ``cluster_version``:
-    the format of the data, which only changes when all members have a new version. ``alarm``: the first active one,
-    because of which etcd refuses writes."""
-
-    cluster_id: str
-    member_id: str
-    leader_id: str
-    version: str
-    linearizable: bool
-    members: Sequence[ListedMember]
-    cluster_version: NotRequired[str]
-    alarm: NotRequired[str]
-
-
-class MemberSample(MemberState):
-    """The state of one member and its Pod. ``phase``: of the Pod. ``size`` and ``quota``: of its database in bytes, 0
-    if unknown."""
-
-    context: str
-    pod: str
-    phase: str
-    address: str
-    node_address: str
-    error: str
-    size: NotRequired[int]
-    quota: NotRequired[int]
 
 
 def parse_member_list(text: str) -> MemberList:
@@ -78,13 +39,17 @@ def parse_member_list(text: str) -> MemberList:
 
 def parse_member(entry: Mapping[str, Any]) -> ListedMember:
     """Clients can change the URLs, and a member its name. Those that could be anything else are left out."""
-    return {
+    peer_urls, client_urls = entry.get("peerURLs") or [], entry.get("clientURLs") or []
+    member: ListedMember = {
         "id": str(int(entry["id"])),
         "name": name if is_host(name := str(entry.get("name", ""))) else "",
         "learner": bool(entry.get("isLearner")),
-        "peer_urls": [url for url in entry.get("peerURLs") or [] if is_url(url)],
-        "client_urls": [url for url in entry.get("clientURLs") or [] if is_url(url)],
+        "peer_urls": [url for url in peer_urls if is_url(url)],
+        "client_urls": [url for url in client_urls if is_url(url)],
     }
+    if not all(map(is_url, [*peer_urls, *client_urls])):
+        member["has_other_urls"] = True
+    return member
 
 
 def parse_member_state(text: str) -> MemberState | None:
@@ -109,10 +74,8 @@ def parse_member_state(text: str) -> MemberState | None:
 def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavailable: int = 0) -> list[str]:
     """What is wrong with an etcd of ``replicas`` members. Empty if all is well. ``unavailable``: how many members are
     in marked contexts and are not expected to answer."""
-    problems = [f"{sample['context']} {sample['pod']}: {sample['phase']}" for sample in samples if sample["error"]]
+    problems = find_missing_members(samples, replicas - unavailable)
     answering = [sample for sample in samples if not sample["error"]]
-    if len(samples) < replicas - unavailable:
-        problems.append(f"{len(samples)} of {replicas - unavailable} Pods exist")
     problems += [
         f"{sample['context']} {sample['pod']}: no linearizable read"
         for sample in answering
@@ -131,6 +94,16 @@ def find_alarms(samples: Iterable[MemberSample]) -> list[str]:
     """Active alarms, a line each. They do not end by themselves, even if there is room again."""
     alarms = sorted({alarm for sample in samples if (alarm := sample.get("alarm"))})
     return [f"alarm {alarm} is active, so etcd refuses all writes. Run repair, which ends it" for alarm in alarms]
+
+
+def find_changed_urls(samples: Iterable[MemberSample]) -> list[str]:
+    """Members with something in the member list that is no URL, a line each. Every client of etcd can change it."""
+    listed = [member for sample in samples for member in sample["members"]]
+    return [
+        f"{name}: the member list has something else than URLs for it, which is ignored. Correct it with etcdctl "
+        "member update, and find out who changed it"
+        for name in sorted({member["name"] or member["id"] for member in listed if member.get("has_other_urls")})
+    ]
 
 
 def _find_disagreements(answering: Sequence[MemberSample]) -> list[str]:

@@ -9,8 +9,8 @@ from collections.abc import Mapping, Sequence
 from itertools import combinations
 from typing import Any
 
-from ..._report import INFO, Finding
-from .quorum import get_failure_domain, quorum
+from ..._kubeblocks.rules.quorum import get_failure_domain, quorum
+from ..._report import INFO, FatalFinding, Finding
 
 _MIN_DOMAINS = 3  # fewer always have one whose loss stops all writes
 MAX_REPLICAS = 9  # more voters slow down every write without a useful gain in fault tolerance
@@ -130,97 +130,12 @@ def _describe_change(change: Mapping[str, Any], replicas: int) -> str:
     return " with ".join(members + contexts)
 
 
-def check_placement_names(
-    placement: Sequence[str], data_planes: Sequence[str], marked: Sequence[str] = ()
-) -> list[Finding]:
-    """``placement``: contexts in member order. ``data_planes``: their contexts. ``marked``: contexts that are marked as
-    unavailable, if the Cluster does not exist yet."""
-    findings = [
-        Finding(
-            "placement.unknown",
-            context,
-            f"the placement names {context!r}, which is not a data plane (data planes: {', '.join(data_planes)})",
-            "KubeBlocks ignores unknown names, so the member would never be created",
-            "Correct etcd_placement, or add the context to the group data_plane",
-        )
-        for context in placement
-        if context not in data_planes
-    ]
-    findings += [
-        Finding(
-            "placement.duplicate",
-            context,
-            f"the placement names {context!r} more than once",
-            "two members would run in the same cluster",
-            "Name every context once in etcd_placement",
-        )
-        for context in sorted({context for context in placement if placement.count(context) > 1})
-    ]
-    findings += [
-        Finding(
-            "placement.marked",
-            context,
-            f"the placement names {context!r}, which is marked as unavailable",
-            "the operator does not create anything there, so the member would never be created",
-            "Run failback first, or remove the context from etcd_placement",
-        )
-        for context in placement
-        if context in marked
-    ]
-    return findings
-
-
-def check_placement_change(existing: Sequence[str], requested: Sequence[str]) -> list[Finding]:
-    """A placement that differs from that of the existing Cluster."""
-    if not existing or list(existing) == list(requested):
-        return []
-    return [
-        Finding(
-            "placement.changed",
-            "placement",
-            f"the members are placed on {','.join(existing)}, but {','.join(requested)} was requested",
-            "another placement would start duplicate members",
-            "Set etcd_placement to the current value",
-        )
-    ]
-
-
-def check_replicas_change(existing: int | None, requested: int) -> list[Finding]:
-    """A number of members that differs from that of the existing Cluster. ``existing`` is None if there is none."""
-    if existing is None or existing == requested:
-        return []
-    return [
-        Finding(
-            "placement.changed",
-            "placement",
-            f"the Cluster has replicas {existing}, but {requested} was requested",
-            "changing the number of replicas does not add or remove etcd members correctly across clusters",
-            "Set etcd_replicas to the current value",
-        )
-    ]
-
-
-def check_dropped_contexts(operator_contexts: Sequence[str], data_planes: Sequence[str]) -> list[Finding]:
-    """Contexts that the running operator manages but that are no longer in the inventory."""
-    return [
-        Finding(
-            "inventory.context_dropped",
-            context,
-            "the operator manages this context, but it is no longer in the inventory",
-            "site would remove it from the operator, which would stop managing databases with members there",
-            "Add it to the group data_plane again. Accept this finding only if no database has members there",
-        )
-        for context in operator_contexts
-        if context not in data_planes
-    ]
-
-
 def check_replicas(replicas: int) -> list[Finding]:
     """A number of members that etcd does not support."""
     if 1 <= replicas <= MAX_REPLICAS:
         return []
     return [
-        Finding(
+        FatalFinding(
             "placement.replicas",
             "placement",
             f"etcd_replicas is {replicas}",

@@ -9,6 +9,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from statistics import median
 
+from ..._kubeblocks.rules.cluster_object import _SIZE, parse_size
+
 HEARTBEAT, ELECTION = "heartbeat-interval", "election-timeout"
 QUOTA, RETENTION = "quota-backend-bytes", "auto-compaction-retention"
 # Writes after which etcd saves a snapshot. An update sets it to one for a moment.
@@ -22,8 +24,6 @@ _TOO_LONG = 3
 _ELECTION_HEARTBEATS = 10
 _LINE = re.compile(r'^"?([a-z-]+)"?: *(.*?) *$', re.MULTILINE)
 _RETENTION_FORM = re.compile(r"\d+([smh]|)")
-_SIZE = re.compile(r"(\d+(?:\.\d+)?)([KMGT]i|[kMGT]|)")
-_UNITS = {"": 1, "Ki": 2**10, "Mi": 2**20, "Gi": 2**30, "Ti": 2**40, "k": 10**3, "M": 10**6, "G": 10**9, "T": 10**12}
 _DEFAULT_QUOTA, _SMALLEST_QUOTA = 2**31, 2**26
 _LOG_SIZE = 2**29  # etcd keeps five files of its log, and prepares the next ones: 64 MB each
 
@@ -135,12 +135,6 @@ def find_invalid_settings(requested: RequestedSettings, chosen: Mapping[str, str
     if requested.retention and not _RETENTION_FORM.fullmatch(requested.retention):
         problems.append(f"the retention {requested.retention!r} is neither a number of hours nor a time such as 30m")
     return problems
-
-
-def parse_size(text: str) -> int:
-    """A size as in Kubernetes, in bytes. 0 if it is empty or has another form."""
-    match = _SIZE.fullmatch(text)
-    return int(float(match[1]) * _UNITS[match[2]]) if match else 0
 
 
 def read_settings(configuration: str) -> dict[str, str]:

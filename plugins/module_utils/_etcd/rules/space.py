@@ -6,8 +6,9 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 
+from ..._kubeblocks.rules.members import MemberSample
+from ..._report import format_size
 from .member_status import MemberStatus
-from .members import MemberSample
 
 _METRIC = re.compile(r"^etcd_(mvcc_db_total_size_in_bytes|server_quota_backend_bytes) (\S+)$", re.MULTILINE)
 _WARN_FROM = 0.8  # part of the quota
@@ -40,7 +41,3 @@ def has_room_to_defragment(free: int, used: int) -> bool:
 def order_for_defragmentation(statuses: Mapping[str, MemberStatus]) -> list[str]:
     """The leader last, because a member does not respond while it is defragmented."""
     return sorted(statuses, key=lambda name: statuses[name].is_leader)
-
-
-def format_size(size: int) -> str:
-    return f"{size / 2**30:.1f} GiB" if size >= 2**30 else f"{size / 2**20:.1f} MiB"

@@ -13,14 +13,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-with suppress(ImportError):  # comes with the package kubernetes; _module.execute reports if that is missing
+with suppress(ImportError):  # comes with the package kubernetes; _execute.execute reports if that is missing
     import yaml
 
 POLICY_NAME = "kubeblocks-multicluster-guard"  # kept, because existing clusters have objects with this name
 API_VERSION = "admissionregistration.k8s.io/v1"
 ALLOW_ANNOTATION = "kubeblocks.multicluster/allow-while-marked"
-# On a new Cluster with the name of a deleted one whose members are still in a marked context.
-NAME_ACCEPTED_ANNOTATION = "kubeblocks.multicluster/name-taken-accepted"
 
 _MAX_NAMES = 500  # in one expression. A name has up to 127 characters
 

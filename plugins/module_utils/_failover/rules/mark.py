@@ -11,7 +11,6 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ..._etcd.rules.quorum import LOST, NO_SPARE
 from ..._health.rules.verdict import ALIVE, DATA_DOWN, UNKNOWN
 from ..._kubeblocks.rules.context_record import (
     ContextIdentity,
@@ -19,7 +18,8 @@ from ..._kubeblocks.rules.context_record import (
     find_address_doubt,
     find_identity_doubt,
 )
-from ..._report import Finding, shorten_list
+from ..._kubeblocks.rules.quorum import LOST, NO_SPARE
+from ..._report import FatalFinding, Finding, shorten_list
 from .other_contexts import OTHER_UNREACHABLE, UNREACHABLE, check_other_contexts
 
 # Nobody may accept these. Tests and comments refer to the rules by their numbers.
@@ -158,7 +158,7 @@ def _check_names(marked_after: Sequence[str], change: _Change, facts: MarkFacts)
     looked_up = [*facts.operator_contexts, *facts.marked] if change.to_mark else []
     names = dict.fromkeys([*looked_up, *change.known, *marked_after])
     unknown = [
-        Finding(
+        FatalFinding(
             UNKNOWN_CONTEXT,
             context,
             f"the operator does not have this context (it has {', '.join(facts.operator_contexts) or 'none'})",
@@ -169,7 +169,7 @@ def _check_names(marked_after: Sequence[str], change: _Change, facts: MarkFacts)
         if context not in facts.operator_contexts
     ]
     without_entry = [
-        Finding(
+        FatalFinding(
             UNKNOWN_CONTEXT,
             context,
             "the operator's kubeconfig has no entry for this context",
@@ -179,7 +179,7 @@ def _check_names(marked_after: Sequence[str], change: _Change, facts: MarkFacts)
         for context in names
         if context in facts.operator_contexts and context not in facts.credentials
     ]
-    return without_entry + unknown
+    return [*without_entry, *unknown]
 
 
 def _check_control_plane(facts: MarkFacts) -> list[Finding]:
@@ -194,7 +194,7 @@ def _check_control_plane(facts: MarkFacts) -> list[Finding]:
         else "it is unknown which cluster this is"
     )
     return [
-        Finding(
+        FatalFinding(
             IDENTITY,
             facts.control,
             message,
@@ -206,12 +206,12 @@ def _check_control_plane(facts: MarkFacts) -> list[Finding]:
 
 def _check_identities(change: _Change, facts: MarkFacts) -> list[Finding]:
     control = facts.get_identity(facts.control).uid
-    findings = []
+    findings: list[Finding] = []
     # Contexts that are already marked must not prevent others from being marked. failback checks them.
     for context in change.to_mark or change.known:
         identity = facts.get_identity(context)
         if doubt := find_identity_doubt(identity.recorded, identity.observed, control):
-            findings.append(Finding(IDENTITY, context, *doubt))
+            findings.append(FatalFinding(IDENTITY, context, *doubt))
         elif doubt := find_address_doubt(identity, facts.identities, facts.public_cas):
             findings.append(Finding(OTHER_ADDRESS, context, *doubt))
     return findings
@@ -227,7 +227,7 @@ def _check_duplicates(facts: MarkFacts) -> list[Finding]:
     )
     order = list(names)
     return [
-        Finding(CONTEXT_DUPLICATE, finding.context, finding.message, finding.impact, finding.remediation)
+        FatalFinding(CONTEXT_DUPLICATE, finding.context, finding.message, finding.impact, finding.remediation)
         for finding in sorted(findings, key=lambda finding: order.index(finding.context))
     ]
 
@@ -238,7 +238,7 @@ def _check_majority(change: _Change, facts: MarkFacts) -> list[Finding]:
         return []
     if not remaining:
         return [
-            Finding(
+            FatalFinding(
                 NO_DATA_PLANE_LEFT,
                 facts.control,
                 f"no data plane would be left: {', '.join(facts.operator_contexts)} would all be marked",
@@ -267,7 +267,7 @@ def _check_verdicts(change: _Change, facts: MarkFacts, purpose: str) -> list[Fin
     accepted_verdicts = (*UNREACHABLE, ALIVE, DATA_DOWN) if purpose == MAINTENANCE else UNREACHABLE
     verdicts = {context: facts.verdicts.get(context, UNKNOWN) for context in change.to_mark}
     return [
-        Finding(NOT_DEAD, context, *_NOT_DEAD_MESSAGES[verdict])
+        FatalFinding(NOT_DEAD, context, *_NOT_DEAD_MESSAGES[verdict])
         if verdict in _NOT_DEAD_MESSAGES
         else _refuse_weak_evidence(context, verdict, has_control_plane_view=facts.has_control_plane_view)
         for context, verdict in verdicts.items()
@@ -276,7 +276,7 @@ def _check_verdicts(change: _Change, facts: MarkFacts, purpose: str) -> list[Fin
 
 
 def _refuse_weak_evidence(context: str, verdict: str, *, has_control_plane_view: bool) -> Finding:
-    return Finding(
+    return (Finding if has_control_plane_view else FatalFinding)(
         WEAK_EVIDENCE if has_control_plane_view else NOT_DEAD,
         context,
         f"its verdict is {verdict}, so it may not be dead"
@@ -303,7 +303,7 @@ def _list_affected(change: _Change, facts: MarkFacts) -> list[tuple[AffectedData
 
 
 def _check_quorums(change: _Change, facts: MarkFacts) -> list[Finding]:
-    findings = []
+    findings: list[Finding] = []
     for database, contexts in _list_affected(change, facts):
         quorum = database.quorum or {}
         quorum_message = "no member gave the member list" if database.is_unknown else quorum.get("message", "")
@@ -338,7 +338,7 @@ def _check_operations(change: _Change, facts: MarkFacts) -> list[Finding]:
 
     def refusal(database: AffectedDatabase, contexts: Sequence[str]) -> Finding:
         is_endless = all(facts.verdicts.get(context) in UNREACHABLE for context in contexts)
-        return Finding(
+        return (Finding if is_endless else FatalFinding)(
             STUCK_OPERATION if is_endless else OPERATION_IN_PROGRESS,
             contexts[0],
             (
@@ -363,7 +363,7 @@ def _check_release(facts: MarkFacts) -> list[Finding]:
     if not facts.release_problem:
         return []
     return [
-        Finding(
+        FatalFinding(
             RELEASE_DIFFERS,
             facts.control,
             f"more would change than the list of marked contexts ({facts.release_problem.rstrip('.')})",

@@ -11,8 +11,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..._etcd.rules.services import DATABASE_LABEL
 from ..._kubeblocks.rules.database import PLACEMENT_ANNOTATION, POD_NAME_LABEL, Database, get_pod_of_claim
+from ..._kubeblocks.rules.services import DATABASE_LABEL
 
 # Objects with this label are kept.
 ADOPTED_LABEL = {"kubeblocks.multicluster/adopted": "true"}
@@ -32,7 +32,7 @@ _MEMBER_KINDS = ("Pod", CLAIM_KIND)
 _NO_MEMBERS = "its database was deleted"
 # KubeBlocks creates one of these for all Clusters of a definition in a namespace. It has the labels of the Cluster that
 # updated it last.
-_SHARED_KINDS = ("RoleBinding", "ServiceAccount")
+SHARED_KINDS = ("RoleBinding", "ServiceAccount")
 _INSTANCE, _COMPONENT = "app.kubernetes.io/instance", "apps.kubeblocks.io/component-name"
 _WORKLOAD = "workloads.kubeblocks.io/instance"
 
@@ -98,7 +98,7 @@ def find_remains(
     }
     found = {}
     for context, bodies in objects.items():
-        own = [body for body in bodies if _get_cluster(body) not in in_use and body["kind"] not in _SHARED_KINDS]
+        own = [body for body in bodies if _get_cluster(body) not in in_use and body["kind"] not in SHARED_KINDS]
         found[context] = find_orphans(own, clusters, context)
         found[context] += [_make_orphan(body, _NO_MEMBERS) for body in bodies if _get_served(body) not in ("", *served)]
     return {context: orphans for context, orphans in found.items() if orphans}
@@ -132,7 +132,7 @@ def _find_reason(body: Mapping[str, Any], clusters: Mapping[str, Cluster], conte
     contexts = (metadata.get("annotations") or {}).get(PLACEMENT_ANNOTATION, "").split(",")
     if context not in contexts or ADOPTED_LABEL.items() <= labels.items():
         return ""
-    if body["kind"] in _SHARED_KINDS and any(
+    if body["kind"] in SHARED_KINDS and any(
         context in cluster.placement for cluster in _select_namespace(clusters, namespace)
     ):
         return ""
@@ -181,7 +181,7 @@ def get_pod_name(body: Mapping[str, Any]) -> str:
     if kind == "Service":
         return str(((body.get("spec") or {}).get("selector") or {}).get(POD_NAME_LABEL, ""))
     if kind == CLAIM_KIND:
-        return get_pod_of_claim(metadata)
+        return get_pod_of_claim(metadata, default="")  # no volume is an orphan on a guess
     return ""
 
 

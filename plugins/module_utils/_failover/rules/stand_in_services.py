@@ -12,8 +12,8 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from ..._context_names import make_valid_name
-from ..._etcd.rules.services import PEER_PORT, STAND_IN_LABEL
 from ..._kubeblocks.rules.database import PLACEMENT_ANNOTATION, POD_NAME_LABEL, Database, is_unique
+from ..._kubeblocks.rules.services import STAND_IN_LABEL
 
 ABSENT_CLASS = "kubeblocks.multicluster/absent"  # a load balancer class that no controller serves
 
@@ -31,11 +31,11 @@ def choose_host(database: Database, marked: Collection[str]) -> str:
     return next((context for context in database.placement if context not in marked), "")
 
 
-def make_stand_in(database: Database, pod: str, sibling: Mapping[str, Any]) -> dict[str, Any]:
+def make_stand_in(database: Database, pod: str, sibling: Mapping[str, Any], port: int) -> dict[str, Any]:
     """The Service of an unavailable member, copied from that of another one. It selects a Pod that does not exist."""
     labels = sibling["metadata"].get("labels") or {}
     context = database.get_context(pod)
-    ports = [_copy_port(entry) for entry in sibling["spec"]["ports"] if entry["port"] == PEER_PORT]
+    ports = [_copy_port(entry) for entry in sibling["spec"]["ports"] if entry["port"] == port]
     return {
         "apiVersion": "v1",
         "kind": "Service",

@@ -7,6 +7,7 @@ The operator would start another member wherever it does not find the one that i
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -28,17 +29,19 @@ class FoundMember(NamedTuple):
 
 
 def find_renamed_contexts(objects: Objects) -> list[str]:
-    """Contexts that had another name in KubeBlocks, a line each. The record of names was in the lost control plane."""
+    """Contexts that had another name in KubeBlocks, a line each. The record of names was in the lost control plane.
+    Anybody can annotate a Pod, so other names do not count where members have the present one."""
     names = {
         (context, recorded)
         for context, bodies in objects.items()
         for body in bodies
-        if (recorded := (body["metadata"].get("annotations") or {}).get(PLACEMENT_ANNOTATION, context)) != context
+        if (recorded := (body["metadata"].get("annotations") or {}).get(PLACEMENT_ANNOTATION))
         and body["kind"] in _MEMBER_KINDS
     }
     return [
         f"{context} was called {name} in KubeBlocks. Set kubeblocks_name to {name} for its host"
         for context, name in sorted(names)
+        if (context, context) not in names
     ]
 
 
@@ -55,16 +58,21 @@ def find_members(database: Database, objects: Objects) -> list[FoundMember]:
 
 
 def find_misfits(database: Database, found: Sequence[FoundMember]) -> list[str]:
-    """Why the Cluster must not be created, a line each. ``database``: as it would be. ``found``: what exists."""
-    lines = []
-    for pod, context in found:
-        expected = database.get_context(pod) if pod in database.pods else ""
-        if expected != context:
-            lines.append(f"{pod} is in {context}, and would be {f'in {expected}' if expected else 'superfluous'}")
-    existing = {member.pod for member in found}
-    if not lines and 2 * len(existing) <= database.replicas:
+    """Why the Cluster must not be created, a line each. ``database``: as it would be. ``found``: what exists.
+
+    Somebody may have created Pods with the labels of a member. So a member that is in its place counts, and another one
+    of its name does not, nor does one with a name that no member can have.
+    """
+    fitting = {pod for pod, context in found if pod in database.pods and database.get_context(pod) == context}
+    lines = [
+        f"{pod} is in {context}, and would be "
+        + (f"in {database.get_context(pod)}" if pod in database.pods else "superfluous")
+        for pod, context in found
+        if pod not in fitting and re.fullmatch(rf"{re.escape(database.workload)}-\d+", pod)
+    ]
+    if not lines and 2 * len(fitting) <= database.replicas:
         lines.append(
-            f"only {len(existing)} of {database.replicas} members exist. The others would be empty, and could form an "
+            f"only {len(fitting)} of {database.replicas} members exist. The others would be empty, and could form an "
             "etcd of their own. Repair their clusters, or restore a backup into a new database"
         )
     return list(dict.fromkeys(lines))
@@ -119,5 +127,5 @@ def choose_copy(copies: Mapping[str, Any], members: Collection[str], accept: Ite
     )
     return None, (
         "its Cluster is not created from a copy that most of its data planes do not have, because somebody could have "
-        f"written it there. Check the copies, and add the right one to etcd_accept:{lines}"
+        f"written it there. Check the copies, and add the right one to kubeblocks_accept:{lines}"
     )

@@ -12,10 +12,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ..._context_names import RECORD_CONFIG_MAP
-from ..._etcd.rules.quorum import quorum
 from ..._health.rules.verdict import ALIVE, DATA_DOWN, UNKNOWN
 from ..._kubeblocks.rules.context_record import ContextIdentity
-from ..._report import Finding
+from ..._kubeblocks.rules.quorum import quorum
+from ..._report import FatalFinding, Finding
 from .mark import WEAK_EVIDENCE
 from .other_contexts import check_other_contexts
 
@@ -34,6 +34,7 @@ ANSWERS, REMOVED, EMPTY, STATE_UNKNOWN = "answers", "removed", "empty", "unknown
 LISTED, UNLISTED = "listed", "unlisted"
 # It was never created because its context was marked; objects of a deleted Cluster of the same name are in its place.
 NEVER_MADE, FORMER = "never made", "former"
+BEHIND = "behind"  # it does not follow its leader, but cannot harm the others
 _WITHOUT_POD = {LISTED, UNLISTED, NEVER_MADE}  # the operator creates its Pod after the mark is removed
 # State → id, message, impact, remediation.
 _MEMBER_FINDINGS = {
@@ -60,6 +61,12 @@ _MEMBER_FINDINGS = {
         "member {name} has neither a Pod nor a volume",
         "the operator creates it after the mark is removed, and it may be unable to join",
         "Check that it should exist here, then accept this",
+    ),
+    BEHIND: (
+        WEAK_EVIDENCE,
+        "member {name} does not follow a primary",
+        "the database has one copy less",
+        "Run again later. If that lasts, accept this, and see When a member is broken in docs/postgresql.md",
     ),
     FORMER: (
         MEMBER_PROBLEM,
@@ -184,23 +191,25 @@ def check_unmark(
 def _lacks_only_pods(returning: ReturningContext) -> bool:
     """Whether members do not respond only because they have no Pods. The operator creates them, but not while the
     context is marked. If a database has no quorum without them, the state of its other members is unknown too."""
-    states = {member.state for member in returning.members}
+    states = {member.state for member in returning.members} - {BEHIND}
     members_unreachable = returning.verdict == DATA_DOWN or (returning.verdict == UNKNOWN and returning.is_reachable)
     return members_unreachable and bool(states & _WITHOUT_POD) and states <= {ANSWERS, *_WITHOUT_POD}
 
 
 def _check_verdict(context: str, returning: ReturningContext) -> list[Finding]:
-    findings = []
+    findings: list[Finding] = []
     answers = returning.verdict == ALIVE or _lacks_only_pods(returning)
     if not answers or not returning.is_stable:
         impact = "if the mark is removed too early, the operator restarts and cannot reach the cluster"
         message = "it responds, but not for long enough" if answers else f"its verdict is {returning.verdict}"
         findings.append(
-            Finding(NOT_ALIVE, context, message, impact, "Wait until it has been ALIVE for a while, then run again")
+            FatalFinding(
+                NOT_ALIVE, context, message, impact, "Wait until it has been ALIVE for a while, then run again"
+            )
         )
     if not returning.has_control_plane_view:
         findings.append(
-            Finding(
+            FatalFinding(
                 NOT_ALIVE,
                 context,
                 "no Pod of the control plane has reached it",
@@ -219,7 +228,7 @@ def _check_identity(context: str, returning: ReturningContext) -> list[Finding]:
         return []
     if recorded_uid and observed_uid:
         return [
-            Finding(
+            FatalFinding(
                 IDENTITY,
                 context,
                 (
@@ -232,7 +241,7 @@ def _check_identity(context: str, returning: ReturningContext) -> list[Finding]:
             )
         ]
     return [
-        Finding(
+        FatalFinding(
             IDENTITY,
             context,
             "this context was never recorded" if not recorded_uid else "the UID of the cluster cannot be read",
@@ -243,10 +252,10 @@ def _check_identity(context: str, returning: ReturningContext) -> list[Finding]:
 
 
 def _check_credential(context: str, returning: ReturningContext) -> list[Finding]:
-    findings = []
+    findings: list[Finding] = []
     if returning.credential_problem:
         findings.append(
-            Finding(
+            FatalFinding(
                 CREDENTIAL_PROBLEM,
                 context,
                 f"the operator's credential does not work there ({returning.credential_problem.rstrip('.')})",
@@ -257,7 +266,7 @@ def _check_credential(context: str, returning: ReturningContext) -> list[Finding
     recorded, observed = returning.identity.recorded, returning.identity.observed
     if recorded and observed and observed["ca_hash"] != recorded["ca_hash"]:
         findings.append(
-            Finding(
+            FatalFinding(
                 CREDENTIAL_PROBLEM,
                 context,
                 "its CA has changed since it was recorded",
@@ -272,7 +281,7 @@ def _check_reported_orphans(context: str, returning: ReturningContext) -> list[F
     if not returning.orphans:
         return []
     return [
-        Finding(
+        FatalFinding(
             ORPHANS,
             context,
             f"it has orphans, which no longer exist in the control plane: {', '.join(returning.orphans)}",
@@ -283,10 +292,10 @@ def _check_reported_orphans(context: str, returning: ReturningContext) -> list[F
 
 
 def _check_deletion(context: str, returning: ReturningContext, allowed: Collection[str]) -> list[Finding]:
-    findings = []
+    findings: list[Finding] = []
     if returning.orphans and not returning.all_contexts_answered:
         findings.append(
-            Finding(
+            FatalFinding(
                 ORPHANS,
                 context,
                 "orphans are to be deleted, but not all other contexts responded when they were listed",
@@ -298,7 +307,7 @@ def _check_deletion(context: str, returning: ReturningContext, allowed: Collecti
     unnamed = [claim for claim in map(_remove_kind, returning.claims) if claim not in names]
     if unnamed:
         findings.append(
-            Finding(
+            FatalFinding(
                 ORPHANS,
                 context,
                 (
@@ -322,7 +331,8 @@ def _check_members(context: str, returning: ReturningContext) -> list[Finding]:
         if member.state not in (ANSWERS, EMPTY):
             risk, *texts = _MEMBER_FINDINGS.get(member.state, _MEMBER_FINDINGS[STATE_UNKNOWN])
             message, impact, remediation = (text.format(name=member.name, context=context) for text in texts)
-            findings.append(Finding(risk, context, message, impact, remediation))
+            kind = Finding if risk == WEAK_EVIDENCE else FatalFinding
+            findings.append(kind(risk, context, message, impact, remediation))
     return findings
 
 
@@ -332,7 +342,7 @@ def _check_old_volumes(returning: Mapping[str, ReturningContext]) -> list[Findin
     old = [(context, member) for context, member in members if member.state == UNLISTED]
     counts = Counter(member.database for _context, member in old)
     return [
-        Finding(
+        FatalFinding(
             MEMBER_PROBLEM,
             context,
             f"{counts[member.database]} members of {member.database} would start with old data at the same time",
@@ -348,7 +358,7 @@ def _check_old_volumes(returning: Mapping[str, ReturningContext]) -> list[Findin
 def _check_empty_disks(returning: Mapping[str, ReturningContext]) -> list[Finding]:
     states = [(context, state, member) for context, state in returning.items() for member in state.members]
     empty_by_database = Counter(member.database for _context, _one, member in states if member.state == EMPTY)
-    findings = []
+    findings: list[Finding] = []
     for context, state, member in states:
         if member.state != EMPTY:
             continue
@@ -357,7 +367,7 @@ def _check_empty_disks(returning: Mapping[str, ReturningContext]) -> list[Findin
         is_dangerous = empty >= min(2, quorum(voters))
         count_text = f" ({empty} of {voters or 'an unknown number of'} disks of {member.database} in total)"
         findings.append(
-            Finding(
+            FatalFinding(
                 EMPTY_DISK,
                 context,
                 f"the disk of member {member.name} is empty or gone{count_text if is_dangerous else ''}",

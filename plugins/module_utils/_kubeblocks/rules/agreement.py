@@ -22,15 +22,17 @@ class Version:
     contexts: tuple[str, ...]
 
 
+def make_id(text: str) -> str:
+    """With which a person accepts exactly this. So long that nobody can prepare two texts with the same one."""
+    return hashlib.sha256(text.encode()).hexdigest()[:32]
+
+
 def list_versions(contents: Mapping[str, Any]) -> list[Version]:
     """The different versions, the most common one first. ``contents``: context → what it has."""
     found: dict[str, list[str]] = {}
     for context, content in contents.items():
         found.setdefault(json.dumps(content, sort_keys=True), []).append(context)
-    versions = [
-        Version(hashlib.sha256(text.encode()).hexdigest()[:12], json.loads(text), tuple(sorted(contexts)))
-        for text, contexts in found.items()
-    ]
+    versions = [Version(make_id(text), json.loads(text), tuple(sorted(contexts))) for text, contexts in found.items()]
     return sorted(versions, key=lambda version: (-len(version.contexts), version.id))
 
 

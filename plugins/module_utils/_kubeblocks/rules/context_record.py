@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..._context_names import RECORD_CONFIG_MAP
-from ..._report import Finding
+from ..._report import FatalFinding, Finding
 
 CONTROL_PLANE_ANNOTATION = "kubeblocks.multicluster/control-plane"
 
@@ -39,7 +39,7 @@ def check_duplicate_clusters(
     groups: dict[str, list[str]] = {}
     for name, uid in uids.items():
         groups.setdefault(uid, []).append(name)
-    findings = []
+    findings: list[Finding] = []
     for uid, names in groups.items():
         data = [name for name in names if planes[name] == "data"]
         if len(names) < 2 or (len(data) == 1 and data[0] in may_be_control_plane):
@@ -48,7 +48,7 @@ def check_duplicate_clusters(
         what = "two data planes" if two_data_planes else "a control plane and a data plane"
         alternative = "" if two_data_planes else ", or set kubeblocks_control_plane_is_data_plane"
         findings.append(
-            Finding(
+            FatalFinding(
                 "identity.duplicate",
                 names[-1],
                 f"{' and '.join(names)} are the same cluster (kube-system has UID {uid})",
@@ -71,7 +71,7 @@ def check_recorded_clusters(
     context. ``may_be_control_plane``: data planes that may be that cluster if they were never recorded.
     """
     known = {entry["uid"]: context for context, entry in record.items()}
-    findings = []
+    findings: list[Finding] = []
     for name, entry in observed.items():
         before = record.get(entry["context"], {}).get("uid")
         other = known.get(entry["uid"])
@@ -82,7 +82,7 @@ def check_recorded_clusters(
         is_now = f"{entry['uid']}, which was {other}" if other else f"{entry['uid']}: renamed or rebuilt?"
         same_name = f"If it is still {other}, set kubeblocks_name to {other} for this host. " if other else ""
         findings.append(
-            Finding(
+            FatalFinding(
                 "identity.changed",
                 name,
                 f"context {entry['context']} was {before or 'unknown'}, is {is_now}",
@@ -109,7 +109,7 @@ def check_control_plane(control_uid: str, named_uids: Mapping[str, str], *, reco
         else "this control plane has no record of contexts, so it is new or its context leads to another cluster"
     )
     return [
-        Finding(
+        FatalFinding(
             "identity.other_control_plane",
             name,
             f"this data plane belongs to control plane {uid}, and this one is {control_uid}",
@@ -155,7 +155,7 @@ def check_marked_control_plane(own: str, context: str, marked: Collection[str]) 
     if not own or context not in marked:
         return []
     return [
-        Finding(
+        FatalFinding(
             "identity.control_plane_marked",
             own,
             f"context {context} is marked as unavailable, but it is the control plane itself",

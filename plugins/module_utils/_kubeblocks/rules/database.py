@@ -14,11 +14,11 @@ OWNER_KINDS = {"Component": "apps.kubeblocks.io/v1", "InstanceSet": "workloads.k
 UNIQUE_KEY, UNIQUE = "apps.kubeblocks.io/multi-cluster-service-placement", "unique"
 
 
-def get_pod_of_claim(metadata: Mapping[str, Any]) -> str:
+def get_pod_of_claim(metadata: Mapping[str, Any], default: str = "data") -> str:
     """The Pod whose volume a PersistentVolumeClaim is. Its name alone is ambiguous: ``data-b-etcd-0`` could belong to
-    Cluster ``b``, or to ``data-b``."""
+    Cluster ``b``, or to ``data-b``. ``default``: its template if it has no labels, because it was made by hand."""
     labels = metadata.get("labels") or {}
-    template = labels.get("apps.kubeblocks.io/vct-name", "")
+    template = labels.get("apps.kubeblocks.io/vct-name", default)
     return str(labels.get(POD_NAME_LABEL) or metadata["name"].removeprefix(f"{template}-"))
 
 
@@ -29,8 +29,9 @@ def is_unique(service: Mapping[str, Any]) -> bool:
 
 @dataclass(frozen=True)
 class Database:
-    """An etcd or other component of a Cluster: its names, the contexts of its placement, its number of members, the
-    Pods that are offline and whose ordinals are skipped, and whether each member has a Service only in its context."""
+    """A component of a Cluster: its names, the contexts of its placement, its number of members, the
+    Pods that are offline and whose ordinals are skipped, and whether each member has a Service only in its context.
+    ``definition``: its ComponentDefinition, by which its engine is known."""
 
     namespace: str
     name: str
@@ -39,6 +40,7 @@ class Database:
     replicas: int = 0
     offline: Sequence[str] = ()
     has_unique_services: bool = False
+    definition: str = ""
 
     @property
     def pods(self) -> list[str]:
@@ -62,7 +64,7 @@ class Database:
 
     @property
     def key(self) -> str:
-        """Its name in results and messages."""
+        """Its name in results, messages and records. Those in existing clusters have no component for an etcd."""
         name = f"{self.namespace}/{self.name}"
         return name if self.component == "etcd" else f"{name} {self.component}"
 

@@ -9,6 +9,8 @@ from typing import Any
 
 from ..._report import WARN, Finding
 
+# On a new Cluster with the name of a deleted one whose members are still in a marked context.
+NAME_ACCEPTED_ANNOTATION = "kubeblocks.multicluster/name-taken-accepted"
 NAME_TAKEN = "mark.name_taken"
 
 

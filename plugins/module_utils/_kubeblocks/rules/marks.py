@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -49,8 +50,10 @@ def is_replaced(mark: Mapping[str, Any], recorded: Mapping[str, str] | None) -> 
 
 def _report_active_mark(name: str, entry: Mapping[str, Any]) -> Finding:
     words = [f"since {entry['since']}"] if entry.get("since") else []
-    words += [f"by {entry['by']}"] if entry.get("by") else []
-    words += [f"({entry['why']})"] if entry.get("why") else []
+    author = re.sub(r" \(([^/]*)/.*\)$", r" on \1", entry.get("by", ""))  # earlier versions added the ID of the run
+    words += [f"by {author}"] if author else []
+    words += [f"for {entry['purpose']}"] if entry.get("purpose") else []
+    words += [f"({entry.get('why') or 'no failover_reason was given'})"] if author else []
     return Finding(
         "mark.active",
         name,

@@ -4,16 +4,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import product
 from typing import Any
 
-from ..._etcd.rules.placement import (
-    check_dropped_contexts,
-    check_failure_domains,
-    check_placement_change,
-    check_placement_names,
-    check_replicas,
-    check_replicas_change,
-)
 from ..._kube import exposure
 from ..._kube.networks import split_server
 from ..._kubeblocks.rules import marks
@@ -26,7 +19,14 @@ from ..._kubeblocks.rules.context_record import (
     get_operator_endpoints,
     list_possible_control_planes,
 )
+from ..._kubeblocks.rules.engine import Engine
 from ..._kubeblocks.rules.former_members import check_taken_names, find_former_clusters
+from ..._kubeblocks.rules.placement import (
+    check_dropped_contexts,
+    check_placement_change,
+    check_placement_names,
+    check_replicas_change,
+)
 from ..._kubeblocks.rules.tokens import check_operator_tokens, check_renewal_permission, check_token_renewal
 from ..._report import FAIL, INFO, WARN, Finding
 from . import versions
@@ -49,9 +49,9 @@ from .cluster import (
     check_tools,
 )
 from .context_facts import ContextFacts
+from .dependents import check_dependent, rename_variables
 from .expiry import check_cas, check_clocks, check_credentials
 from .failure_domains import assign_domains, check_subnets, check_ties, find_ties
-from .inventory import check_operator_values
 from .networks import (
     check_addresses,
     check_ipv6,
@@ -60,14 +60,19 @@ from .networks import (
     check_other_load_balancers,
     check_pools,
 )
+from .operator_values import check_operator_values
 from .pods import OPERATOR, check_network_policies, check_pod_refusal
 from .releases import check_installed_operators, check_releases
 
 
 def run_all_checks(
-    params: Mapping[str, Any], facts: Mapping[str, ContextFacts], tool_problems: Sequence[Mapping[str, str]]
+    params: Mapping[str, Any],
+    facts: Mapping[str, ContextFacts],
+    tool_problems: Sequence[Mapping[str, str]],
+    engine: Engine,
+    others: Sequence[Engine] = (),
 ) -> list[Finding]:
-    """All findings, sorted by severity, then in the order of the inventory."""
+    """All findings, sorted by severity, then in the order of the inventory. ``others``: for further databases."""
     contexts = {context["name"]: context for context in params["contexts"]}
     findings = check_tools(tool_problems)
     findings += _check_identities(contexts, facts)
@@ -89,7 +94,7 @@ def run_all_checks(
     findings += _check_crds(contexts, facts, params)
     findings += _check_all_contexts(contexts, facts, params)
     findings += _check_load_balancers(contexts, facts, params)
-    return sort_by_severity(findings + _check_failure_domains(contexts, facts, params))
+    return sort_by_severity(findings + _check_failure_domains(contexts, facts, params, engine, others))
 
 
 def _check_identities(contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts]) -> list[Finding]:
@@ -178,6 +183,9 @@ def _check_context(
             check_server(name, endpoints[context["context"]]["server"]) if context["context"] in endpoints else []
         )
         findings += _check_storage(name, facts, params["storage_class"]) if "default_classes" in facts else []
+        for each in params["databases"] if "default_classes" in facts else ():
+            if each.get("engine") and context["context"] in (each["placement"] or [context["context"]]):
+                findings += rename_variables(_check_storage(name, facts, each["storage_class"]), each["engine"])
         findings += check_ipv6(name, facts.get("primary_addresses", []), context.get("pools") or [])
     findings += _check_pods(name, facts, [entry["server"] for entry in endpoints.values()])
     findings += check_pull_secrets(name, facts.get("missing_secrets", []), params["operator_namespace"])
@@ -194,7 +202,7 @@ def _check_pods(name: str, facts: ContextFacts, operator_servers: Sequence[str])
         servers = operator_servers if pods["owner"] == OPERATOR else [facts["server"]]
         existing = facts.get("orphans", {}).get(pods["owner"], [])
         is_running = pods.get("running", any(item.startswith("Pod ") for item in existing))
-        findings += check_pod_refusal(name, pods, running=is_running)
+        findings += rename_variables(check_pod_refusal(name, pods, running=is_running), pods.get("engine", "etcd"))
         findings += check_network_policies(name, pods, [split_server(server)[1] for server in servers])
     return findings
 
@@ -302,8 +310,8 @@ def _check_load_balancers(
 
 def _get_placement(params: Mapping[str, Any], control: Mapping[str, Any], data_planes: Sequence[str]) -> Sequence[str]:
     """Where the members run or will run: as requested, or as the existing Cluster has it."""
-    existing = [cluster["placement"] for cluster in control.get("clusters", {}).values() if cluster]
-    return params["placement"] or next(iter(existing), []) or data_planes
+    existing = next(iter(control.get("clusters", {}).values()), None)
+    return params["placement"] or (existing["placement"] if existing else []) or data_planes
 
 
 def _check_clouds(name: str, facts: ContextFacts, settings: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
@@ -329,7 +337,11 @@ def _select_known(answered: Mapping[str, Mapping[str, Any]], key: str) -> dict[s
 
 
 def _check_failure_domains(
-    contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], params: Mapping[str, Any]
+    contexts: Mapping[str, Any],
+    facts: Mapping[str, ContextFacts],
+    params: Mapping[str, Any],
+    engine: Engine,
+    others: Sequence[Engine],
 ) -> list[Finding]:
     """Which data planes can fail together, and which failures the placement survives."""
     data = {entry["context"]: entry for entry in contexts.values() if entry["plane"] == "data"}
@@ -349,27 +361,33 @@ def _check_failure_domains(
     findings = check_ties(ties, declared) + check_subnets(servers)
     control = _get_control_plane(contexts, facts)
     findings += check_dropped_contexts(control.get("operator_contexts", []), list(data))
-    existing = next((cluster for cluster in control.get("clusters", {}).values() if cluster), None)
+    existing = next(iter(control.get("clusters", {}).values()), None)
     placement = _get_placement(params, control, list(data))
     marked = [] if existing else control.get("marked", [])
-    impossible = check_placement_names(placement, list(data), marked) + check_replicas(params["replicas"])
+    impossible = check_placement_names(placement, list(data), marked) + engine.check_replicas(params["replicas"])
     if impossible:
         return findings + impossible
-    findings += _check_cluster_change(params, existing, placement)
-    placement_findings = check_failure_domains(params["replicas"], placement, list(data), domains)
+    findings += _check_cluster_change(params, existing, placement, engine.name)
+    for database, other in product(params["databases"], others):
+        findings += (
+            check_dependent(database, other, control, placement, domains)
+            if database.get("engine") == other.name
+            else []
+        )
+    placement_findings = engine.check_placement(params["replicas"], placement, list(data), domains)
     # A placement is reported as safe only if the facts of all data planes are complete.
     is_incomplete = not all(facts_by_context.get(context, {}).get("boot_ids") for context in placement)
     return findings + [finding for finding in placement_findings if not is_incomplete or finding.severity == FAIL]
 
 
 def _check_cluster_change(
-    params: Mapping[str, Any], existing: Mapping[str, Any] | None, placement: Sequence[str]
+    params: Mapping[str, Any], existing: Mapping[str, Any] | None, placement: Sequence[str], component: str
 ) -> list[Finding]:
     """Requested changes of the existing Cluster."""
     if not existing:
         return []
     findings = check_placement_change(existing["placement"], placement)
-    return findings + check_replicas_change(existing.get("replicas", {}).get("etcd"), params["replicas"])
+    return findings + check_replicas_change(existing.get("replicas", {}).get(component), params["replicas"])
 
 
 def sort_by_severity(findings: Sequence[Finding]) -> list[Finding]:

@@ -8,22 +8,23 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 from urllib.parse import urlsplit
 
-from ..._kube.errors import CRD_FIX
-from ..._report import FAIL, INFO, WARN, Finding, shorten_list
+from ..._kube.errors import CRD_FIX, suggest_certificate_fix
+from ..._report import FAIL, INFO, WARN, FatalFinding, Finding, shorten_list
 
 
 def check_reachability(name: str, error: Mapping[str, str]) -> Finding:
-    """``error``: ``kind`` (missing, credential, no_answer or record) and ``message``."""
-    if error["kind"] == "missing":
-        return Finding(
+    """``error``: ``kind`` (missing, unusable, credential, no_answer or record) and ``message``."""
+    if error["kind"] in ("missing", "unusable"):
+        cure = "Add the context to the kubeconfig" if error["kind"] == "missing" else "Correct this"
+        return FatalFinding(
             "context.missing",
             name,
             error["message"],
             "without a context this cluster cannot be reached",
-            "Add the context to the kubeconfig, or set kubeblocks_context or kubeblocks_kubeconfig for this host",
+            f"{cure}, or set kubeblocks_context or kubeblocks_kubeconfig for this host",
         )
     if error["kind"] == "credential":
-        return Finding(
+        return FatalFinding(
             "access.credential",
             name,
             error["message"],
@@ -31,19 +32,21 @@ def check_reachability(name: str, error: Mapping[str, str]) -> Finding:
             "Log in again until kubectl works with this context, or renew the credential in the kubeconfig",
         )
     if error["kind"] == "record":
-        return Finding(
+        return FatalFinding(
             "identity.record",
             name,
             error["message"].rstrip("."),
             "without the record it is unknown whether a context still leads to the same cluster",
             "Restore it from a backup, or correct it with the UIDs of the namespaces kube-system",
         )
-    return Finding(
+    return FatalFinding(
         "api.unreachable",
         name,
         error["message"],
         "a cluster that does not respond cannot be prepared",
-        "Check that the cluster is running, that its address is reachable from here, and that the credential is valid",
+        suggest_certificate_fix(error["message"]).rstrip(".")
+        or "Check that the cluster is running, that its address is reachable from here, and that the credential is "
+        "valid",
     )
 
 
@@ -241,11 +244,11 @@ def check_orphans(name: str, objects: Sequence[str], database: str) -> list[Find
                 f"there are objects of Cluster {database}, which does not exist in the control plane: "
                 f"{shorten_list(objects)}"
             ),
-            "new members would start with the old data and the identity of another etcd",
+            "new members would start with the old data and the identity of another database",
             (
-                "Members run. If their control plane was lost, run replace_control_plane. Else choose another etcd_name"
+                "Members run. If their control plane was lost, run replace_control_plane. Else choose another name"
                 if any(item.startswith("Pod ") for item in objects)
-                else "Check that they are not needed, then delete them, or set etcd_name to another name"
+                else "Check that they are not needed, then delete them, or choose another name"
             ),
         )
     ]

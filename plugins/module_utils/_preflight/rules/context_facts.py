@@ -66,5 +66,6 @@ class ContextFacts(TypedDict, total=False):
     drivers: list[str]
     backends: list[str]
     cilium_pools: list[str]
+    other_load_balancers: list[str]  # names of other controllers
     metallb_namespaces: list[str]
     strict_arp: bool

@@ -68,8 +68,8 @@ def check_probe_problem(name: str, problem: Mapping[str, str] | None) -> list[Fi
                 f"the image {problem['image']} cannot be pulled here ({problem['message']})",
                 "the operator and the databases need images from the same registries",
                 (
-                    "Set kubeblocks_image_registry to a registry that has them, or set preflight_probe_image and "
-                    "preflight_round_trip_image"
+                    "Set kubeblocks_image_registry to a registry that has them, or set kubeblocks_probe_image and "
+                    "kubeblocks_bash_image"
                 ),
             )
         ]

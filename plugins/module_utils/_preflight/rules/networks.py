@@ -185,8 +185,9 @@ def check_other_load_balancers(
 ) -> list[Finding]:
     """Other controllers for Services of type LoadBalancer on a cluster where MetalLB is requested.
 
-    ``facts``: ``cilium_pools`` (names) and ``providers`` (of the nodes). With its own class, MetalLB serves only
-    Services with that class. ``uses_load_balancers``: whether members or clients are to use any.
+    ``facts``: ``cilium_pools`` and ``other_load_balancers`` (names) and ``providers`` (of the nodes). With its own
+    class, MetalLB serves only Services with that class. ``uses_load_balancers``: whether members or clients are to use
+    any.
     """
     is_k3s = any(provider.startswith("k3s") for provider in facts.get("providers", []))
     if is_k3s and not pools and uses_load_balancers and not facts.get("metallb_namespaces"):
@@ -204,6 +205,8 @@ def check_other_load_balancers(
     others = []
     if facts.get("cilium_pools"):
         others.append(f"Cilium has its own address pools ({shorten_list(facts['cilium_pools'])})")
+    if facts.get("other_load_balancers"):
+        others.append(f"{shorten_list(facts['other_load_balancers'])} creates load balancers")
     clouds = sorted(find_clouds(facts.get("providers", [])))
     if clouds:
         others.append(f"the nodes run in a cloud ({', '.join(clouds)}), whose controller creates load balancers")

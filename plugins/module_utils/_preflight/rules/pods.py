@@ -4,7 +4,7 @@ Pure functions."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from ..._report import WARN, Finding
@@ -12,7 +12,7 @@ from ..._report import WARN, Finding
 OPERATOR = "the operator"
 # Ports that must be open: etcd's clients and peers, and KubeBlocks' agent in each member. Besides, DNS and API servers.
 _CLIENT, _PEER, _AGENT, _DNS = 2379, 2380, 3501, 53
-_PORT_NAMES = {"client": _CLIENT, "peer": _PEER, "http": _AGENT}
+_PORT_NAMES = {"client": _CLIENT, "peer": _PEER, "http": _AGENT, "postgresql": 5432, "patroni": 8008}
 # The user's permissions, a ServiceAccount or quota that was just created, and a namespace that is being deleted.
 _OTHER_REASONS = ("cannot create resource", "service account", "status unknown for quota", "being terminated")
 _PEERS_FIELD = {"ingress": "from", "egress": "to"}
@@ -44,8 +44,10 @@ def check_pod_refusal(name: str, pods: Mapping[str, Any], *, running: bool) -> l
     return [Finding("pods.refused", name, message, "they would never start", remediation)]
 
 
-def list_needed_ports(owner: str, api_ports: Sequence[int]) -> dict[str, list[int]]:
-    """Ports to and from the Pods. ``api_ports``: of the API servers that they use."""
+def list_needed_ports(owner: str, api_ports: Sequence[int], own: Collection[int] = ()) -> dict[str, list[int]]:
+    """Ports to and from the Pods. ``api_ports``: of the API servers that they use. ``own``: of a client of etcd."""
+    if own:
+        return {"ingress": [*own], "egress": [_DNS, _CLIENT, *own]}
     if owner == OPERATOR:
         return {"ingress": [], "egress": [_DNS, _AGENT, *api_ports]}
     return {"ingress": [_CLIENT, _PEER, _AGENT], "egress": [_DNS, _CLIENT, _PEER, *api_ports]}
@@ -57,7 +59,7 @@ def check_network_policies(name: str, pods: Mapping[str, Any], api_ports: Sequen
         policy for policy in pods["policies"] if is_selected(policy["spec"].get("podSelector") or {}, pods["labels"])
     ]
     findings = []
-    for direction, ports in list_needed_ports(pods["owner"], api_ports).items():
+    for direction, ports in list_needed_ports(pods["owner"], api_ports, pods.get("ports", {}).values()).items():
         isolating = [policy for policy in selecting if direction.capitalize() in policy["spec"].get("policyTypes", [])]
         rules = [rule for policy in isolating for rule in policy["spec"].get(direction) or []]
         blocked = sorted({port for port in ports if not any(_is_allowed(rule, direction, port) for rule in rules)})

@@ -6,9 +6,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..._helm.run_id import make_risk
 from ..._kube.versions import parse_version
 from ..._report import INFO, Finding
+from ..._run import make_risk
 
 
 def check_releases(name: str, releases: Iterable[Mapping[str, Any]]) -> list[Finding]:
@@ -63,7 +63,7 @@ def check_installed_operators(
                     name,
                     f"KubeBlocks {operator['version']} is already installed here, as Helm release {found}",
                     "both operators would manage the same databases, and the CRDs of the other one would be replaced",
-                    f"Set kubeblocks_namespace to {operator['namespace']} and control_plane_release to "
+                    f"Set kubeblocks_namespace to {operator['namespace']} and kubeblocks_release to "
                     f"{operator['release']} to update that one. Otherwise uninstall it first",
                 )
             )

@@ -8,7 +8,10 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.render import RenderSettings
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.render import (
+    render_formats,
+    render_zone,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.rules.addresses import (
     Address,
     Member,
@@ -18,18 +21,19 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints
     select_endpoints,
     sort_members,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import (
-    ListedMember,
-    MemberSample,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import MEMBER_LABEL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engine import Etcd
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.networks import format_host_port
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import (
     POD_NAME_LABEL,
     Database,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.modules.endpoints_info import _render_formats, render_zone
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import RenderSettings
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
+    ListedMember,
+    MemberSample,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import MEMBER_LABEL
 
 A, B = "k8s-1", "k8s-2"
 DATABASE = Database("etcd", "one", "etcd", (A, B, "k8s-3"), 3)
@@ -89,7 +93,7 @@ def collect(*clusters: dict[str, Any]) -> list[tuple[Any, ...]]:
     """For each member: whether it is the leader, its error, and the kinds and targets of its addresses. Missing
     clusters do not respond."""
     missing = [{"error": "no answer"} for _ in range(3 - len(clusters))]
-    members = collect_members(DATABASE, dict(zip(DATABASE.placement, [*clusters, *missing], strict=True)))
+    members = collect_members(DATABASE, dict(zip(DATABASE.placement, [*clusters, *missing], strict=True)), 2379)
     assert [member["context"] for member in members] == list(DATABASE.placement)
     return [
         (
@@ -213,36 +217,45 @@ def test_changed_address() -> None:
 def test_reasons_not_to_render() -> None:
     params: dict[str, Any] = {"namespace": "etcd", "name": "one", "contexts": [], "vantage": ""}
     params |= {"zone_file": None, "zone": "z", "bind": "127.0.0.1:1", "render": ["haproxy"]}
-    assert _render_formats(params | {"render": []}, [], {}) == {}
+    assert render_formats(Etcd(), params | {"render": []}, [], {}) == {}
     with pytest.raises(ModuleError, match="cannot render the endpoints of etcd/one: no member has an address"):
-        _render_formats(params, [], {})
+        render_formats(Etcd(), params, [], {})
     (endpoint,) = select_endpoints([make_member("a", 1.0)])
     with pytest.raises(ModuleError, match="bind is 'localhost', without a port"):
-        _render_formats(params | {"bind": "localhost"}, [endpoint], {})
+        render_formats(Etcd(), params | {"bind": "localhost"}, [endpoint], {})
     with pytest.raises(ModuleError, match="vantage 'k8s-9' does not exist"):
-        _render_formats(params | {"vantage": "k8s-9"}, [endpoint], {})
+        render_formats(Etcd(), params | {"vantage": "k8s-9"}, [endpoint], {})
     with pytest.raises(ModuleError, match="no member is reachable from host"):
-        _render_formats(params | {"vantage": "host"}, [endpoint | {"reached": False}], {})
+        render_formats(Etcd(), params | {"vantage": "host"}, [endpoint | {"reached": False}], {})
     with pytest.raises(ModuleError, match="k8s-3 did not respond in time, so addresses may be missing"):
-        _render_formats(params, [endpoint], {}, ["k8s-3"])
-    assert "bind 127.0.0.1:1" in _render_formats(params, [endpoint], {})["haproxy"]
+        render_formats(Etcd(), params, [endpoint], {}, ["k8s-3"])
+    assert "bind 127.0.0.1:1" in render_formats(Etcd(), params, [endpoint], {})["haproxy"]
 
 
 def test_serial_of_a_zone_increases_only_with_changes() -> None:
-    settings = RenderSettings("one", "etcd", "z", 100)
+    settings = RenderSettings("one", "etcd", "z", 100, "127.0.0.1:2379")
     (endpoint,) = select_endpoints([make_member("a", 1.0)])
     other = {**endpoint, "port": 9}
-    first = render_zone("", [endpoint], settings)
+    first = render_zone(Etcd.formats["dns"], "", [endpoint], settings)
     assert " 100 " in first
-    assert render_zone(first, [endpoint], replace(settings, serial=200)) == first
-    assert " 200 " in render_zone(first, [other], replace(settings, serial=200))
-    assert " 101 " in render_zone(first, [other], replace(settings, serial=50))  # the clock was set back
+    assert render_zone(Etcd.formats["dns"], first, [endpoint], replace(settings, serial=200)) == first
+    assert " 200 " in render_zone(Etcd.formats["dns"], first, [other], replace(settings, serial=200))
+    assert " 101 " in render_zone(
+        Etcd.formats["dns"], first, [other], replace(settings, serial=50)
+    )  # the clock was set back
 
 
 # Name → members, contexts that are left out, expected problems.
 PROBLEMS: dict[str, tuple[list[Member], list[str], list[str]]] = {
     "none": ([make_member("a", 1.0)], [], []),
-    "no member": ([], [], ["etcd/one: it has no members"]),
+    "unknown members": (
+        [],
+        [],
+        [
+            "etcd/one: its members are unknown: the control plane does not know this Cluster, and no two data "
+            "planes have the same copy of it"
+        ],
+    ),
     "left out": ([], [B], ["k8s-2: skipped, because it is marked as unavailable"]),
     "not reachable": ([make_member("a", None, None)], [], ["k8s-1 a: it is not reachable at a-0:1, a-1:1"]),
     "no Service": ([make_member("a")], [], ["k8s-1 a: it has no Service with a valid address"]),
@@ -254,3 +267,10 @@ PROBLEMS: dict[str, tuple[list[Member], list[str], list[str]]] = {
 def test_problems_of_endpoints(name: str) -> None:
     members, left_out, expected = PROBLEMS[name]
     assert find_endpoint_problems(members, left_out, DATABASE) == expected
+
+
+def test_services_that_no_honest_api_server_returns() -> None:
+    """Names and ports would be written to files that a shell reads."""
+    named, with_port = make_service(0), make_service(0, "NodePort")
+    named["metadata"]["name"] = with_port["spec"]["ports"][0]["nodePort"] = "1\n{ id; } #"
+    assert collect(make_cluster(0, [named, with_port], [named]))[0] == (False, "", [])

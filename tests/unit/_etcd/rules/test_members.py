@@ -9,15 +9,18 @@ from typing import Any, cast
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.members import get_pod_phase
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import (
-    ListedMember,
-    MemberSample,
-    MemberState,
     find_alarms,
     find_member_problems,
     parse_member,
     parse_member_state,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
+    ListedMember,
+    MemberSample,
+    MemberState,
+    find_missing_members,
+    get_pod_phase,
 )
 
 
@@ -302,6 +305,7 @@ def test_member_list_of_a_hostile_client() -> None:
         "learner": False,
         "peer_urls": ["http://b:2380"],
         "client_urls": [],
+        "has_other_urls": True,
     }
 
 
@@ -309,3 +313,9 @@ def test_member_list_of_a_hostile_client() -> None:
 def test_member_that_does_not_respond(missing: str) -> None:
     lines = make_output("1f", reads=True).splitlines()
     assert parse_member_state("\n".join(line for line in lines if missing not in line)) is None
+
+
+def test_missing_members() -> None:
+    pending: Any = {"context": "k8s-1", "pod": "etcd-0", "phase": "Pending", "error": "Pending"}
+    assert find_missing_members([pending], 1) == ["k8s-1 etcd-0: Pending"]
+    assert find_missing_members([pending | {"error": ""}], 2) == ["1 of 2 Pods exist"]

@@ -15,7 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rule
     get_spare_after_worst_loss,
     survives_any_domain_loss,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.quorum import quorum
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import quorum
 
 # Members and contexts → members in each context, spare members after the loss of the largest (None: no quorum).
 TABLE: dict[tuple[int, int], tuple[tuple[int, ...], int | None]] = {

@@ -10,14 +10,16 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.placement import (
     MAX_REPLICAS,
     analyze_placement,
-    check_dropped_contexts,
     check_failure_domains,
-    check_placement_change,
-    check_placement_names,
     check_replicas,
-    check_replicas_change,
     describe_placement,
     suggest_changes,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.placement import (
+    check_dropped_contexts,
+    check_placement_change,
+    check_placement_names,
+    check_replicas_change,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, INFO, Finding
 from helpers.findings import Summary, make_finding_test, make_message_test

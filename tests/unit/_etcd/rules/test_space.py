@@ -9,11 +9,11 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.member_status import MemberStatus
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.space import (
     find_space_problems,
-    format_size,
     has_room_to_defragment,
     order_for_defragmentation,
     parse_space,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_size
 
 METRICS = "etcd_mvcc_db_total_size_in_bytes 24576\r\netcd_server_quota_backend_bytes 2.147483648e+09\r\n"
 

@@ -12,7 +12,6 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.admission_policy import is_supported
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.admission_policy import (
     ALLOW_ANNOTATION,
-    NAME_ACCEPTED_ANNOTATION,
     POLICY_NAME,
     make_policy,
 )
@@ -20,6 +19,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import OWN_LABELS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import (
     PLACEMENT_ANNOTATION,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.former_members import (
+    NAME_ACCEPTED_ANNOTATION,
 )
 
 API = "/apis/admissionregistration.k8s.io/v1"

@@ -6,13 +6,6 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.quorum import (
-    LOST,
-    NO_SPARE,
-    SAFE,
-    Member,
-    calculate_quorum,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import (
     CONTEXT_DUPLICATE,
     FAILURE,
@@ -47,6 +40,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.context_record import (
     ContextIdentity,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
+    LOST,
+    NO_SPARE,
+    SAFE,
+    Member,
+    calculate_quorum,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
 
@@ -386,7 +386,7 @@ def test_message_of_a_lost_quorum() -> None:
     members: list[Member] = [{"name": c, "domain": c, "voter": True, "healthy": c != A} for c in THREE]
     database = AffectedDatabase("etcd/one", THREE, calculate_quorum(members, {B}).as_dict())
     assert str(*get_refusals(databases=[database])) == (
-        "k8s-2: database etcd/one, with members in k8s-2: 1 of 3 voters are healthy, and the quorum is 2: no writes "
+        "k8s-2: database etcd/one, with members in k8s-2: 1 of 3 members vote: no writes "
         "are possible. Marking does not restore the database. Repair members first, or run failback for marked "
         "clusters that respond. If members are lost for good, run restore. [failover.quorum_lost]"
     )

@@ -13,7 +13,6 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.quorum import Member, calculate_quorum
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import (
     CONTEXT_DUPLICATE,
     IDENTITY,
@@ -32,6 +31,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.context_record import (
     ContextIdentity,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
+    Member,
+    calculate_quorum,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding, select_blocking
 

@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import DATABASE_LABEL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.orphans import (
     _make_cluster,
     adopt_orphans,
@@ -23,6 +22,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     find_remains,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import DATABASE_LABEL
 from helpers.kubeblocks import COMPONENT, INSTANCE, POD, TEMPLATE, make_cluster, make_object
 
 A, B, C = CONTEXTS = ("k8s-1", "k8s-2", "k8s-3")

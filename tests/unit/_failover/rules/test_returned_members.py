@@ -7,7 +7,6 @@ from functools import partial
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.quorum import Member
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.unmark import (
     ANSWERS,
     EMPTY,
@@ -19,6 +18,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     MemberTraces,
     get_member_state,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import Member
 
 B = "k8s-2"
 

@@ -62,6 +62,16 @@ def test_reasons() -> None:
     assert find_misfits(database, found[:1])[0].startswith("only 1 of 3 members exist")
 
 
+def test_pods_that_no_cluster_has() -> None:
+    """Somebody has created them in one data plane. They neither prevent a take-over nor count as members."""
+    database = make_database(CONTEXTS, 3)
+    others = [FoundMember("aaa", "k8s-1"), FoundMember("one-etcd-1", "k8s-1")]
+    members = [FoundMember(f"one-etcd-{number}", context) for number, context in enumerate(CONTEXTS)]
+    assert find_misfits(database, [*members, *others]) == []
+    assert find_misfits(database, others) == ["one-etcd-1 is in k8s-1, and would be in k8s-2"]
+    assert find_misfits(database, [members[0], others[0]])[0].startswith("only 1 of 3 members exist")
+
+
 def make_object(kind: str, name: str, owner: str = "", uid: str = "old", cluster: str = "one") -> dict[str, Any]:
     labels = {**make_database((), 0).labels, "app.kubernetes.io/instance": cluster}
     references = [{"kind": owner, "name": "one-etcd", "uid": uid, "controller": True}] if owner else []
@@ -89,6 +99,9 @@ def test_renamed_contexts() -> None:
     assert find_renamed_contexts(objects) == [
         "north was called k8s-1 in KubeBlocks. Set kubeblocks_name to k8s-1 for its host"
     ]
+    planted = make_object("Pod", "aaa")
+    planted["metadata"]["annotations"] = dict.fromkeys(planted["metadata"]["annotations"], "north")
+    assert find_renamed_contexts({"k8s-1": [*objects["k8s-1"], planted]}) == []
 
 
 def test_owners_of_the_lost_control_plane_are_replaced() -> None:

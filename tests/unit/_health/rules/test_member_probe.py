@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.probe import parse_member_view
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.member_probe import (
-    MemberView,
     get_context_views,
     merge_member_views,
-    parse_member_view,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import MemberView
 
 DATABASE = Database("etcd", "one", "etcd", ("k8s-1", "k8s-2", "k8s-3"), 5)
 MEMBERS = [

@@ -10,14 +10,6 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.quorum import (
-    LOST,
-    NO_SPARE,
-    SAFE,
-    Member,
-    calculate_quorum,
-    quorum,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import (
     ALIVE,
     API_DOWN,
@@ -31,6 +23,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
     determine_verdict,
     find_short_observation,
     is_isolated,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
+    LOST,
+    NO_SPARE,
+    SAFE,
+    Member,
+    calculate_quorum,
+    quorum,
 )
 
 A, B, C = DATA_PLANES = ("k8s-1", "k8s-2", "k8s-3")
@@ -289,9 +289,9 @@ def test_quorums(voters: int, expected: int) -> None:
 
 def test_message_names_fatal_domains() -> None:
     state = calculate_quorum(make_members((2, 2, 1), (2, 2, 1)), {"d2"})
-    assert state.message == "4 of 5 voters are healthy, and the quorum is 3: if d0 or d1 fails too, writes stop"
+    assert state.message == "4 of 5 members vote: if d0 or d1 fails too, writes stop"
     state = calculate_quorum(make_members((1,) * 5, (1,) * 5), {"d4"})
-    assert state.message == "4 of 5 voters are healthy, and the quorum is 3: any one more cluster may fail"
+    assert state.message == "4 of 5 members vote: any one more cluster may fail"
 
 
 # Window and samples → why they are refused.

@@ -36,6 +36,7 @@ CLAIMS: dict[str, tuple[str, dict[str, str], str]] = {
     ),
     "another template": ("log-one-etcd-1", {"apps.kubeblocks.io/vct-name": "log"}, "one-etcd-1"),
     "its label counts": ("x", {"apps.kubeblocks.io/pod-name": "one-etcd-1"}, "one-etcd-1"),
+    "restored by hand": ("data-one-etcd-1", {}, "one-etcd-1"),
     "somebody else's": ("x", {}, "x"),
 }
 

@@ -6,11 +6,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import (
-    ListedMember,
-    MemberSample,
-    find_member_problems,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import find_member_problems
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.stand_in_services import (
     ABSENT_CLASS,
     choose_host,
@@ -29,6 +25,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.marks import (
     check_marks,
     is_replaced,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
+    ListedMember,
+    MemberSample,
 )
 
 MARKED_DEPLOYMENTS = {"kubeblocks": ["k8s-2"], "kubeblocks-dataprotection": ["k8s-2"]}
@@ -81,9 +81,7 @@ def test_new_cluster_in_place_of_a_marked_one() -> None:
 
 def test_messages() -> None:
     findings = check_marks("control", RECORD, MARKED_DEPLOYMENTS | {"kubeblocks": []}, {})
-    assert (
-        findings[0].message == "it has been marked as unavailable since 2026-11-25T20:00:00Z by root (a/b/1/2) (fire)"
-    )
+    assert findings[0].message == "it has been marked as unavailable since 2026-11-25T20:00:00Z by root on a (fire)"
     assert findings[1].message == "context k8s-2 is recorded as marked, but the mark is missing in kubeblocks"
 
 
@@ -182,7 +180,7 @@ def test_context_of_stand_ins(marked: tuple[str, ...]) -> None:
 
 
 def test_stand_in_service() -> None:
-    body = make_stand_in(DATABASE, "one-etcd-1", SIBLING)
+    body = make_stand_in(DATABASE, "one-etcd-1", SIBLING, 2380)
     assert body["metadata"] == {
         "namespace": "etcd",
         "name": "one-etcd-1",

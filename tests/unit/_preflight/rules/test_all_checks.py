@@ -7,20 +7,20 @@ from typing import Any, cast
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engine import Etcd
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.inventory import check_inventory
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules import all_checks
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.context_facts import ContextFacts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.inventory import check_inventory
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import (
     FAIL,
     INFO,
-    NEVER_ACCEPTED,
     WARN,
     Finding,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.modules.preflight_report import run
-from helpers.findings import Summary, summarize
+from ansible_collections.kubeblocks.multicluster.plugins.modules.preflight_info import run
+from helpers.findings import NEVER_ACCEPTED, Summary, summarize
 
 DAY = 86400
 
@@ -41,7 +41,7 @@ PARAMS: dict[str, Any] = {
     "replicas": 3,
     "storage_class": "",
     "peer_exposure": "mesh",
-    "peer_clouds": [],
+    **{key: [] for key in ("databases", "peer_clouds")},
     "peer_scope": "internal",
     "peer_annotations": {},
     "load_balancer_class": "",
@@ -79,7 +79,7 @@ def make_facts(**changed: dict[str, Any]) -> dict[str, dict[str, Any]]:
 def run_all_checks(
     params: dict[str, Any], facts: dict[str, dict[str, Any]], tool_problems: Sequence[dict[str, str]]
 ) -> list[Finding]:
-    return all_checks.run_all_checks(params, cast("dict[str, ContextFacts]", facts), tool_problems)
+    return all_checks.run_all_checks(params, cast("dict[str, ContextFacts]", facts), tool_problems, Etcd())
 
 
 CRDS = {"x.kubeblocks.io": "1"}

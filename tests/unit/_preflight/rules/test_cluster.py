@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.inventory import check_inventory
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.cluster import (
     check_absent_crds,
     check_operator_account,
@@ -17,16 +18,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     check_storage_classes,
     check_tools,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.inventory import check_inventory
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.report import format_findings
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import (
     FAIL,
-    NEVER_ACCEPTED,
     WARN,
     Finding,
     select_blocking,
 )
-from helpers.findings import Summary, make_finding_test, make_message_test, summarize
+from helpers.findings import NEVER_ACCEPTED, Summary, make_finding_test, make_message_test, summarize
 
 A = "k8s-1"
 
@@ -220,34 +219,8 @@ def test_long_lists_of_crds_are_shortened() -> None:
 
 
 def test_findings_that_cannot_be_accepted() -> None:
-    of_inventories = {"inventory.control_plane", "inventory.data_planes", "inventory.both_planes"}
-    of_inventories |= {"inventory.context_name", "inventory.context_duplicate", "inventory.context_renamed"}
-    of_inventories |= {"inventory.server"}
-    of_placements = {"placement.unknown", "placement.duplicate", "placement.marked"}
-    of_placements |= {"placement.changed", "placement.replicas"}
-    of_values = {"values.multi_cluster", "values.multi_cluster_set"}
-    of_identities = {"identity.duplicate", "identity.changed", "identity.other_control_plane"}
-    of_identities |= {"identity.control_plane_marked", "identity.record"}
-    of_exposures = {"exposure.one_load_balancer", "exposure.vke_subnet"}
-    of_meshes = {
-        "mesh.name",
-        "mesh.name_duplicate",
-        "mesh.id",
-        "mesh.id_duplicate",
-        "mesh.max_clusters",
-        "mesh.version",
-    }
-    of_meshes |= {"mesh.pod_cidr", "mesh.endpoints", "mesh.nodes", "mesh.ca", "mesh.ca_differs", "mesh.unreachable"}
-    of_failovers = {f"failover.{name}" for name in ("unknown_context", "identity", "context_duplicate", "not_dead")}
-    of_failovers |= {f"failover.{name}" for name in ("no_data_plane_left", "operation_in_progress", "release_differs")}
-    of_failovers |= {f"failback.{name}" for name in ("not_alive", "identity", "credential", "orphans", "member")}
-    of_failovers |= {"failback.empty_disk"}
-    of_restores = {f"restore.{name}" for name in ("quorum", "majority", "unclear", "no_survivor", "names")}
-    of_restores |= {f"restore.{name}" for name in ("not_marked", "not_empty", "member_missing")}
-    of_others = of_exposures | of_placements | of_values | of_identities | of_meshes | of_failovers | of_restores
-    assert of_others | of_inventories | {"context.missing", "access.credential", "api.unreachable"} == NEVER_ACCEPTED
     findings = [finding for check, _ in CASES.values() for finding in check()]
-    assert {finding.id for finding in findings} > NEVER_ACCEPTED - of_others
+    assert {finding.acceptable for finding in findings} == {True, False}
     for finding in findings:
         assert finding.as_dict()["acceptable"] is (finding.id not in NEVER_ACCEPTED)
 

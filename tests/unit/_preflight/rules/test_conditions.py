@@ -25,12 +25,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     check_clocks,
     check_credentials,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.inventory import (
-    check_operator_values,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.networks import (
     check_addresses,
     check_ipv6,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.operator_values import (
+    check_operator_values,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.versions import (
     check_equal_crds,

@@ -67,7 +67,7 @@ MESSAGES: dict[str, str] = {
     "interrupted run": "Helm release kb-system/kubeblocks is pending-rollback, left by an interrupted run",
     "another run": "its Lease expires within 20 minutes",
     "newer version": "Set kubeblocks_version to 1.0.10",
-    "another namespace": "Set kubeblocks_namespace to databases and control_plane_release to kubeblocks",
+    "another namespace": "Set kubeblocks_namespace to databases and kubeblocks_release to kubeblocks",
 }
 
 test_findings = make_finding_test(CASES)

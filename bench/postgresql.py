@@ -1,0 +1,93 @@
+"""Measures how long PostgreSQL accepts no writes when a cluster is lost, and in a switchover. Run: make bench-
+postgresql"""
+
+from __future__ import annotations
+
+import os
+import secrets
+import sys
+import time
+from collections.abc import Collection
+from itertools import pairwise
+
+from figures import RUNS, format_median, machine, warn_if_busy
+from helpers.etcd_repairs import SITE, run
+from helpers.failover import inject_faults
+from helpers.labs import running
+from helpers.load_balancers import ETCD
+from helpers.postgresql import (
+    LOCAL,
+    MEMBERS,
+    POOL,
+    VARIABLES,
+    await_leader,
+    await_writes,
+    call_for,
+    check_rows,
+    find_lost_rows,
+    move_leader,
+    read_rows,
+    start_writers,
+)
+from lab import faults
+from lab.settings import Lab
+
+LAB = Lab("tpg", range=5)
+LOSS_TARGET, SWITCHOVER_TARGET = 25, 4  # seconds
+
+
+def measure_gap(contexts: Collection[str], since: float, address: str = LOCAL) -> float:
+    """The longest time between two acknowledged rows, in the cluster where it is worst."""
+    rows = [row for row in read_rows(LAB, contexts, 3000) if row.address == address]
+    pairs = [(one, other) for one, other in pairwise(rows) if one.context == other.context and other.ended > since]
+    return max(other.ended - one.ended for one, other in pairs)
+
+
+def lose_cluster(*, with_leader_of_etcd: bool) -> float:
+    lost = await_leader(LAB)
+    others = [context for context in MEMBERS if context != lost]
+    move_leader(LAB, lost if with_leader_of_etcd else others[0], ETCD)
+    time.sleep(5 + secrets.randbelow(50) / 10)  # any moment between two heartbeats of Patroni
+    began = time.time()
+    with inject_faults(LAB, faults.Fault("control", "partition"), faults.Fault(lost, "partition")):
+        await_writes(LAB, others)
+        gap = measure_gap(others, began)
+    time.sleep(time.time() - began)
+    await_writes(LAB, MEMBERS)
+    print(f"  {lost}, {'with' if with_leader_of_etcd else 'without'} the leader of etcd: {gap:.1f} s", flush=True)
+    return gap
+
+
+def switch_over() -> tuple[float, float]:
+    """The gap without and with PgBouncer."""
+    primary, began = await_leader(LAB), time.time()
+    moved = call_for(LAB, "database_leader", avoid=[primary])
+    if not moved["changed"]:
+        sys.exit(f"bench: no switchover: {moved}")
+    await_writes(LAB, MEMBERS)
+    await_leader(LAB)
+    return measure_gap(MEMBERS, began), measure_gap(MEMBERS, began, POOL)
+
+
+def main() -> None:
+    warn_if_busy()
+    print(machine(), flush=True)
+    with running(LAB, keep=bool(os.environ.get("KUBEBLOCKS_LAB_KEEP"))):
+        site = run(LAB, SITE, **VARIABLES)
+        if site.code:
+            sys.exit(f"bench: site failed:\n{site.output}")
+        start_writers(LAB)
+        direct, pooled = zip(*(switch_over() for _run in range(RUNS)), strict=True)
+        print(format_median("switchover, longest gap", direct, f", target {SWITCHOVER_TARGET} s"))
+        print(format_median("the same through PgBouncer", pooled), flush=True)
+        gaps = [lose_cluster(with_leader_of_etcd=bool(number % 2)) for number in range(2 * RUNS)]
+        print(format_median("cluster of the primary and control plane lost", gaps, f", target {LOSS_TARGET} s"))
+        print(format_median("of these, the leader of etcd elsewhere", gaps[::2]))
+        print(format_median("of these, the leader of etcd lost too", gaps[1::2]))
+        rows = read_rows(LAB)
+        print(f"{len(rows)} rows acknowledged, {len(find_lost_rows(LAB, rows))} lost")
+        check_rows(LAB)
+
+
+if __name__ == "__main__":
+    main()

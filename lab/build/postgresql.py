@@ -1,0 +1,79 @@
+"""Stand-ins for Zalando's image Spilo and for the image of HAProxy, made from packages.
+
+They have the paths, users and commands of the public ones, as far as the collection uses them.
+"""
+
+from __future__ import annotations
+
+import sys
+from functools import cache
+from pathlib import Path
+
+from lab.build.debian import BASH, PYTHON, Files, busybox, libraries, python, with_libraries
+from lab.build.oci import Image
+from lab.build.packages import Packages
+from lab.build.store import Log, build_once, build_path, content_key
+from lab.system import POSTGRESQL, install_packages, run
+
+_SERVERS = [
+    Packages(f"postgresql-{major}", (f"postgresql =={major}.{minor}",), f"/usr/lib/postgresql/{major}")
+    for major, minor in ((14, 23), (18, 6))
+]
+_REQUIREMENTS = ("patroni[etcd3]==4.1.0", "psycopg2-binary==2.9.13")  # Spilo has this Patroni
+_TEXTS = {
+    "etc/passwd": "root:x:0:0::/:/bin/sh\npostgres:x:101:103::/home/postgres:/bin/bash\n",
+    "etc/group": "root:x:0:\npostgres:x:103:\n",
+}
+_SITE_PACKAGES = "usr/lib/python3/dist-packages"
+_LOCALE = Path("/usr/lib/locale/C.utf8")
+# Packages of conda-forge and wheels are built for an older glibc, which had these as libraries of their own.
+_GLIBC = ("libdl.so.2", "libm.so.6", "libpthread.so.0", "libresolv.so.2", "librt.so.1", "libutil.so.1")
+_KEY = content_key([*_REQUIREMENTS, *_TEXTS.values(), PYTHON.resolve().name])
+
+
+def install(log: Log) -> None:
+    install_packages(POSTGRESQL)
+    for server in _SERVERS:
+        server.install(log)
+    build_once("packages", "patroni", _KEY, _install_patroni, log)
+
+
+def _install_patroni(folder: Path) -> None:
+    pip = [sys.executable, "-m", "pip", "--python", str(PYTHON), "install", "--no-compile"]
+    run([*pip, "--target", str(folder / _SITE_PACKAGES), *_REQUIREMENTS], what="install Patroni")
+    (folder / "etc").mkdir()
+    for name, text in _TEXTS.items():
+        (folder / name).write_text(text)
+
+
+def _list_files(folder: Path, target: str, *patterns: str) -> Files:
+    return {
+        str(target / path.relative_to(folder)).lstrip("/"): str(path.readlink()) if path.is_symlink() else path
+        for pattern in patterns
+        for path in folder.glob(pattern)
+        if path.is_file()
+    }
+
+
+@cache
+def _spilo() -> Files:
+    glibc = next(Path(path).parent for name, path in libraries(PYTHON.resolve()).items() if name.endswith("/libc.so.6"))
+    files = busybox() | python() | {"bin/bash": BASH, "usr/bin/psql": f"{_SERVERS[-1].prefix}/bin/psql"}
+    files |= with_libraries([Path("/usr/bin/curl"), Path("/usr/sbin/pgbouncer"), *(glibc / name for name in _GLIBC)])
+    files |= _list_files(_LOCALE, str(_LOCALE), "**/*") | _list_files(
+        build_path("packages", "patroni", _KEY), "", "**/*"
+    )
+    files |= {f"usr/local/bin/{name}": f"/{_SITE_PACKAGES}/bin/{name}" for name in ("patroni", "patronictl")}
+    shared = ("*", "extension/*", "timezonesets/*", "tsearch_data/*", "zoneinfo/**/*")
+    for server in _SERVERS:
+        patterns = ("bin/*", "lib/*.so*", *(f"share/{pattern}" for pattern in shared))
+        files |= _list_files(server.programs.parent, server.prefix, *patterns)
+    return files
+
+
+def _haproxy() -> Files:
+    program = Path("/usr/sbin/haproxy")
+    return busybox() | libraries(program) | {"usr/local/bin/haproxy": program}
+
+
+IMAGES = (Image("zalando/spilo-18:4.1-p2", _spilo), Image("library/haproxy:3.2-alpine", _haproxy))

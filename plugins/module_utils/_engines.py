@@ -1,0 +1,79 @@
+# Private to this collection.
+"""The list of database engines, and which of them a Cluster has. No other general code imports an engine."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from typing import Any
+
+from ._etcd.engine import Etcd
+from ._kube.client import Client
+from ._kube.errors import ModuleError
+from ._kubeblocks.clusters import Databases, cluster_path, list_clusters, split_databases
+from ._kubeblocks.rules.cluster_object import parse_database
+from ._kubeblocks.rules.database import Database
+from ._kubeblocks.rules.engine import Engine
+from ._module import Module
+from ._postgresql.engine import PostgreSQL
+
+ENGINES: list[Engine] = [Etcd(), PostgreSQL()]
+
+
+def find_engine(definition: str) -> Engine | None:
+    """``definition``: name of a ComponentDefinition."""
+    return next((engine for engine in ENGINES if definition.startswith(engine.definition)), None)
+
+
+def get_engine(definition: str) -> Engine:
+    """The same, but raises ModuleError if there is none."""
+    engine = find_engine(definition)
+    if engine is None:
+        known = " or ".join(each.definition for each in ENGINES)
+        raise ModuleError(
+            f"cannot work on a database with ComponentDefinition {definition}: it is not supported. Name a database "
+            f"whose definition begins with {known}."
+        )
+    return engine
+
+
+def list_databases(client: Client) -> Databases:
+    """All Clusters of the control plane."""
+    return split_databases(list_clusters(client), tuple(engine.definition for engine in ENGINES))
+
+
+def guess_databases(params: Mapping[str, Any]) -> dict[Engine, Database]:
+    """What the options ``namespace``, ``name`` and ``component`` would mean for each engine. With these, data planes
+    can be queried without waiting for a control plane that may be dead."""
+    names = (params["namespace"], params["name"])
+    return {each: Database(*names, params["component"] or each.name, definition=each.definition) for each in ENGINES}
+
+
+def choose_database(cluster: Mapping[str, Any] | None, params: Mapping[str, Any]) -> Database:
+    """What they mean in this Cluster. If there is none, or it has no such component, the database has no members."""
+    guesses = guess_databases(params)
+    for engine, guess in guesses.items():
+        if cluster and any(each["name"] == guess.component for each in cluster["spec"].get("componentSpecs") or []):
+            database = parse_database(cluster, guess.component)
+            # A copy of an addon can have any name. Then the name of the component says what it is.
+            is_renamed = engine.is_addon and guess.component == engine.name and find_engine(database.definition) is None
+            return replace(database, definition=guess.definition) if is_renamed or not database.definition else database
+    return guesses[ENGINES[0]]
+
+
+def read_database(client: Client, params: Mapping[str, Any]) -> Database:
+    """The same from the control plane. Raises ModuleError if it has no members."""
+    cluster = client.get(cluster_path(params["namespace"], params["name"]))
+    database = choose_database(cluster, params)
+    if database.replicas and database.placement:
+        return database
+    name = f"{params['namespace']}/{params['name']}"
+    reason = f"it has no component {database.component} with a placement" if cluster else "it does not exist"
+    raise ModuleError(f"{client.context}: cannot find the members of Cluster {name}: {reason}. Check its name.")
+
+
+def prepare_return(
+    module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str] = ()
+) -> list[str]:
+    """``Engine.prepare_return`` of all engines."""
+    return [member for engine in ENGINES for member in engine.prepare_return(module, control, clients, returning)]

@@ -1,0 +1,138 @@
+# Private to this collection.
+"""Creates or updates the Cluster of an etcd, and its configuration."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Mapping
+from typing import Any
+
+from .._contexts import Contexts
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.exposure import LOAD_BALANCER, check_load_balancers
+from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
+from .._kubeblocks.cluster_copies import require_unused_name
+from .._kubeblocks.definitions import require_version, wait_for_definition
+from .._kubeblocks.rules.cluster_object import parse_database, parse_size
+from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
+from .._kubeblocks.rules.former_members import NAME_ACCEPTED_ANNOTATION, NAME_TAKEN
+from .._kubeblocks.rules.placement import check_placement_names
+from .._module import Module
+from .rules.cluster_changes import require_safe_change
+from .rules.cluster_object import get_storage, keep_other_settings, make_cluster
+from .rules.configuration import make_config_map, make_reference
+from .rules.placement import check_replicas
+from .update import get_component
+
+
+def apply_cluster(module: Module) -> dict[str, Any]:
+    """Create or update the Cluster, when its ComponentDefinition is available."""
+    params, client = module.params, module.client()
+    observed = client.get(object_path(make_cluster(params)))
+    data_planes = Contexts(params).data
+    desired = make_cluster({**params, "placement": _choose_placement(params, data_planes, observed)})
+    _require_safe_exposure(params)
+    require_safe_change(client.context, observed, desired)
+    if observed is None and data_planes:
+        placement = _choose_placement(params, data_planes, None)
+        findings = check_placement_names(placement, data_planes) + check_replicas(params["replicas"])
+        if findings:
+            raise ModuleError("\n".join(str(finding) for finding in findings))
+        require_unused_name(params, client, desired)
+    _keep_resolved_definition(observed, desired)
+    if observed is None:
+        desired["spec"]["componentSpecs"][0]["configs"] = [make_reference(params["name"])]
+    keep_other_settings(observed, desired)
+    if observed and data_planes:
+        _require_growing_volumes(params, observed)
+    if observed is None and NAME_TAKEN in params["accept"]:
+        desired["metadata"]["annotations"][NAME_ACCEPTED_ANNOTATION] = "true"
+    changes, settings = (
+        plan_changes([observed], [desired]),
+        _plan_configuration(client, params, observed, desired),
+    )
+    result = summarize_steps([*changes, *settings]) | {
+        "cluster": {"namespace": params["namespace"], "name": params["name"]}
+    }
+    if module.check_mode:
+        return result
+    if changes:
+        wait_for_definition(module, client, params["definition"], params["wait_timeout"])
+        if params["version"]:
+            require_version(client, params["definition"], params["version"])
+    # The Cluster is written last. If the run is killed before that, the next one creates a new token, and the operator
+    # never reads an old one.
+    for change in [*settings, *changes]:
+        client.apply(object_path(change.desired), change.desired)
+    return result
+
+
+def _require_growing_volumes(params: Mapping[str, Any], observed: Mapping[str, Any]) -> None:
+    """If the operator cannot enlarge a volume, it tries again for ever, and does nothing else for this database."""
+    database, size, fixed = parse_database(observed, "etcd"), parse_size(params["storage"]), []
+    templates = get_component(observed)[1].get("volumeClaimTemplates") or []
+    for pod in database.pods if any(parse_size(get_storage(each["spec"])) < size for each in templates) else ():
+        client = Contexts(params).client(database.get_context(pod))
+        claim = client.get(f"{collection_path('v1', 'PersistentVolumeClaim', database.namespace)}/data-{pod}")
+        classes = client.list("/apis/storage.k8s.io/v1/storageclasses")
+        growing = [each["metadata"]["name"] for each in classes if each.get("allowVolumeExpansion")]
+        if (
+            claim
+            and parse_size(get_storage(claim["spec"])) < size
+            and claim["spec"].get("storageClassName") not in growing
+        ):
+            fixed.append(pod)
+    if fixed:
+        raise ModuleError(
+            f"{database.key}: cannot enlarge its volumes to {params['storage']}: their StorageClass does not allow "
+            f"that. Replace them, then run again: repair -e repair_new_volumes={','.join(fixed)}"
+        )
+
+
+def _plan_configuration(
+    client: Client, params: Mapping[str, Any], observed: Mapping[str, Any] | None, desired: Mapping[str, Any]
+) -> list[Change]:
+    """Creates etcd's own configuration. If a deleted Cluster of the same name left one, it is replaced, because with
+    its token the members of both would join the same etcd."""
+    metadata = desired["metadata"]
+    config_maps = [each.get("configMap") for each in get_component(desired)[1].get("configs", [])]
+    if make_reference(metadata["name"])["configMap"] not in config_maps:
+        return []
+    token = f"{metadata['name']}-{secrets.token_hex(8)}"
+    body = make_config_map(metadata["namespace"], metadata["name"], token, params["storage"])
+    existing = client.get(object_path(body))
+    return [Change(existing, body)] if observed is None or existing is None else []
+
+
+def _choose_placement(
+    params: Mapping[str, Any], data_planes: list[str], observed: Mapping[str, Any] | None
+) -> list[str]:
+    """The requested placement. Otherwise the Cluster's current one, so that a new data plane moves no member. Otherwise
+    all data planes."""
+    existing = (observed or {}).get("metadata", {}).get("annotations", {}).get(PLACEMENT_ANNOTATION, "")
+    requested: list[str] = params["placement"] or [context for context in existing.split(",") if context]
+    if not requested and not data_planes:
+        raise ModuleError(
+            f"cannot create Cluster {params['namespace']}/{params['name']}: it has no placement, and KubeBlocks "
+            "would choose a random one. Set placement or contexts."
+        )
+    return requested or data_planes
+
+
+def _require_safe_exposure(params: Mapping[str, Any]) -> None:
+    if params["peer_exposure"] != LOAD_BALANCER:
+        return
+    settings = (params["peer_clouds"], params["peer_scope"], params["peer_annotations"] or {})
+    findings = check_load_balancers(f"Cluster {params['namespace']}/{params['name']}", *settings, params["accept"])
+    if findings:
+        raise ModuleError("\n".join(str(finding) for finding in findings))
+
+
+def _keep_resolved_definition(observed: Mapping[str, Any] | None, desired: dict[str, Any]) -> None:
+    """The operator replaces the given prefix by the full name of the ComponentDefinition."""
+    component = desired["spec"]["componentSpecs"][0]
+    for existing in (observed or {}).get("spec", {}).get("componentSpecs", []):
+        resolved = existing.get("componentDef", "")
+        if existing["name"] == component["name"] and resolved.startswith(component["componentDef"]):
+            component["componentDef"] = resolved

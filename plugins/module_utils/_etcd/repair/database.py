@@ -1,0 +1,170 @@
+# Private to this collection.
+"""Repairs an etcd: its missing objects, its members and its space."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from ..._contexts import Contexts
+from ..._kube.client import Client
+from ..._kube.cluster_info import read_cluster_uid
+from ..._kube.errors import ApiError, ModuleError
+from ..._kubeblocks.clusters import cluster_path
+from ..._kubeblocks.context_record import read_record
+from ..._kubeblocks.credentials import read_credentials
+from ..._kubeblocks.marks import read_unavailable_contexts
+from ..._kubeblocks.missing_objects import create_missing_objects, describe_copy, find_missing_objects
+from ..._kubeblocks.restores import (
+    Restore,
+    get_finished,
+    is_interrupted,
+    make_interruption_error,
+    read_restore,
+    read_restores,
+    write_restore,
+)
+from ..._kubeblocks.rules.database import Database
+from ..._module import Module
+from ..._run_lock import hold_lock
+from .given_up import set_old_data_aside
+from .observe import Observation, Observer
+from .repair import Repair, await_quorum
+from .rules.report import describe_step, find_open_problems, format_members, format_steps, list_marked
+from .rules.state import EtcdFacts
+from .rules.steps import Step, plan_steps
+from .space import free_space
+from .volumes import describe_volume, plan_volumes, replace_volume, require_unneeded_volume
+
+_MAKE_ROOM = "compact the history, defragment each member, and clear the alarm"
+
+
+def repair_database(module: Module, database: Database) -> dict[str, Any]:
+    """Repair all members that can be repaired. Raises ModuleError with the others."""
+    params, client = module.params, module.client()
+    observer = _make_observer(client, params, database)
+    aside = _set_old_data_aside(module, client, observer)
+    observation = await_quorum(module, observer)
+    steps, facts = plan_steps(observation.facts)
+    missing = find_missing_objects(module, client, observer.available_clients, observer.database)
+    copies = [describe_copy(context, body) for context, body in missing]
+    volumes = plan_volumes(module, client, observer, observation)
+    for pod in list(volumes)[:1]:
+        require_unneeded_volume(observer, observation.facts, pod)
+    copies += [describe_volume(pod, size) for pod, size in volumes.items()]
+    done = copies + [describe_step(step) for step in steps]
+    done += [_MAKE_ROOM] if observation.is_full or params["compact"] else []
+    result = _show_plan(module, observation, steps, copies)
+    if not module.check_mode and (done or find_open_problems(facts)):
+        try:
+            with hold_lock(module, client, params["operator_namespace"], [params["operator_release"]]):
+                done, facts = _repair(module, client, observer, observation)
+        finally:
+            _set_old_data_aside(module, client, observer)  # again, to forget those that were repaired
+    if params["cluster_id"] and not module.check_mode:
+        with hold_lock(module, client, params["operator_namespace"], []):
+            _settle_restore(client, params, observer, facts)
+    result |= {"changed": bool(aside + done), "steps": aside + done}
+    problems = find_open_problems(facts)
+    if problems and not (module.check_mode and copies):  # a member may only wait for these objects
+        lines = "\n".join(f"  {line}" for line in problems)
+        raise ModuleError(f"{observer.database.key}: these members cannot be repaired now:\n{lines}", **result)
+    return result
+
+
+def _make_observer(client: Client, params: Mapping[str, Any], database: Database) -> Observer:
+    clients = Contexts(params).clients()
+    cluster = client.get(cluster_path(database.namespace, database.name), missing_ok=False)
+    restore = read_restore(client, params["operator_namespace"], database.key, cluster["metadata"]["uid"])
+    if restore and is_interrupted(restore) and not params["cluster_id"]:
+        raise make_interruption_error(database.key, restore)
+    finished = get_finished(restore)
+    _require_recorded(client, clients, params)
+    marked = read_unavailable_contexts(client, params["operator_namespace"])
+    return Observer(
+        clients,
+        database,
+        [context for context in marked if context not in params["marked"]],
+        read_credentials(params["credentials_secret"]),
+        _read_chosen_id(params) or (finished["new_id"] if finished else ""),
+        unmanaged=marked,
+        keeps_data=finished is not None or is_interrupted(restore),
+    )
+
+
+def _read_chosen_id(params: Mapping[str, Any]) -> str:
+    """The cluster ID that a person has chosen, as etcd returns it. Empty if there is none."""
+    try:
+        return str(int(params["cluster_id"], 16)) if params["cluster_id"] else ""
+    except ValueError as problem:
+        raise ModuleError(f"cluster_id: {params['cluster_id']!r} is not a hexadecimal number.") from problem
+
+
+def _set_old_data_aside(module: Module, client: Client, observer: Observer) -> list[str]:
+    """Members that were given up in a restore, and returned, must not go on with their old data. Returns what was
+    done."""
+    params = module.params
+    if not observer.keeps_data or params["cluster_id"]:
+        return []
+    members = set_old_data_aside(module, client, observer.clients)
+    return [f"{member}: start it without its old data, which is kept in its volume" for member in members]
+
+
+def _settle_restore(client: Client, params: Mapping[str, Any], observer: Observer, facts: EtcdFacts) -> None:
+    """A person has chosen an etcd, perhaps another one than the last restore. Members that are not there yet may return
+    with other data."""
+    namespace, key = params["operator_namespace"], observer.database.key
+    restore = read_restores(client, namespace).get(key)
+    if restore:
+        missing = {member.pod: member.context for member in facts.members if not member.is_healthy}
+        settled: Restore = {**restore, "finished": True, "given_up": missing, "new_id": observer.cluster_id}
+        write_restore(client, namespace, key, {**settled, "emptied": []} if missing else None)
+
+
+def _require_recorded(client: Client, clients: Mapping[str, Client], params: Mapping[str, Any]) -> None:
+    """Raises ModuleError if a marked context that is to be repaired is not the recorded cluster. The function
+    verify_identity does not check marked contexts, because usually nothing is written to them."""
+    record = read_record(client, params["operator_namespace"]) or {}
+    for context in params["marked"]:
+        recorded = record.get(context, {}).get("uid")
+        if context not in clients or not recorded or read_cluster_uid(clients[context]) != recorded:
+            raise ModuleError(
+                f"{context}: cannot repair members there: it is not the cluster that was recorded under this name. "
+                "Correct the context in the kubeconfig, or the name in repair_marked."
+            )
+
+
+def _repair(module: Module, control: Client, observer: Observer, planned: Observation) -> tuple[list[str], EtcdFacts]:
+    """What was done, and the state after it. Everything is observed again, because another run may have ended since."""
+    created = create_missing_objects(module, control, observer.available_clients, observer.database)
+    volumes = plan_volumes(module, control, observer, planned)
+    for pod, size in volumes.items():
+        replace_volume(module, control, observer, pod, size)
+        joining = Repair(module, observer, planned, await_quorum(module, observer), module.params["wait_timeout"])
+        created += [describe_volume(pod, size), *joining.run()]
+    repair = Repair(module, observer, planned, await_quorum(module, observer), module.params["wait_timeout"])
+    try:
+        done = created + repair.run()
+    except (ApiError, ModuleError):
+        if repair.observation.is_full:  # allow writes again, and report the first error
+            with suppress(ApiError, ModuleError):
+                free_space(module, repair.observation)
+        raise
+    if repair.observation.is_full or module.params["compact"]:
+        done += free_space(module, repair.observation)
+    return done, repair.observation.facts
+
+
+def _show_plan(
+    module: Module, observation: Observation, steps: Sequence[Step], copies: Sequence[str]
+) -> dict[str, Any]:
+    members, plan = format_members(observation.facts), [*copies, *format_steps(steps)]
+    if observation.is_full:
+        members.append("The database has reached its quota, and refuses writes")
+    module.display(*members, *plan)
+    return {
+        "left_out": list_marked(observation.facts),
+        "table": members + plan,
+        "diff": {"before": "\n".join(members), "after": "\n".join(plan)},
+    }

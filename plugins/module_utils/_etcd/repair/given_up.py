@@ -1,0 +1,287 @@
+# Private to this collection.
+"""Members that were given up, and return with old data.
+
+They may still be a majority of their old etcd. Then they would elect a leader, and answer clients. So they are started
+without data, until the playbook repair adds them to the new etcd.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import nullcontext
+from dataclasses import dataclass
+
+from ..._kube.client import Client
+from ..._kube.cluster_info import read_cluster_uid
+from ..._kube.errors import ApiError, ModuleError
+from ..._kube.parallel import query_all
+from ..._kube.wait import wait_until
+from ..._kubeblocks.clusters import list_clusters, split_databases
+from ..._kubeblocks.context_record import read_record
+from ..._kubeblocks.marks import read_unavailable_contexts
+from ..._kubeblocks.restores import (
+    Restore,
+    Restores,
+    get_finished,
+    is_interrupted,
+    make_interruption_error,
+    read_restores,
+    write_restore,
+)
+from ..._kubeblocks.rules.database import Database, get_pod_of_claim
+from ..._kubeblocks.rules.members import has_ended
+from ..._module import Module
+from ..._run_lock import hold_lock
+from ..etcdctl import AGENT_CONTAINER, ETCD_CONTAINER, SHORT_GRACE, MemberPod, choose_container
+from ..rules.cluster_object import ETCD
+from .disks import prevent_start, read_disks, set_aside
+from .open_log import read_open_log
+from .rules.disk import Disk
+from .rules.given_up import EMPTY, OLD, REPAIRED, UNCLEAR, Traces, find_state
+
+_SECONDS, _DISK_SECONDS, _END_SECONDS = 90.0, 15.0, 10.0
+
+
+@dataclass(frozen=True)
+class _Member:
+    """A member of a restored database. ``database``: its key in the record."""
+
+    database: str
+    namespace: str
+    pod: str
+    context: str
+
+    def __str__(self) -> str:
+        return f"{self.context} {self.namespace}/{self.pod}"
+
+
+@dataclass(frozen=True)
+class _Found:
+    """What exists of a member. ``pod`` and ``disk``: None if they do not exist, or cannot be read."""
+
+    traces: Traces
+    pod: MemberPod | None = None
+    disk: Disk | None = None
+
+
+def set_old_data_aside(
+    module: Module,
+    control_plane: Client,
+    clients: Mapping[str, Client],
+    *,
+    returning: Collection[str] = (),
+) -> list[str]:
+    """Returns "context namespace/pod" of each member whose data was set aside, or would be in check mode. Their data is
+    kept. Holds the Lease if a database was restored.
+
+    ``returning``: contexts whose marks are about to be removed. Raises ModuleError if a member there may still start
+    with old data. Clusters that do not respond are skipped.
+    """
+    namespace = module.params["operator_namespace"]
+    if not read_restores(control_plane, namespace):
+        return []
+    with nullcontext() if module.check_mode else hold_lock(module, control_plane, namespace, []):
+        return _set_aside_all(module, control_plane, clients, returning)
+
+
+def _set_aside_all(
+    module: Module, control_plane: Client, clients: Mapping[str, Client], returning: Collection[str]
+) -> list[str]:
+    namespace = module.params["operator_namespace"]
+    databases, records, former = _read_present(control_plane, namespace)
+    for key in [] if module.check_mode else former:
+        write_restore(control_plane, namespace, key, None)
+    restores = {key: finished for key, restore in records.items() if (finished := get_finished(restore))}
+    if not restores:
+        return []
+    recorded = {context: entry["uid"] for context, entry in (read_record(control_plane, namespace) or {}).items()}
+    found = _find_members([database for database in databases if database.key in restores], clients, recorded)
+    states = _find_states(found, restores, read_unavailable_contexts(control_plane, namespace))
+    old = [member for member, state in states.items() if state == OLD]
+    if not module.check_mode:
+        _started, failed = query_all(old, lambda member: _start_without_data(found[member]), _SECONDS)
+        states |= dict.fromkeys(failed, UNCLEAR)
+        _update_record(control_plane, namespace, states)
+    _report(module, found, states, returning)
+    return [str(member) for member, state in states.items() if state == OLD]
+
+
+def _read_present(control_plane: Client, namespace: str) -> tuple[Sequence[Database], Restores, list[str]]:
+    """All etcds, the records of those that were restored, and the keys of former records: if a Cluster was deleted, or
+    created again, its old Pods are orphans."""
+    restores = read_restores(control_plane, namespace)
+    if not restores:
+        return (), {}, []
+    databases = split_databases(list_clusters(control_plane), (ETCD,))
+    uids = {
+        database.key: (databases.clusters or {})[f"{database.namespace}/{database.name}"]["metadata"]["uid"]
+        for database in databases.supported
+    }
+    former = [key for key, restore in restores.items() if restore["uid"] != uids.get(key)]
+    present = {key: restore for key, restore in restores.items() if key not in former}
+    return databases.supported, present, former
+
+
+def _find_members(
+    databases: Sequence[Database], clients: Mapping[str, Client], recorded: Mapping[str, str]
+) -> dict[_Member, _Found]:
+    """All members of these databases in the clusters that respond. ``recorded``: context → UID of its cluster."""
+    members = [
+        _Member(database.key, database.namespace, pod, database.get_context(pod))
+        for database in databases
+        for pod in database.pods
+        if database.get_context(pod) in clients
+    ]
+
+    def find(member: _Member) -> _Found:
+        client = clients[member.context]
+        if read_cluster_uid(client) != recorded.get(member.context):  # raises ApiError if it does not respond
+            return _Found(Traces(has_pod=False, has_volume=False))
+        try:
+            return _find_member(client, member)
+        except (ApiError, ModuleError):
+            return _Found(Traces(has_pod=True))
+
+    return query_all(members, find, _SECONDS)[0]
+
+
+def _find_member(client: Client, member: _Member) -> _Found:
+    """etcd writes the ID of its cluster into its log, so it is known even if etcd does not run. Raises ApiError."""
+    body = client.get(f"/api/v1/namespaces/{member.namespace}/pods/{member.pod}")
+    if body is None or has_ended(body):
+        return _Found(Traces(has_pod=False, has_volume=_has_volume(client, member)))
+    pod, disks = MemberPod(client, member.namespace, member.pod, choose_container(body, AGENT_CONTAINER)), {}
+
+    def find_missing() -> list[str]:
+        disks.update(read_disks({member.pod: pod})[0])
+        return [] if disks else ["the addon is just writing its configuration"]
+
+    if not pod.container or wait_until(find_missing, _DISK_SECONDS, pause=0.5):
+        return _Found(Traces(has_pod=True), pod)
+    disk = disks[member.pod]
+    # etcd goes on when its data is renamed, until it is restarted.
+    data = disk.cluster_id or _read_running_id(pod)
+    return _Found(Traces(has_pod=True, data=data), pod, disk)
+
+
+def _has_volume(client: Client, member: _Member) -> bool:
+    """Whether there is a volume for this Pod."""
+    claims = client.list(f"/api/v1/namespaces/{member.namespace}/persistentvolumeclaims", metadata_only=True)
+    return any(get_pod_of_claim(claim["metadata"]) == member.pod for claim in claims)
+
+
+def _read_running_id(pod: MemberPod) -> str:
+    """The cluster ID of the data that a running etcd uses. Empty if none runs. Raises ApiError if that is not clear."""
+    path = f"/api/v1/namespaces/{pod.namespace}/pods/{pod.name}"
+    end = time.monotonic() + _END_SECONDS
+    while True:
+        body = pod.client.get(path)
+        if body is None or choose_container(body) != ETCD_CONTAINER:
+            return ""
+        try:
+            log = read_open_log(pod)
+        except ApiError:
+            if time.monotonic() > end:
+                raise
+            # Without data, etcd ends soon after each start. The status of its Pod shows that a little later.
+            time.sleep(0.5)
+        else:
+            return log.cluster_id if log else ""
+
+
+def _find_states(
+    found: Mapping[_Member, _Found], restores: Mapping[str, Restore], marked: Collection[str]
+) -> dict[_Member, str]:
+    """The states of the members that were given up."""
+    new_ids = {key: restore["new_id"] for key, restore in restores.items()}
+    going_on = {member.database for member, each in found.items() if each.traces.data == new_ids[member.database]}
+    return {
+        member: find_state(
+            each.traces,
+            new_ids[member.database],
+            is_marked=member.context in marked,
+            goes_on=member.database in going_on,
+        )
+        for member, each in found.items()
+        if member.pod in restores[member.database]["given_up"]
+    }
+
+
+def _start_without_data(found: _Found) -> None:
+    """The member then waits until it is added to an etcd. Raises ApiError."""
+    if found.pod and found.disk:
+        set_aside(found.pod, found.disk)
+        prevent_start(found.pod, found.disk)  # or it could join other members with old data
+        found.pod.restart_etcd(SHORT_GRACE)
+
+
+def _update_record(control_plane: Client, namespace: str, states: Mapping[_Member, str]) -> None:
+    """Record which members cannot use their old data any more, and forget those that belong to the new etcd."""
+    for database in {member.database for member in states}:
+        restore = read_restores(control_plane, namespace)[database]
+        finished = get_finished(restore)
+        if finished is None:
+            continue
+        own = {member.pod: state for member, state in states.items() if member.database == database}
+        given_up = {pod: context for pod, context in finished["given_up"].items() if own.get(pod) != REPAIRED}
+        emptied = {*finished.get("emptied", []), *(pod for pod, state in own.items() if state in (OLD, EMPTY))}
+        after: Restore = {**finished, "given_up": given_up, "emptied": sorted(emptied & given_up.keys())}
+        if after != {"emptied": [], **finished}:
+            write_restore(
+                control_plane, namespace, database, after if restore["finished"] else {**restore, "before": after}
+            )
+
+
+def _report(
+    module: Module, found: Mapping[_Member, _Found], states: Mapping[_Member, str], returning: Collection[str]
+) -> None:
+    """Raises ModuleError if a member in a returning context may have old data."""
+    verb = "would start" if module.check_mode else "started"
+    for member, state in states.items():
+        if state == OLD:
+            module.display(
+                f"{verb} {member} without its old data, which is kept in its volume. Run repair to add it again"
+            )
+    unclear = [member for member, state in states.items() if state == UNCLEAR]
+    if not unclear:
+        return
+    message = (
+        f"{', '.join(map(str, unclear))}: cannot check whether they have old data, because their Pods do not run yet, "
+        "or no member with the new data responds. They were given up, so they must not answer clients. Run again later."
+    )
+    for old_id in sorted({data for member in unclear if (data := found[member].traces.data)}):
+        message += (
+            " If the members with the new data are lost for good, run repair with repair_cluster_id set to "
+            f"{int(old_id):x}."
+        )
+    if any(member.context in returning for member in unclear):
+        raise ModuleError(message)
+    module.warn(message)
+
+
+def require_finished_restores(
+    module: Module, control_plane: Client, clients: Mapping[str, Client], *, have_returned: bool = False
+) -> None:
+    """Raises ModuleError if a restore was interrupted, and its source already uses the restored data: with lost members
+    that are connected again, both etcds would accept writes. Otherwise they may still end the restore.
+
+    ``have_returned``: the lost members vote again. Then the next run of restore removes what is left of it.
+    """
+    databases, restores, _former = _read_present(control_plane, module.params["operator_namespace"])
+    for database in databases:
+        restore = restores.get(database.key)
+        if restore is None or not is_interrupted(restore):
+            continue
+        context = database.get_context(restore["source"])
+        if have_returned or (context in clients and _uses_new_data(clients[context], database, restore)):
+            raise make_interruption_error(database.key, restore)
+
+
+def _uses_new_data(client: Client, database: Database, restore: Restore) -> bool:
+    source = _Member(database.key, database.namespace, restore["source"], client.context)
+    try:
+        running_id = _read_running_id(MemberPod(client, source.namespace, source.pod))
+        return (running_id or _find_member(client, source).traces.data) not in ("", None, restore["cluster_id"])
+    except (ApiError, ModuleError):
+        return False

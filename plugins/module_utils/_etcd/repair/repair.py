@@ -1,0 +1,185 @@
+# Private to this collection.
+"""Repairs the members of an etcd one step at a time. After each step everything is observed again."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass
+
+from ..._kube.errors import ApiError, ModuleError
+from ..._kube.wait import wait_until
+from ..._module import Module
+from ..etcdctl import ETCD_CONTAINER, SHORT_GRACE, MemberPod
+from ..rules.etcdctl import is_user_missing, suggest_cure
+from .disks import describe_kept_data, empty_disk, prevent_empty_start, prevent_start, skip_restart_pause, start_member
+from .observe import Observation, Observer, get_agent_pods, has_lost_data
+from .rules.report import describe_step, find_open_problems, list_states
+from .rules.steps import ADD, DISARM, EMPTY, PROMOTE, PROTECT, REMOVE, START, Step, find_next_step, plan_steps
+
+_ELECTION = "the members elect a leader"
+_SETTLE_SECONDS = 60.0  # for members that are just starting
+_CONFIRM_SECONDS = 10.0
+_ADD_SECONDS = 60.0  # if etcd still refuses a new member then, another one has to return first
+_FORBIDDEN = (401, 403)
+
+
+def await_quorum(module: Module, observer: Observer) -> Observation:
+    """Observe until there is a quorum. Raises ModuleError if there is none, because nothing can be repaired then."""
+    observations = [observer.observe()]
+
+    def find_missing() -> list[str]:
+        if not observations[-1].survivor:
+            observations.append(observer.observe())
+        return [] if observations[-1].survivor else [_ELECTION]
+
+    name = observer.database.key
+    if not wait_until(find_missing, _SETTLE_SECONDS, module.display, subject=name, pause=2.0):
+        return observations[-1]
+    statuses = observations[-1].statuses
+    lines = "\n".join(
+        f"  {member.pod} ({member.context}): "
+        + (member.obstacle or ("responds" if member.pod in statuses else "does not respond"))
+        for member in observations[-1].facts.members
+    )
+    others = {int(status.cluster_id) for status in statuses.values() if status.has_caught_up}
+    advice = "".join(
+        f" Or, if the last restore was wrong, run repair with repair_cluster_id: {cluster_id:x}, which accepts writes."
+        for cluster_id in others
+    )
+    raise ModuleError(
+        f"{name}: it has no quorum, so nothing was changed. Repair the clusters and Pods first. If most members are "
+        f"lost for good, use the playbook restore.{advice}\n{lines}"
+    )
+
+
+@dataclass
+class Repair:
+    """``planned``: an earlier observation. ``timeout``: seconds for each step."""
+
+    module: Module
+    observer: Observer
+    planned: Observation
+    observation: Observation
+    timeout: float
+
+    def run(self) -> list[str]:
+        """Do what can be done, and return it in words. Raises ModuleError if a step is not completed in time."""
+        done = {}  # a step can be repeated, for example after an election
+        while step := self._await_step():
+            if step.action == REMOVE and not self._is_confirmed(step):
+                continue
+            self._complete(step)
+            done[describe_step(step)] = step
+        return list(done)
+
+    def _await_step(self) -> Step | None:
+        """The next step. None if all members vote, or if nothing can be done for a while."""
+
+        def find_missing() -> list[str]:
+            facts = self.observation.facts
+            if find_next_step(facts):
+                return []
+            if facts.listed and not find_open_problems(facts):
+                return []
+            self.observation = self.observer.observe()
+            return list_states(facts) if facts.listed else [_ELECTION]
+
+        wait_until(find_missing, _SETTLE_SECONDS, self.module.display, subject=self.observer.database.key)
+        return find_next_step(self.observation.facts)
+
+    def _is_confirmed(self, step: Step) -> bool:
+        """Whether a member has lost its data. One that is just being created has an empty disk too. So if it is not
+        certain, the step must have been necessary some seconds ago as well, or still be some seconds later."""
+        if has_lost_data(self.observation, step.pod, step.member_id):
+            return True
+        if step not in plan_steps(self.planned.facts)[0]:
+            self.planned = self.observation
+        confirmed_at = self.planned.began + _CONFIRM_SECONDS
+        if self.observation.began >= confirmed_at:
+            return True
+        time.sleep(max(0.0, confirmed_at - time.monotonic()))
+        self.observation = self.observer.observe()
+        return find_next_step(self.observation.facts) == step
+
+    def _complete(self, step: Step) -> None:
+        def find_missing() -> list[str]:
+            reason = self._apply(step) if self.observation.survivor else self._explain_missing_quorum()
+            self.observation = self.observer.observe()
+            is_done = self.observation.survivor and find_next_step(self.observation.facts) != step
+            return [] if is_done else [reason or "not yet"]
+
+        subject = f"{self.observer.database.key} {describe_step(step)}"
+        self.module.display(subject)
+        timeout = min(self.timeout, _ADD_SECONDS) if step.action == ADD else self.timeout
+        missing = wait_until(find_missing, timeout, self.module.display, subject=subject)
+        if missing:
+            advice = self._give_up(step, missing[0])
+            raise ModuleError(f"{subject}: not completed within {timeout:g} s: {missing[0]}. {advice}")
+
+    def _explain_missing_quorum(self) -> str:
+        return _ELECTION if self.observation.pods.reachable else "no cluster with members responds to this host"
+
+    def _give_up(self, step: Step, reason: str) -> str:
+        """What to do about a step that was not completed. D6.4: a learner that does not catch up is removed, because it
+        can have data with which it never will."""
+        if step.action != PROMOTE or not self.observation.survivor:
+            return suggest_cure(reason) or "Check the log of its Pod, then run again. The run continues from here."
+        self._change(REMOVE, step)
+        return (
+            "It was removed from the member list again. Check the network between the members, or set "
+            "repair_wait_timeout to a longer time, then run again."
+        )
+
+    def _apply(self, step: Step) -> str:
+        """Do one step. Returns why it is not possible yet, empty if it was done. Raises ApiError without permission."""
+        if step.action == PROMOTE and self.observation.pods.reachable[step.pod].container != ETCD_CONTAINER:
+            # etcd would accept this. But it accepts no other new member while a voter does not run.
+            return "Kubernetes has not started it yet, which can take five minutes"
+        try:
+            self._change(step.action, step)
+        except ApiError as problem:
+            if problem.status in _FORBIDDEN or is_user_missing(problem.reason):
+                raise
+            return problem.reason
+        return ""
+
+    def _change(self, action: str, step: Step) -> None:
+        """Everything but the disks is changed through a healthy member. Raises ApiError."""
+        observation, member_id = self.observation, f"{int(step.member_id or 0):x}"
+        survivor, listed = observation.pods.reachable[observation.choose_survivor(step.pod)], observation.facts.listed
+        disk = observation.disks.get(step.pod)
+        if action in (REMOVE, ADD) and disk and not disk.member_id:
+            prevent_start(self._get_pod(step), disk)
+        if action == REMOVE:
+            survivor.etcdctl("member", "remove", member_id)
+        elif action == ADD:
+            (member,) = (each for each in observation.facts.members if each.pod == step.pod)
+            survivor.etcdctl("member", "add", step.pod, "--learner", f"--peer-urls={member.peer_url}")
+        elif action == PROMOTE:
+            survivor.etcdctl("member", "promote", member_id)
+        elif action == PROTECT:
+            prevent_empty_start(self._get_pod(step))
+        elif action == DISARM:
+            survivor.etcdctl("alarm", "disarm")
+        elif action == EMPTY:
+            pod, disk = self._get_pod(step), observation.disks[step.pod]
+            is_other = disk.cluster_id != observation.statuses[observation.survivor].cluster_id
+            kept = empty_disk(pod, disk, listed, is_kept=self.observer.keeps_data or is_other)
+            if kept:
+                self.module.display(describe_kept_data(pod, kept))
+            if not (self._replaces_pods and skip_restart_pause(pod, is_restarted=True)):
+                pod.restart_etcd(SHORT_GRACE)
+        elif action == START:
+            index = observation.statuses[observation.survivor].applied
+            start_member(self._get_pod(step), observation.disks[step.pod], listed, index)
+            if self._replaces_pods:
+                skip_restart_pause(self._get_pod(step))
+
+    @property
+    def _replaces_pods(self) -> bool:
+        """Whether the operator creates a deleted Pod again. While a context is marked, it may wait for the Pods there
+        first."""
+        return not self.observer.unmanaged
+
+    def _get_pod(self, step: Step) -> MemberPod:
+        return get_agent_pods(self.observation.pods)[step.pod]

@@ -1,0 +1,80 @@
+# Private to this collection.
+"""Shows what is wrong with the members of an etcd, what a repair does, and what it cannot do. Pure functions."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ...._kubeblocks.rules.leader import MARKED
+from ...._report import format_table
+from .state import CATCHING_UP, COPIED, FINE, UNAVAILABLE, UNRESPONSIVE, EtcdFacts, describe_member, is_promotion_safe
+from .steps import DESCRIPTIONS, Step
+
+_NEW_VOLUME = " If its volume is full, broken or on a lost node, run repair -e repair_new_volumes={pod}"
+_ADVICE = {
+    COPIED: "Two disks have the same data. Find out which is the copy, and delete its Pod and PersistentVolumeClaim",
+    UNAVAILABLE: "Repair its Pod or its cluster, or mark the cluster with failover. Then run again",
+    UNRESPONSIVE: "It may need more time. If it does not recover, check the log of its Pod, and the network",
+}
+
+
+def format_members(facts: EtcdFacts) -> list[str]:
+    """A table with a row for each member."""
+    rows = [("MEMBER", "CONTEXT", "STATE")]
+    for member in facts.members:
+        state = describe_member(facts, member)
+        rows.append((member.pod, member.context, f"{state}: {member.obstacle}" if member.obstacle else state))
+    return format_table(rows)
+
+
+def describe_step(step: Step) -> str:
+    return f"{step.pod}: {DESCRIPTIONS[step.action]}" if step.pod else DESCRIPTIONS[step.action]
+
+
+def format_steps(steps: Sequence[Step]) -> list[str]:
+    """A table with a row for each step. Empty without steps."""
+    if not steps:
+        return []
+    rows = [(str(number), step.pod or "all", DESCRIPTIONS[step.action]) for number, step in enumerate(steps, 1)]
+    return format_table([("STEP", "MEMBER", "ACTION"), *rows])
+
+
+def list_states(facts: EtcdFacts) -> list[str]:
+    """What is wrong with each member, in a few words."""
+    states = {member: describe_member(facts, member) for member in facts.members}
+    return [f"{member.pod}: {member.obstacle or state}" for member, state in states.items() if state != FINE]
+
+
+def find_open_problems(facts: EtcdFacts) -> list[str]:
+    """Why members do not vote, when there is no next step. A line each. Without those in marked contexts."""
+    lines = [
+        f"{member.pod} ({member.context}): {member.obstacle or state}. {_explain(facts, state)}."
+        + (_NEW_VOLUME.format(pod=member.pod) if state in (UNAVAILABLE, UNRESPONSIVE) else "")
+        for member in facts.members
+        if (state := describe_member(facts, member)) != FINE and member.obstacle != MARKED
+    ]
+    if facts.is_corrupt and facts.is_undecided:
+        lines.append(
+            "it is not known which members have the right data: no majority agrees, or not all could be compared. Run "
+            "again. If this remains, compare them (etcdctl endpoint hashkv), and restore a backup if necessary."
+        )
+    return lines
+
+
+def _explain(facts: EtcdFacts, state: str) -> str:
+    if state in _ADVICE:
+        return _ADVICE[state]
+    healthy, voters = facts.count_healthy(), len(facts.voters)
+    counts = f"only {healthy} of {voters} voters are healthy"
+    if marked := list_marked(facts):
+        counts += f" (without {', '.join(marked)}: if its cluster responds, name the cluster in repair_marked)"
+    if state == CATCHING_UP and not is_promotion_safe(facts):
+        return f"It cannot become a voter yet, because {counts}. Repair the others first, or wait until they return"
+    if any(facts.find_owner(entry) is None for entry in facts.learners):
+        return "etcd has another learner, and allows only one. If nobody needs it, remove it (etcdctl member remove)"
+    return f"It cannot be replaced now, because {counts}, and the others need a quorum of their own"
+
+
+def list_marked(facts: EtcdFacts) -> list[str]:
+    """The members in marked contexts, which are left out."""
+    return [member.pod for member in facts.members if member.obstacle == MARKED]

@@ -1,0 +1,218 @@
+# Private to this collection.
+"""Continues an etcd that has lost its quorum from the one member that has the latest data."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Collection, Sequence
+from typing import Any
+
+from ..._kube.errors import ApiError, ModuleError
+from ..._kube.wait import wait_until
+from ..._kubeblocks.restores import Restore, get_finished, is_interrupted, read_restore, write_restore
+from ..._report import Finding
+from ..._run import get_author, get_timestamp
+from ..etcdctl import MemberPod
+from ..repair.given_up import set_old_data_aside
+from . import member_data
+from .database import START_SECONDS, RestoredDatabase
+from .member_state import read_state
+from .rules.progress import CLEAN, FINISHED, PREPARE, choose_step
+from .rules.quorum_loss import LOST, QUORUM, UNCLEAR, Voter, check_restore, choose_survivor, find_lost
+from .view import MembersView
+
+_CLEAR_SECONDS = 60.0  # for an API server that does not respond for a moment
+
+
+def continue_alone(target: RestoredDatabase) -> dict[str, Any]:
+    """Raises ModuleError if it is refused. Nothing is changed then."""
+    if not target.module.params["give_up"]:
+        _wait_for_members(target)
+    with target.locked():
+        restore = read_restore(target.control_plane, target.namespace, target.key, target.uid)
+        view = _await_source(target, restore["source"] if restore and is_interrupted(restore) else "")
+        working = [voter for voter in view.voters if voter.state == QUORUM]
+        finished = get_finished(restore)
+        if working and _is_known(restore, working[0], target.module.params["give_up"]):
+            return _finish(target, view, working, restore)
+        former = finished["given_up"] if finished else ()
+        findings = check_restore(target.key, view.voters, target.module.params["give_up"], former)
+        survivor = choose_survivor(view.voters)
+        if findings or survivor is None:
+            raise ModuleError(_format_refusal(target.key, survivor, findings))
+        summary = _describe(target, survivor)
+        target.module.display(summary)
+        if not target.module.check_mode:
+            _restore(target, survivor, view, finished)
+            set_old_data_aside(target.module, target.control_plane, target.clients)
+        return _make_result(summary, survivor, find_lost(view.voters), changed=True)
+
+
+def _await_source(target: RestoredDatabase, source: str) -> MembersView:
+    """``source``: of an interrupted run, which may have restarted it. Kubernetes may pause before it starts it."""
+    views = list[MembersView]()
+
+    def find_missing() -> list[str]:
+        views.append(target.read_view())
+        waiting = [voter for voter in views[-1].voters if not voter.cluster_id or voter.state == UNCLEAR]
+        return [f"{voter}: {voter.reason}" for voter in waiting if voter.pod == source]
+
+    is_given_up = source in target.module.params["give_up"]
+    timeout = 0 if target.module.check_mode or is_given_up else START_SECONDS
+    wait_until(find_missing, timeout, target.module.display, subject=f"{target.key}: waiting for {source}")
+    return views[-1]
+
+
+def _is_known(restore: Restore | None, working: Voter, give_up: Collection[str]) -> bool:
+    """Whether a working database is what this run was asked for: nobody was given up, or an earlier run has done it."""
+    if restore and restore.get("new_id") == working.cluster_id:
+        return True
+    return {*give_up} <= {*(restore.get("given_up", {}) if restore else ())}
+
+
+def _wait_for_members(target: RestoredDatabase) -> None:
+    """Lost members often return by themselves, with all data. Naming them ends the wait."""
+
+    def missing() -> list[str]:
+        voters = target.read_view().voters
+        has_quorum = any(voter.state == QUORUM for voter in voters)
+        return [] if has_quorum else [f"{voter}: {voter.reason}" for voter in voters if voter.reason] or ["no quorum"]
+
+    timeout = 0 if target.module.check_mode else target.module.params["wait_timeout"]
+    wait_until(missing, timeout, target.module.display, subject=f"{target.key}: waiting for its members", pause=5)
+
+
+def _finish(
+    target: RestoredDatabase, view: MembersView, working: Sequence[Voter], restore: Restore | None
+) -> dict[str, Any]:
+    """Nothing has to be restored. Only complete what an interrupted run has left."""
+    was_interrupted = is_interrupted(restore)
+    if restore and was_interrupted and not target.module.check_mode:
+        _settle(target, view, working, restore)
+    aside = set_old_data_aside(target.module, target.control_plane, target.clients)
+    summary = f"{target.key} has a quorum, so nothing has to be restored"
+    target.module.display(summary)
+    # The members that are not repaired yet, so that the rest of an interrupted playbook is done, too.
+    finished = get_finished(read_restore(target.control_plane, target.namespace, target.key, target.uid))
+    given_up = finished["given_up"] if finished else ()
+    return _make_result(summary, working[0], sorted(given_up), changed=bool(was_interrupted or aside))
+
+
+def _settle(target: RestoredDatabase, view: MembersView, working: Sequence[Voter], restore: Restore) -> None:
+    """Find out which etcd goes on after an interrupted run. Raises ModuleError if there are two."""
+    source = restore["source"]
+    # The source may still be loading its data.
+    running = [voter for voter in view.voters if voter in working or (voter.pod == source and voter.cluster_id)]
+    if len({voter.cluster_id for voter in running}) > 1:
+        lines = "\n".join(f"  {int(voter.cluster_id):x}: {voter}" for voter in running)
+        raise ModuleError(
+            f"{target.key}: the former etcd and the restored one accept writes. Nothing was changed. Find out which "
+            f"one has the right data, and run repair with its ID in repair_cluster_id:\n{lines}"
+        )
+    if any(voter.pod == source and voter.state != LOST for voter in view.voters):
+        _complete(target, restore, view.pods[source])
+    elif working[0].cluster_id == restore.get("cluster_id"):
+        # The lost members have returned, and this one is lost now. It may have restored data that nobody needs.
+        before = restore.pop("before", None)
+        given_up = {**(before["given_up"] if before else {}), source: target.database.get_context(source)}
+        settled: Restore = {**restore, "finished": True, "given_up": given_up, "new_id": working[0].cluster_id}
+        write_restore(target.control_plane, target.namespace, target.key, settled)
+
+
+def _restore(target: RestoredDatabase, survivor: Voter, view: MembersView, before: Restore | None) -> None:
+    """Each step is derived from the volume, so that an interrupted run is continued. ``before``: the last restore, if
+    some of its members are not repaired yet."""
+    pod, timeout = view.pods[survivor.pod], target.module.params["timeout"]
+    target.require_identity([pod])
+    others = [name for name in target.database.pods if name != survivor.pod]
+    restore: Restore = {
+        "uid": target.uid,
+        "by": get_author(),
+        "since": get_timestamp(),
+        "source": survivor.pod,
+        "revision": survivor.revision,
+        "token": f"{target.database.name}-{secrets.token_hex(8)}",
+        "finished": False,
+        "given_up": {name: target.database.get_context(name) for name in others},
+        "cluster_id": survivor.cluster_id,
+        "voters": len(target.database.pods) - len(before["given_up"] if before else ()),
+    }
+    if before:
+        restore["before"] = before
+    write_restore(target.control_plane, target.namespace, target.key, restore)
+    # An earlier run may have put restored data in place that etcd has never used. What it has written since is missing.
+    member_data.undo_unused_replacement(pod, survivor.cluster_id)
+    has_quorum = False  # as the view has just shown
+    while (step := choose_step(member_data.read_progress(pod), has_quorum=has_quorum)) != FINISHED:
+        target.module.display(f"{target.key}: {step} the data of {survivor}")
+        if step == PREPARE:
+            target.require_space(pod)
+            member_data.copy_own_data(pod, timeout)
+            target.apply_holds(pod)
+            member_data.prepare(pod, restore["token"], timeout, is_alone=True, is_copy=True)
+        elif step == CLEAN:
+            member_data.clean_volume(pod)
+        else:
+            member_data.replace_data(pod, is_alone=True)
+            target.await_quorum([pod], is_alone=True)
+        has_quorum = _has_quorum(target, pod)
+    if not _complete(target, restore, pod):
+        raise ModuleError(f"{target.key}: not restored, because the lost members have returned. It has a quorum again.")
+
+
+def _has_quorum(target: RestoredDatabase, pod: MemberPod) -> bool:
+    """Raises ModuleError if that is not clear, because data may only be replaced without a quorum."""
+    states = list[str]()
+
+    def find_missing() -> list[str]:
+        try:
+            member = read_state(pod)
+        except ApiError as problem:
+            return [problem.reason]
+        states.append(member.state)
+        return [member.reason] if member.state == UNCLEAR else []
+
+    subject = f"{target.key}: checking whether {pod.name} has a quorum"
+    if missing := wait_until(find_missing, _CLEAR_SECONDS, target.module.display, subject=subject):
+        raise ModuleError(
+            f"{target.key}: cannot restore it now: it is not clear whether {pod.name} has a quorum: {missing[0]}. "
+            "Run again later. The run continues from here."
+        )
+    return states[-1] == QUORUM
+
+
+def _complete(target: RestoredDatabase, restore: Restore, pod: MemberPod) -> bool:
+    """Whether the etcd that works is the new one. If it is the old one, because lost members have returned in time,
+    nobody was given up, except in an earlier restore."""
+    cluster_id = read_state(pod).cluster_id
+    is_new = cluster_id != restore.get("cluster_id")
+    if not is_new:
+        member_data.undo_unused_replacement(pod, cluster_id)
+    member_data.clean_volume(pod)
+    before = restore.pop("before", None)
+    finished: Restore = {**restore, "finished": True, "new_id": cluster_id}
+    write_restore(target.control_plane, target.namespace, target.key, finished if is_new else before)
+    return is_new
+
+
+def _format_refusal(key: str, survivor: Voter | None, findings: Collection[Finding]) -> str:
+    latest = f" {survivor} has all writes up to revision {survivor.revision}." if survivor else ""
+    lines = "\n".join(f"  {finding}" for finding in findings)
+    return f"{key}: not restored, and nothing was changed.{latest}\n{lines}"
+
+
+def _describe(target: RestoredDatabase, survivor: Voter) -> str:
+    verb = "would continue" if target.module.check_mode else "continues"
+    return (
+        f"{target.key} {verb} from {survivor}, with all writes up to revision {survivor.revision}. Later ones are lost"
+    )
+
+
+def _make_result(summary: str, source: Voter, given_up: Collection[str], *, changed: bool) -> dict[str, Any]:
+    return {
+        "changed": changed,
+        "source": str(source),
+        "revision": source.revision,
+        "given_up": list(given_up),
+        "summary": summary,
+    }

@@ -1,0 +1,121 @@
+# Private to this collection.
+"""A database that is restored, and its clusters."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
+from dataclasses import dataclass, replace
+
+from ..._contexts import Contexts
+from ..._kube.client import Client
+from ..._kube.cluster_info import require_cluster_uid
+from ..._kube.errors import ApiError, ModuleError
+from ..._kube.wait import wait_until
+from ..._kubeblocks.clusters import cluster_path
+from ..._kubeblocks.context_record import read_record
+from ..._kubeblocks.credentials import read_credentials
+from ..._kubeblocks.marks import read_unavailable_contexts
+from ..._kubeblocks.rules.database import Database
+from ..._kubeblocks.rules.engine import Hold
+from ..._module import Module
+from ..._run_lock import hold_lock
+from ..etcdctl import SHORT_GRACE, MemberPod
+from ..rules.backup_source import find_space_problem
+from ..volume import read_sizes
+from .member_data import edit_snapshot
+from .member_state import read_state
+from .rules.quorum_loss import QUORUM
+from .view import MembersView, read_view
+
+START_SECONDS = 300  # until restarted members have a quorum; Kubernetes may wait before it starts a container again
+
+
+@dataclass(frozen=True)
+class RestoredDatabase:
+    """``uid``: of its Cluster. ``clients``: of all contexts. ``namespace``: of the operator, which has the records.
+    ``holds``: of the databases that use it."""
+
+    module: Module
+    control_plane: Client
+    clients: Mapping[str, Client]
+    database: Database
+    namespace: str
+    uid: str
+    holds: Sequence[Hold]
+
+    @classmethod
+    def from_module(cls, module: Module, database: Database, holds: Sequence[Hold]) -> RestoredDatabase:
+        params, client = module.params, module.client()
+        clients = Contexts(params).clients()
+        cluster = client.get(cluster_path(database.namespace, database.name), missing_ok=False)
+        return cls(module, client, clients, database, params["operator_namespace"], cluster["metadata"]["uid"], holds)
+
+    @property
+    def key(self) -> str:
+        return self.database.key
+
+    def read_view(self) -> MembersView:
+        return read_view(self.clients, self.database, read_unavailable_contexts(self.control_plane, self.namespace))
+
+    @contextmanager
+    def locked(self) -> Iterator[None]:
+        """Only one run at a time may restore, mark or unmark. Check mode does not need that."""
+        lock = hold_lock(self.module, self.control_plane, self.namespace, [])
+        with nullcontext() if self.module.check_mode else lock:
+            yield
+
+    def require_identity(self, pods: Iterable[MemberPod]) -> None:
+        """Raises ModuleError if a context leads to another cluster than recorded."""
+        record = read_record(self.control_plane, self.namespace) or {}
+        for client in {pod.client.context: pod.client for pod in pods}.values():
+            require_cluster_uid(client, record.get(client.context, {}).get("uid", ""), "restore a database")
+
+    def add_credentials(self, pod: MemberPod) -> MemberPod:
+        return replace(pod, credentials=read_credentials(self.module.params["credentials_secret"]))
+
+    def apply_holds(self, pod: MemberPod) -> None:
+        """To the snapshot that waits in this member. Raises ApiError."""
+        if self.holds:
+            edit_snapshot(self.add_credentials(pod), self.holds, self.module.params["timeout"])
+
+    def require_space(self, pod: MemberPod, size: int = 0) -> None:
+        """Room for a snapshot and the restored data. ``size``: of the snapshot, 0 if it is that of the member's own
+        data."""
+        sizes = read_sizes(pod)
+        problem = find_space_problem({**sizes, "database": size or sizes["database"]}, copies=2)
+        if problem:
+            raise ModuleError(
+                f"{pod.client.context}: cannot restore {self.key} in Pod {pod.name}: {problem}. Give it a larger "
+                "volume, or delete folders in it whose names contain .before- if you do not need them."
+            )
+
+    def await_quorum(self, pods: Iterable[MemberPod], *, is_alone: bool = False) -> None:
+        """Wait until restarted members work with the restored data. Until then, the processes with the earlier data may
+        still respond. ``is_alone``: an earlier process may go on if lost members have returned, and it has a quorum
+        again. Raises ModuleError if it takes too long."""
+        members = list(pods)
+        missing = wait_until(
+            lambda: [problem for pod in members if (problem := _find_problem(pod, is_alone=is_alone))],
+            START_SECONDS,
+            self.module.display,
+            subject=f"{self.key}: starting",
+        )
+        if missing:
+            raise ModuleError(
+                f"{self.key}: not started {START_SECONDS} s after the restart: {'; '.join(missing)}. Check the logs "
+                "of the containers, then run again. The earlier data is kept in the volumes."
+            )
+
+
+def _find_problem(pod: MemberPod, *, is_alone: bool) -> str:
+    """Why a member does not work yet with the restored data. Empty if it does."""
+    try:
+        member = read_state(pod)
+    except ApiError as problem:
+        return f"{pod.name}: {problem.reason}"
+    has_quorum = member.state == QUORUM
+    if not member.is_current and not (is_alone and has_quorum):
+        pod.restart_etcd(SHORT_GRACE)  # the first request may have been lost
+        return f"{pod.name}: not restarted yet"
+    return "" if has_quorum else f"{pod.name}: {member.reason}"

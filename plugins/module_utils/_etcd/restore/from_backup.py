@@ -1,0 +1,171 @@
+# Private to this collection.
+"""Restores a backup into all members of a new database. Its clusters may be others than those of the backup."""
+
+from __future__ import annotations
+
+import secrets
+import tempfile
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+from ..._backup.backups import Store, find_backup, open_store
+from ..._backup.rules.manifest import Backup, make_database_key
+from ..._kube.errors import ApiError, ModuleError
+from ..._kube.parallel import query_all
+from ..._kubeblocks.restores import Restore, read_restore, write_restore
+from ..._run import get_author, get_timestamp
+from ..etcdctl import MemberPod
+from . import member_data
+from .database import RestoredDatabase
+from .rules.new_database import check_new_database
+from .rules.progress import NONE, OUTDATED, USED
+from .rules.quorum_loss import QUORUM
+from .view import MembersView
+
+_COUNT = ("--prefix", "--keys-only", "--limit=1")
+_GROWTH = 2**26  # bytes by which the file of a database can grow with the first write
+
+
+def restore_backup(target: RestoredDatabase) -> dict[str, Any]:
+    """Raises ModuleError if it is refused. Nothing is changed then."""
+    module = target.module
+    database = target.database
+    store = open_store(module.params)
+    own_key = make_database_key(database.namespace, database.name, database.component)
+    backup = find_backup(store, module.params["backup"], own_key)
+    with target.locked():
+        view = target.read_view()
+        earlier = read_restore(target.control_plane, target.namespace, target.key, target.uid)
+        if earlier and earlier["source"] != backup.name:
+            earlier = None
+        if earlier and earlier["finished"]:
+            if not module.check_mode:
+                _clean_volumes(target, view.pods)
+            return _make_result(backup, f"{target.key} was restored from {backup.name} before", changed=False)
+        # Until then the database may have been used, although an earlier run has failed.
+        was_begun = earlier is not None and earlier.get("is_replacing", False)
+        keys = 0 if was_begun else _count_keys(target, view)
+        findings = check_new_database(target.key, view.voters, keys, was_begun=was_begun)
+        if findings:
+            lines = "\n".join(f"  {finding}" for finding in findings)
+            raise ModuleError(f"{target.key}: not restored, and nothing was changed.\n{lines}")
+        verb = "would be restored" if module.check_mode else "is restored"
+        summary = f"{target.key} {verb} from {backup.name}, with all writes up to revision {backup.revision}"
+        module.display(summary)
+        if not module.check_mode:
+            _restore(target, view, store, backup, earlier)
+        return _make_result(backup, summary, changed=True)
+
+
+def _count_keys(target: RestoredDatabase, view: MembersView) -> int:
+    """How many keys the database has, besides those that the holds replace. 0 without a quorum, which is refused
+    anyway."""
+    working = [view.pods[voter.pod] for voter in view.voters if voter.state == QUORUM]
+    if not working:
+        return 0
+    # An etcd that others already use may require a user.
+    pod = target.add_credentials(working[0]) if target.holds else working[0]
+    try:
+        everything = pod.etcdctl("get", "", *_COUNT) or {}
+        # At the same revision, because their owners are writing.
+        held = [
+            pod.etcdctl("get", each.prefix, *_COUNT, f"--rev={int(everything['header']['revision'])}")
+            for each in target.holds
+        ]
+        return int(everything.get("count", 0)) - sum(int(each.get("count", 0)) for each in held)
+    except ApiError as problem:
+        raise ModuleError(f"{problem} A new database has no users. Create one for the backup.") from problem
+
+
+def _restore(
+    target: RestoredDatabase, view: MembersView, store: Store, backup: Backup, earlier: Restore | None
+) -> None:
+    """All members get the same data and token, so that they form one etcd when they start."""
+    missing = [pod for pod in target.database.pods if pod not in view.pods]
+    if missing:
+        raise ModuleError(
+            f"{target.key}: cannot continue to restore it: {', '.join(missing)} do not run. Run again later."
+        )
+    pods = {name: view.pods[name] for name in target.database.pods}
+    target.require_identity(pods.values())
+    restore: Restore = earlier or {
+        "uid": target.uid,
+        "by": get_author(),
+        "since": get_timestamp(),
+        "source": backup.name,
+        "revision": backup.revision,
+        "token": f"{target.database.name}-{secrets.token_hex(8)}",
+        "finished": False,
+    }
+    write_restore(target.control_plane, target.namespace, target.key, restore)
+    timeout = target.module.params["timeout"]
+
+    def replace(name: str) -> None:
+        """If an interrupted run has done this, clients may have written since."""
+        if member_data.read_progress(pods[name], restore["token"]) != USED:
+            member_data.replace_data(pods[name])
+
+    try:
+        _prepare(target, pods, store.fetch(backup.snapshot), backup, restore)
+    finally:
+        store.discard(backup.snapshot)
+    write_restore(target.control_plane, target.namespace, target.key, {**restore, "is_replacing": True})
+    _do_for_all(target, pods, replace, timeout)
+    target.await_quorum(pods.values())
+    # First, because a member without traces of the restore looks like one that was not restored yet.
+    write_restore(target.control_plane, target.namespace, target.key, {**restore, "finished": True})
+    _clean_volumes(target, pods)
+
+
+def _prepare(
+    target: RestoredDatabase, pods: Mapping[str, MemberPod], path: Path, backup: Backup, restore: Restore
+) -> None:
+    """Restore the snapshot next to the data of each member, unless an earlier run has done that."""
+    timeout, token, sha256 = target.module.params["timeout"], restore["token"], backup.sha256
+    lacking = {name: pod for name, pod in pods.items() if member_data.read_progress(pod, token) in (NONE, OUTDATED)}
+    if target.holds and restore.get("is_replacing"):
+        return  # all have the same changed snapshot, which cannot be made a second time
+
+    def prepare(name: str) -> None:
+        target.require_space(pods[name], backup.size)
+        member_data.send_snapshot(pods[name], path, sha256)
+        member_data.prepare(pods[name], token, timeout, is_alone=False, is_copy=bool(target.holds))
+
+    with tempfile.TemporaryDirectory() as folder:
+        if target.holds:  # once for all members: leases can end meanwhile, so their data would differ
+            first, lacking = next(iter(pods.values())), dict(pods)
+            target.require_space(first, backup.size)
+            member_data.send_snapshot(first, path, sha256)
+            target.apply_holds(first)
+            path = Path(folder) / "snapshot"
+            sha256 = member_data.fetch_snapshot(first, path, backup.size + _GROWTH)
+        _do_for_all(target, lacking, prepare, timeout)
+
+
+def _clean_volumes(target: RestoredDatabase, pods: Mapping[str, MemberPod]) -> None:
+    def clean(name: str) -> None:
+        if member_data.read_progress(pods[name]) != NONE:
+            member_data.clean_volume(pods[name])
+
+    _do_for_all(target, pods, clean, target.module.params["timeout"])
+
+
+def _do_for_all(
+    target: RestoredDatabase, pods: Mapping[str, MemberPod], work: Callable[[str], None], timeout: float
+) -> None:
+    """Raises ModuleError with every member that failed."""
+    _answers, problems = query_all(pods, work, 2 * timeout)
+    if problems:
+        lines = "\n".join(f"  {name}: {problem}" for name, problem in problems.items())
+        raise ModuleError(f"{target.key}: the restore was interrupted. Run again to continue it.\n{lines}")
+
+
+def _make_result(backup: Backup, summary: str, *, changed: bool) -> dict[str, Any]:
+    return {
+        "changed": changed,
+        "source": backup.name,
+        "revision": backup.revision,
+        "given_up": [],
+        "summary": summary,
+    }

@@ -1,0 +1,241 @@
+# Private to this collection.
+"""Replaces the data of a member by restored data. Its own data is kept in another folder of its volume."""
+
+from __future__ import annotations
+
+import hashlib
+import shlex
+from collections.abc import Sequence
+from contextlib import closing
+from pathlib import Path
+
+from ..._kube.errors import ApiError
+from ..._kubeblocks.rules.engine import Hold
+from ..etcdctl import SHORT_GRACE, MemberPod
+from ..repair.disks import EXISTING, SET_STATE, prevent_empty_start, read_disks
+from ..repair.rules.disk import find_data
+from ..rules.etcdctl import find_reason
+from .rules.progress import NONE, OUTDATED, PREPARED, REPLACED, USED
+
+# Added to the revision, so that it never goes back. Clients that watch keys then notice that they have to read again.
+_REVISION_BUMP = 1_000_000_000
+_PART_BYTES = 64 * 1024  # of a snapshot, in one message
+_QUIET_SECONDS = 120.0
+_FUNCTIONS = r"""
+# setting KEY: its value in the configuration that the addon has written.
+setting() {
+  local key value
+  while read -r key value; do [ "$key" != "$1:" ] || echo "${value//[\"\']/}"; done <"$FOLDER/etcd.conf"
+}
+work=$FOLDER/kubeblocks-multicluster-restore data=$(setting data-dir)
+[ "$data" ] || exit 1
+# mark: identifies the present state of the member's database. Any write changes it.
+mark() { stat -c '%i %s %y' "$data/member/snap/db" 2>/dev/null; }
+# keep: give the member's data another name, unless there is none.
+keep() {
+  if [ -d "$data/member/wal" ]; then mv "$data" "$data.before-$(date -u +%Y%m%dT%H%M%SZ)"; else rm -rf "$data"; fi
+}
+"""
+# Load balancers close connections on which nothing is sent, while etcdutl works for minutes.
+_SEND_LINES = r"""
+exec 9<> <(:) # open, and never with anything to read
+{ while :; do read -r -t 10 -u 9; echo; done >&2; } &
+lines=$!
+trap 'kill "$lines"' EXIT
+"""
+# What an earlier restore has left is outdated if etcd has written something since. Without a log, etcd has no data.
+# There is a snapshot or a partial folder until the restored data is complete. With a token, data of other runs is
+# outdated too.
+_PROGRESS_SCRIPT = (
+    _FUNCTIONS
+    + f"""
+if [ ! -e "$work" ]; then echo {NONE}
+elif [ "$TOKEN" ] && [ "$(cat "$work/token" 2>/dev/null)" != "$TOKEN" ]; then echo {OUTDATED}
+elif [ -d "$work/data" ] && [ ! -d "$data/member/wal" ]; then echo {PREPARED}
+elif [ -e "$work/snapshot" ] || [ -e "$work/partial" ]; then echo {OUTDATED}
+elif [ ! -e "$work/mark" ]; then echo {OUTDATED}
+elif [ "$(mark)" != "$(cat "$work/mark")" ]; then [ -d "$work/data" ] && echo {OUTDATED} || echo {USED}
+elif [ -d "$work/data" ]; then echo {PREPARED}
+else echo {REPLACED}; fi
+"""
+)
+# The state is noted before the copy, because lost members can return at any moment, and then etcd writes.
+_COPY_SCRIPT = (
+    _FUNCTIONS
+    + _SEND_LINES
+    + r"""
+rm -rf "$work" && mkdir "$work" && chmod 700 "$work" && touch "$work/snapshot" && mark >"$work/mark" || exit
+cp "$data/member/snap/db" "$work/snapshot" && cmp "$data/member/snap/db" "$work/snapshot"
+"""
+)
+_RECEIVE_SCRIPT = (
+    _FUNCTIONS
+    + _SEND_LINES
+    + r"""
+rm -rf "$work" && mkdir "$work" && chmod 700 "$work" && head -c "$SIZE" >"$work/snapshot" || exit
+read -r sum rest < <(sha256sum "$work/snapshot")
+[ "$sum" = "$SHA256" ] || { echo "Error: the snapshot was altered on its way" >&2; exit 1; }
+"""
+)
+# Only an etcd can change keys. This one listens on files in the volume, so that no client reaches it.
+_EDIT_SCRIPT = (
+    _FUNCTIONS
+    + _SEND_LINES
+    + r"""
+cd "$work" || exit
+own=(--data-dir edited --initial-cluster default=unix://localhost:2 --initial-advertise-peer-urls unix://localhost:2)
+etcdutl snapshot restore snapshot --skip-hash-check "${own[@]}" && : >snapshot || exit
+env -i "$(command -v etcd)" "${own[@]}" --listen-peer-urls unix://localhost:2 --listen-client-urls unix://localhost:1 \
+  --advertise-client-urls unix://localhost:1 --quota-backend-bytes -1 >log 2>&1 &
+server=$!
+trap 'kill "$lines" "$server" 2>/dev/null' EXIT
+ask() { etcdctl --endpoints unix://localhost:1 --dial-timeout 60s --command-timeout 60s "$@" >/dev/null; }
+until grep -q 'ready to serve client requests' log; do
+  kill -0 "$server" || { echo "Error: $(tail -n 1 log)"; exit 1; }
+  sleep 1
+done
+ask alarm disarm && edit && kill "$server" || exit
+wait "$server"
+mv edited/member/snap/db snapshot && rm -r edited
+"""
+)
+_PREPARE_SCRIPT = (
+    _FUNCTIONS
+    + _SEND_LINES
+    + r"""
+name=$(setting name) url=$(setting initial-advertise-peer-urls) members=$(setting initial-cluster)
+[ -z "$IS_ALONE" ] || members=$name=$url
+rm -rf "$work/partial"
+etcdutl snapshot restore "$work/snapshot" --data-dir "$work/partial" --name "$name" --initial-cluster "$members" \
+  --initial-advertise-peer-urls "$url" --initial-cluster-token "$TOKEN" --bump-revision "$BUMP" --mark-compacted \
+  ${IS_COPY:+--skip-hash-check} || exit
+[ -e "$work/mark" ] || mark >"$work/mark"
+echo "$TOKEN" >"$work/token"
+rm "$work/snapshot" && mv "$work/partial" "$work/data"
+"""
+)
+# If it is interrupted, it can be repeated. A member that starts without data meanwhile must not found another etcd.
+_REPLACE_SCRIPT = (
+    _FUNCTIONS
+    + SET_STATE
+    + r"""
+[ -d "$work/data" ] || exit 0
+if [ "$IS_ALONE" ] && [ -d "$data/member/wal" ] && [ "$(mark)" != "$(cat "$work/mark")" ]; then
+  echo "Error: etcd has written since its data was copied. Run again to copy it again" >&2
+  exit 1
+fi
+keep && mv "$work/data" "$data" && mark >"$work/mark" && sync
+"""
+)
+# Each folder with earlier data, and the beginning of its log, which has the ID of its etcd.
+_LIST_SCRIPT = (
+    _FUNCTIONS
+    + r"""
+shopt -s nullglob
+for folder in "$data".before-*; do
+  files=("$folder"/member/wal/*.wal)
+  [ ${#files[@]} -eq 0 ] || echo "$(head -c 1024 "${files[-1]}" | base64 | tr -d '\n') $folder"
+done
+"""
+)
+# The process of etcd has the same files open under both names. If this is interrupted, it can be repeated.
+_UNDO_SCRIPT = (
+    _FUNCTIONS
+    + r"""
+[ ! -e "$data" ] || { mkdir -p "$work" && mv "$data" "$work/unused"; } || exit
+mv "$OWN" "$data" && sync
+"""
+)
+_CLEAN_SCRIPT = _FUNCTIONS + 'rm -rf "$work"'
+
+
+def read_progress(pod: MemberPod, token: str = "") -> str:
+    """What an earlier restore has left in the volume of a member. ``token``: of the new etcd, if it is known."""
+    return pod.run_script("a check of its volume", _PROGRESS_SCRIPT, TOKEN=token).strip()
+
+
+def copy_own_data(pod: MemberPod, timeout: float) -> None:
+    """Make a snapshot of a member's own data next to it.
+
+    Without a quorum nothing is written to the file of its database, so that it can be copied. etcd would need a quorum
+    to check the user who asks for a snapshot.
+    """
+    pod.run_script("a copy of its data", _COPY_SCRIPT, timeout)
+
+
+def send_snapshot(pod: MemberPod, path: Path, sha256: str) -> None:
+    size = path.stat().st_size
+    with closing(
+        pod.open_script(_RECEIVE_SCRIPT, _QUIET_SECONDS, has_input=True, SIZE=str(size), SHA256=sha256)
+    ) as stream:
+        with path.open("rb") as file:
+            while part := file.read(_PART_BYTES):
+                stream.write(part)
+        while stream.read():
+            pass
+        if stream.exit_code:
+            target = f"Pod {pod.namespace}/{pod.name}"
+            raise ApiError(pod.client.context, "copy the snapshot to", target, find_reason(stream.log))
+
+
+def edit_snapshot(pod: MemberPod, holds: Sequence[Hold], timeout: float) -> None:
+    commands = [["del", "--prefix", hold.prefix] for hold in holds]
+    commands += [["put", key, value] for hold in holds for key, value in hold.values.items()]
+    edit = " && ".join(shlex.join(["ask", *words]) for words in commands)
+    purpose = "an etcd that removes the old leaders of other databases"
+    ((code, output),) = pod.run_commands(purpose, f"edit() {{ {edit}; }}{_EDIT_SCRIPT}", timeout=timeout)
+    if code:
+        raise pod.make_error(purpose, find_reason(output))
+
+
+def fetch_snapshot(pod: MemberPod, path: Path, limit: int) -> str:
+    """Returns its SHA-256. ``limit``: bytes, so that a member cannot fill the disk of this host."""
+    digest, script = hashlib.sha256(), _FUNCTIONS + 'cat "$work/snapshot" && sha256sum "$work/snapshot" >&2'
+    with closing(pod.open_script(script, _QUIET_SECONDS)) as stream, path.open("wb") as file:
+        while file.tell() <= limit and (part := stream.read()):
+            digest.update(part)
+            file.write(part)
+        if digest.hexdigest() not in stream.log:
+            raise pod.make_error("a copy of the snapshot", "it was altered on its way")
+    return digest.hexdigest()
+
+
+def prepare(pod: MemberPod, token: str, timeout: float, *, is_alone: bool, is_copy: bool) -> None:
+    """Restore the snapshot next to the member's data. All members of the etcd need the same token. ``is_copy``: of the
+    file of a database, which has no checksum at its end."""
+    options = {"IS_ALONE": "yes" if is_alone else "", "IS_COPY": "yes" if is_copy else ""}
+    pod.run_script(
+        "etcdutl snapshot restore", _PREPARE_SCRIPT, timeout, TOKEN=token, BUMP=str(_REVISION_BUMP), **options
+    )
+
+
+def replace_data(pod: MemberPod, *, is_alone: bool = False) -> None:
+    """Use the restored data. The member's own data is kept. ``is_alone``: the restored data is a copy of it. Raises
+    ApiError if etcd has written since."""
+    environment = {"STATE": EXISTING, "IS_ALONE": "yes" if is_alone else ""}
+    pod.run_script("a replacement of its data", _REPLACE_SCRIPT, 60, **environment)
+    pod.restart_etcd(SHORT_GRACE)
+
+
+def undo_unused_replacement(pod: MemberPod, cluster_id: str) -> None:
+    """If etcd still works with the member's own data, but restored data is in its place, put the own data back.
+    Otherwise the next start would found another etcd. ``cluster_id``: of the etcd that works. Raises ApiError."""
+    disks, errors = read_disks({pod.name: pod})
+    if errors:
+        raise pod.make_error("a check of its data", errors[pod.name])
+    if disks[pod.name].cluster_id == cluster_id:
+        return
+    lines = pod.run_script("a list of its earlier data", _LIST_SCRIPT, 60).splitlines()
+    own = find_data([line.partition(" ")[::2] for line in lines], cluster_id)
+    if len(own) != 1:
+        raise pod.make_error(
+            "a search for its own data",
+            f"{len(own) or 'no'} folders of its volume have data of etcd {int(cluster_id):x}, which it works with",
+        )
+    pod.run_script("a script that puts its own data back", _UNDO_SCRIPT, 60, OWN=own[0])
+
+
+def clean_volume(pod: MemberPod) -> None:
+    """When a member votes, delete what is no longer needed, but not its earlier data."""
+    prevent_empty_start(pod)
+    pod.run_script("a cleanup of its volume", _CLEAN_SCRIPT, 60)

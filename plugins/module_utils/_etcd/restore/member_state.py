@@ -1,0 +1,96 @@
+# Private to this collection.
+"""Finds out what one running member has, and whether it has a quorum.
+
+No user is needed: with authentication enabled, a user could only log in while there is a quorum. And an etcd that has
+started without a quorum answers no client at all, although it has all its data.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+
+from ..etcdctl import MemberPod
+from ..member_script import MEMBER_FUNCTIONS
+from ..repair.open_log import OPEN_LOG_COMMAND, parse_open_log
+from ..rules.backup_source import find_space_problem
+from ..rules.etcdctl import find_reason, is_user_missing, parse_output
+from ..rules.member_status import MemberStatus, parse_status
+from ..rules.members import parse_member_list
+from ..volume import read_sizes
+from .rules.quorum_loss import ALONE, LEARNER, QUORUM, UNCLEAR
+
+_SECONDS = 20.0
+_COPY_SECONDS = 600.0
+# How a linearizable read ends without a quorum.
+_WITHOUT_QUORUM = ("context deadline exceeded", "no leader", "request timed out")
+_NOT_FOR_LEARNERS = "not supported for learner"
+_READ_COMMAND = "ask_etcd 5 get kubeblocks.multicluster/nothing"  # long enough for an election
+# The member list as this member has it. Other members get it also without a quorum. With TLS, a script cannot read it.
+_LIST_COMMAND = (
+    MEMBER_FUNCTIONS + 'grep -q "^listen-peer-urls: *https" "$FOLDER/etcd.conf" && echo encrypted || member_list 2'
+)
+# The file that etcd has open is locked, so a copy is read. The next run deletes what a killed one has left.
+_REVISION_SCRIPT = r"""
+copy=$FOLDER/kubeblocks-multicluster-copy
+trap 'rm -rf "$copy"' EXIT
+rm -rf "$copy" && mkdir -m 700 "$copy" || exit
+for file in /proc/1/fd/*; do
+  [[ $(readlink "$file") != */member/snap/db ]] || cp "$file" "$copy/db" || exit
+done
+etcdutl snapshot status "$copy/db" --write-out=json
+"""
+
+
+@dataclass(frozen=True)
+class MemberState:
+    """``state``: one of those in quorum_loss.py, and ``reason``: why it has no quorum. ``cluster_id``: of the etcd
+    whose data it uses. ``is_current``: whether this data is still in its place, and not replaced. ``status``: None if
+    the member does not tell it. ``voters``: names of the members of its etcd. Empty if they are unknown."""
+
+    state: str
+    reason: str
+    cluster_id: str
+    is_current: bool
+    status: MemberStatus | None
+    voters: Collection[str] = ()
+
+
+def read_state(pod: MemberPod) -> MemberState:
+    """Raises ApiError if etcd does not run."""
+    commands = (OPEN_LOG_COMMAND, "ask_etcd 2 endpoint status", _READ_COMMAND, _LIST_COMMAND)
+    results = pod.run_commands("a check of etcd", *commands, timeout=_SECONDS)
+    opened, answer, _read, listed = (output for _code, output in results)
+    log = parse_open_log(pod, opened)
+    if log is None:
+        raise pod.make_error("a check of etcd", "etcd does not run")
+    status = parse_status(parse_output(answer))
+    state, reason = _find_state(*results[2])
+    members = parse_member_list(listed).members
+    if state == ALONE and listed.strip() != "encrypted":
+        entry = next((each for each in members if each["id"] == log.member_id), None)
+        if entry is None and status is None:
+            state, reason = UNCLEAR, "it may still be loading its data"
+        elif entry and entry["learner"]:
+            state = LEARNER
+    voters = [each["name"] for each in members if not each["learner"]]
+    return MemberState(state, reason, log.cluster_id, log.is_current, status, voters if all(voters) else ())
+
+
+def _find_state(code: int, output: str) -> tuple[str, str]:
+    """The result of a linearizable read. etcd checks its user only after it has reached the quorum."""
+    reason = find_reason(output)
+    if not code or is_user_missing(reason):
+        return QUORUM, ""
+    if _NOT_FOR_LEARNERS in reason:
+        return LEARNER, reason
+    return (ALONE if any(part in reason for part in _WITHOUT_QUORUM) else UNCLEAR), reason
+
+
+def read_revision(pod: MemberPod) -> int:
+    """The revision of a member that does not tell it, from a copy of its data. Raises ApiError."""
+    problem = find_space_problem(read_sizes(pod), copies=1)
+    if problem:
+        raise pod.make_error("a copy of its data", problem)
+    answer = parse_output(pod.run_script("etcdutl snapshot status", _REVISION_SCRIPT, _COPY_SECONDS))
+    return int(answer["revision"])

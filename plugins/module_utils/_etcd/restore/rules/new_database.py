@@ -1,0 +1,40 @@
+# Private to this collection.
+"""Decides whether a backup may be restored into a database. Pure functions.
+
+Its data is replaced, so it must be new. Then a wrong name cannot destroy anything.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ...._report import FatalFinding, Finding
+from .quorum_loss import QUORUM, Voter
+
+
+def check_new_database(database: str, voters: Sequence[Voter], keys: int, *, was_begun: bool) -> list[Finding]:
+    """``keys``: how many it has. ``was_begun``: whether an interrupted run has begun to restore this backup into it.
+    Then its members may have no quorum, and the keys of the backup."""
+    missing = [f"{voter}: {voter.reason or 'no quorum'}" for voter in voters if voter.state != QUORUM]
+    findings: list[Finding] = []
+    if missing and not was_begun:
+        findings.append(
+            FatalFinding(
+                "restore.member_missing",
+                database,
+                f"not all members work ({'; '.join(missing)})",
+                "the backup is restored into all members at once",
+                "Wait until they work. If a cluster is dead, create a new database in the others",
+            )
+        )
+    if keys and not was_begun:
+        findings.append(
+            FatalFinding(
+                "restore.not_empty",
+                database,
+                f"it has {keys} keys",
+                "they would be replaced by those of the backup",
+                "Create a new database for the backup: run site with another etcd_name",
+            )
+        )
+    return findings

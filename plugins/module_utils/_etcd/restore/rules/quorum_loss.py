@@ -1,0 +1,172 @@
+# Private to this collection.
+"""Decides whether an etcd may be continued from one member, and from which. Pure functions.
+
+This gives up the other members with all writes that only they have. It is refused if they could still be working.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, replace
+
+from ...._kubeblocks.rules.quorum import quorum
+from ...._report import FatalFinding, Finding
+
+# What is known of a member: it reads with a quorum; it responds and has none; it responds, but it is not clear whether
+# it has a quorum; it is a learner, which has no vote; it does not respond.
+QUORUM, ALONE, UNCLEAR, LEARNER, LOST = "quorum", "alone", "unclear", "learner", "lost"
+
+
+@dataclass(frozen=True)
+class Voter:
+    """A member of the etcd. ``reason``: why its state is unclear, or why it does not respond. ``revision``: up to which
+    it has all writes. ``cluster_id``: of the etcd whose data it uses. ``peers``: the voters of this etcd as it knows
+    them, itself included. Empty if that is unknown.
+
+    For lost members, ``is_cut_off``: whether its cluster is marked as unavailable, or responds. ``may_start``: whether
+    its cluster is not marked, and its data cannot be set aside now, so that it can start with it at any time."""
+
+    pod: str
+    context: str
+    state: str
+    reason: str = ""
+    revision: int = 0
+    cluster_id: str = ""
+    peers: Collection[str] = ()
+    is_cut_off: bool = True
+    may_start: bool = False
+
+    def __str__(self) -> str:
+        return f"{self.pod} ({self.context})"
+
+
+def find_lost(voters: Sequence[Voter]) -> list[str]:
+    """The members that are given up if the etcd is continued from another one."""
+    return sorted(voter.pod for voter in voters if voter.state == LOST)
+
+
+def choose_survivor(voters: Sequence[Voter]) -> Voter | None:
+    """The member with the latest data. Members apply only what the quorum has committed, all in the same order. So the
+    one with the highest revision has everything that the others have."""
+    alone = [voter for voter in voters if voter.state == ALONE]
+    return max(alone, key=lambda voter: (voter.revision, voter.pod), default=None)
+
+
+def give_up_others(members: Sequence[Voter]) -> list[Voter]:
+    """The members, with those as lost that have the data of another etcd than the survivor. They never form a quorum
+    with it."""
+    survivor = choose_survivor(members)
+    if survivor is None or any(member.state == QUORUM for member in members):
+        return list(members)
+    return [
+        replace(member, state=LOST, reason="it has the data of another etcd")
+        if member.state in (ALONE, LEARNER) and member.cluster_id != survivor.cluster_id
+        else member
+        for member in members
+    ]
+
+
+def check_restore(
+    database: str, members: Sequence[Voter], given_up: Collection[str], former: Collection[str] = ()
+) -> list[Finding]:
+    """Why the etcd may not be continued from one member. ``given_up``: the members that a person has named. ``former``:
+    those that were given up in an earlier restore. If no member knows the voters, these are the others."""
+    survivor = choose_survivor(members)
+    known = (survivor.peers if survivor else ()) or [member.pod for member in members if member.pod not in former]
+    voters = [member for member in members if member.state != LEARNER and member.pod in known]
+    findings = [_report_unclear(voter) for voter in voters if voter.state == UNCLEAR]
+    responding = [voter for voter in voters if voter.state != LOST]
+    if any(member.state == QUORUM for member in members):
+        return [_report_quorum(database, members)]
+    if len(responding) >= quorum(len(voters)):
+        findings.append(_report_majority(database, responding, voters))
+    elif survivor is None and not findings:
+        findings.append(_report_no_survivor(database, members))
+    lost = find_lost(members)
+    if sorted(given_up) != lost:
+        findings.append(_report_names(database, lost, given_up))
+    findings += [_report_connected(member) for member in members if member.state == LOST and not member.is_cut_off]
+    return findings + [_report_start(member) for member in _find_dangerous(members, len(voters))]
+
+
+def _find_dangerous(members: Sequence[Voter], voters: int) -> list[Voter]:
+    """Lost members that could start with old data and elect a leader. Less than a quorum of them answer no client. The
+    cluster of a member that is left cannot be marked."""
+    may_start = [member for member in members if member.state == LOST and member.may_start]
+    used = {member.context for member in members if member.state != LOST}
+    return [member for member in may_start if member.context not in used and len(may_start) >= quorum(voters)]
+
+
+def _report_quorum(database: str, voters: Sequence[Voter]) -> Finding:
+    members = ", ".join(str(voter) for voter in voters if voter.state == QUORUM)
+    return FatalFinding(
+        "restore.quorum",
+        database,
+        f"it has a quorum: {members} can read and write",
+        "restoring it would lose writes",
+        "Run repair to replace single members",
+    )
+
+
+def _report_unclear(voter: Voter) -> Finding:
+    return FatalFinding(
+        "restore.unclear",
+        voter.context,
+        f"the state of {voter.pod} is not clear: {voter.reason}",
+        "if it has a quorum, or the latest data, restoring the database would lose writes",
+        "Repair this member or its access, then run again",
+    )
+
+
+def _report_majority(database: str, responding: Sequence[Voter], voters: Sequence[Voter]) -> Finding:
+    return FatalFinding(
+        "restore.majority",
+        database,
+        f"{len(responding)} of {len(voters)} members respond: {', '.join(map(str, responding))}",
+        "they can elect a leader by themselves, and have all data",
+        "Wait, and check the network between them",
+    )
+
+
+def _report_no_survivor(database: str, voters: Sequence[Voter]) -> Finding:
+    reasons = "; ".join(f"{voter}: {voter.reason or 'it does not respond'}" for voter in voters)
+    return FatalFinding(
+        "restore.no_survivor",
+        database,
+        f"no member runs ({reasons})",
+        "the data of a member can only be used if its etcd runs",
+        "If one of them still has its data, let its Pod start, then run again. Otherwise restore a backup: set "
+        "restore_backup",
+    )
+
+
+def _report_names(database: str, lost: Sequence[str], given_up: Collection[str]) -> Finding:
+    named = f"you named {', '.join(sorted(given_up))}" if given_up else "you have not named them"
+    return FatalFinding(
+        "restore.names",
+        database,
+        f"these members would be given up: {', '.join(lost) or 'none'}; {named}",
+        "writes that only they have would be lost. If they still run somewhere, clients there would get other data",
+        "If they are switched off or disconnected for good, set restore_give_up to exactly these names",
+    )
+
+
+def _report_connected(voter: Voter) -> Finding:
+    return FatalFinding(
+        "restore.not_marked",
+        voter.context,
+        f"it does not respond, and is not marked as unavailable, but {voter.pod} is there",
+        "when it returns, this member would answer clients with old data",
+        "Run failover first, and accept failover.quorum_lost",
+    )
+
+
+def _report_start(voter: Voter) -> Finding:
+    return FatalFinding(
+        "restore.not_marked",
+        voter.context,
+        f"its API server responds, but {voter.pod} cannot be stopped ({voter.reason})",
+        "it can start at any time, and would answer clients with old data together with others",
+        "Run failover for this cluster first, with failover_purpose set to maintenance, and accept "
+        "failover.quorum_lost",
+    )

@@ -1,0 +1,78 @@
+# Private to this collection.
+"""Finds out which members of an etcd respond, and whether they have a quorum."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
+
+from ..._kube.client import Client
+from ..._kube.errors import ApiError, get_reason
+from ..._kube.parallel import query_all
+from ..._kubeblocks.rules.database import Database
+from ..etcdctl import MemberPod
+from ..member_pods import MemberPods, find_member_pods
+from ..repair.disks import read_disks
+from ..repair.observe import get_agent_pods
+from .member_state import MemberState, read_revision, read_state
+from .rules.quorum_loss import ALONE, LOST, UNCLEAR, Voter, give_up_others
+
+_DEADLINE = 660.0  # requests have shorter timeouts, except for copies of large databases
+
+
+@dataclass(frozen=True)
+class MembersView:
+    """``pods``: those in which programs can run."""
+
+    voters: list[Voter]
+    pods: Mapping[str, MemberPod]
+
+
+@dataclass(frozen=True)
+class _ContextView:
+    """``answers``: of the members that run. ``stoppable``: others whose data can be set aside now."""
+
+    found: MemberPods
+    answers: Mapping[str, tuple[MemberState, int]]
+    errors: Mapping[str, Exception]
+    stoppable: Collection[str]
+
+
+def read_view(clients: Mapping[str, Client], database: Database, marked: Collection[str]) -> MembersView:
+    """Members in marked contexts are queried too, because they may have returned."""
+    contexts = dict.fromkeys(database.placement)
+
+    def read(context: str) -> _ContextView:
+        """One context alone, so that those that do not respond delay no others."""
+        found = find_member_pods(clients, database, contexts.keys() - {context})
+        answers, errors = query_all(found.reachable, lambda name: _read_member(found.reachable[name]), _DEADLINE)
+        agents = get_agent_pods(found)
+        disks, _unreadable = read_disks({name: agents[name] for name in errors})
+        return _ContextView(found, answers, errors, disks.keys())
+
+    views, _late = query_all(contexts, read, 2 * _DEADLINE)
+    voters, pods = [], dict[str, MemberPod]()
+    for pod in database.pods:
+        context = database.get_context(pod)
+        view = views.get(context, _ContextView(MemberPods(), {}, {}, ()))
+        pods |= view.found.reachable
+        if pod in view.answers:
+            state, revision = view.answers[pod]
+            voters.append(Voter(pod, context, state.state, state.reason, revision, state.cluster_id, state.voters))
+            continue
+        reason = get_reason(view.errors[pod]) if pod in view.errors else view.found.problems.get(pod, "no answer")
+        is_marked, responds = context in marked, context in view.found.responding
+        may_start = responds and not is_marked and pod not in view.stoppable
+        voters.append(Voter(pod, context, LOST, reason, is_cut_off=is_marked or responds, may_start=may_start))
+    return MembersView(give_up_others(voters), pods)
+
+
+def _read_member(pod: MemberPod) -> tuple[MemberState, int]:
+    """The state of a member, and the revision up to which it has all writes. Raises ApiError if etcd does not run."""
+    state = read_state(pod)
+    if state.status or state.state != ALONE:
+        return state, state.status.revision if state.status else 0
+    try:
+        return state, read_revision(pod)
+    except ApiError as problem:
+        return replace(state, state=UNCLEAR, reason=problem.reason), 0

@@ -1,0 +1,49 @@
+# Private to this collection.
+"""Chooses the member that saves the snapshot. Pure functions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from .member_status import MemberStatus
+
+_MIB = 1 << 20
+# What etcd itself may need meanwhile: a segment of its log has 64 MiB, and it writes the next one in advance.
+_RESERVE = 160 * _MIB
+
+
+def find_source_problem(statuses: Mapping[str, MemberStatus], problems: Mapping[str, str]) -> str:
+    """Why no snapshot can be saved. Empty if one can. ``problems``: of the members without a status.
+
+    Without a quorum, a member does not know whether it has the latest writes.
+    """
+    healthy = [status for status in statuses.values() if status.has_caught_up]
+    clusters = sorted({status.cluster_id for status in healthy})
+    if len(clusters) > 1:
+        return f"members of {len(clusters)} different etcds respond (cluster IDs {', '.join(clusters)})"
+    if healthy:
+        return ""
+    reasons = {name: status.refusal or "no quorum" for name, status in statuses.items()} | dict(problems)
+    lines = "; ".join(f"{name}: {reason}" for name, reason in reasons.items())
+    return f"no member can read with a quorum ({lines or 'there are no Pods'})"
+
+
+def choose_source(statuses: Mapping[str, MemberStatus]) -> str:
+    """A member that has the latest writes, and that most of the others list. Not the leader if there is another: it has
+    the most work."""
+    healthy = {name: status for name, status in statuses.items() if status.has_caught_up}
+    lists = [{entry["id"] for entry in status.listed} for status in healthy.values()]
+
+    def is_listed(name: str) -> bool:
+        return 2 * sum(healthy[name].member_id in ids for ids in lists) > len(lists)
+
+    return min(healthy, key=lambda name: (not is_listed(name), healthy[name].is_leader, name))
+
+
+def find_space_problem(sizes: Mapping[str, int], copies: int) -> str:
+    """Why there is no room for ``copies`` snapshots in the volume of a member. Empty if there is. A full volume would
+    stop the member. ``sizes``: ``free`` and ``database`` in bytes."""
+    needed = copies * sizes["database"] + _RESERVE
+    if sizes["free"] >= needed:
+        return ""
+    return f"its volume has {sizes['free'] // _MIB} MiB free, and {needed // _MIB} MiB are needed"

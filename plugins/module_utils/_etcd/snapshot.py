@@ -1,0 +1,197 @@
+# Private to this collection.
+"""Saves a snapshot in the Pod of a member, checks it there, and copies it to this host."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Callable, Collection, Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+from .._contexts import Contexts
+from .._kube.cluster_info import require_cluster_uid
+from .._kube.errors import ApiError, ModuleError
+from .._kube.exec_stream import ExecStream
+from .._kube.probe_pod import TIMEOUT_FUNCTION
+from .._kubeblocks.credentials import read_credentials
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.engine import BackupSource
+from .._module import Module
+from .etcdctl import MemberPod
+from .member_pods import find_member_pods, read_statuses
+from .rules import backup_source as source_rules
+from .rules.etcdctl import find_reason, suggest_cure
+from .volume import read_sizes
+
+# The Pod writes a line every few seconds, so a longer pause means that the connection is lost.
+_QUIET_SECONDS, _BEAT_SECONDS = 60.0, 10
+_MAX_HEADER = 4096
+# The files of each run are in a folder with the number of its process.
+_DELETE_OLD_FILES = r"""
+all=$FOLDER/kubeblocks-multicluster-backup.$CONTAINER
+for old in "$all"/*; do
+  kill -0 "${old##*/}" 2>/dev/null || rm -rf "$old"
+done
+"""
+
+# Prints a line of JSON, and then the snapshot. Its files are deleted at its end, also if the connection is lost. If
+# that was not possible, the next run deletes them.
+_SAVE_SCRIPT = (
+    TIMEOUT_FUNCTION
+    + _DELETE_OLD_FILES
+    + r"""
+mine=$all/$$
+clean() {
+  trap - EXIT
+  kill $(jobs -p)
+  rm -rf "$mine"
+  rmdir "$all"
+} 2>/dev/null
+# step COMMAND...: its error output is only shown if it fails.
+step() {
+  "$@" >"$mine/output" 2>"$mine/errors" &
+  wait "$!" && return
+  cat "$mine/errors" "$mine/output" >&2
+  exit 1
+}
+trap clean EXIT
+trap 'exit 1' HUP INT PIPE TERM
+mkdir -p "$mine" && chmod 700 "$all" || exit
+{
+  while [ "$SECONDS" -lt "$LIMIT" ]; do read -r -t "$BEAT" -u 9; echo; done
+  echo "Error: not finished within $LIMIT s. Increase backup_timeout"
+  kill "$$"
+} >&2 &
+step ask_etcd snapshot save "$mine/snapshot"
+step etcdutl snapshot status "$mine/snapshot" --write-out=json
+status=$(cat "$mine/output")
+[ -z "$RESTORE" ] || step etcdutl snapshot restore "$mine/snapshot" --data-dir "$mine/restored"
+rm -rf "$mine/restored"
+step sha256sum "$mine/snapshot"
+read -r sum rest <"$mine/output"
+echo "{\"status\": $status, \"size\": $(stat -c %s "$mine/snapshot"), \"sha256\": \"$sum\"}"
+cat "$mine/snapshot" &
+wait "$!"
+"""
+)
+
+
+def delete_old_files(pod: MemberPod) -> None:
+    """Delete the files of runs that were killed in this Pod. They may leave no room for another snapshot."""
+    pod.run_script("a script that deletes old files", _DELETE_OLD_FILES, CONTAINER=pod.container)
+
+
+def save_snapshot(
+    pod: MemberPod, path: Path, limit: int, *, restore: bool, display: Callable[[str], None]
+) -> dict[str, Any]:
+    """Save a snapshot to a file of this host. Returns ``size``, ``sha256``, and the ``hash``, ``revision`` and
+    ``total_keys`` that etcdutl has read from it.
+
+    ``limit``: seconds for all of it. ``restore``: whether to restore it in the Pod first, as a test. Raises ApiError.
+    """
+    stream = pod.open_script(
+        _SAVE_SCRIPT,
+        _QUIET_SECONDS,
+        CONTAINER=pod.container,
+        LIMIT=str(limit),
+        BEAT=str(_BEAT_SECONDS),
+        RESTORE="yes" if restore else "",
+    )
+    try:
+        header, rest = _read_header(stream)
+        if header is None:
+            reason = find_reason(stream.log) if stream.exit_code else "the Pod reports no result"
+            raise _make_error(pod, reason)
+        display(f"{pod.client.context}: copying {header['size'] / 1e6:.1f} MB from {pod.name}")
+        size, sha256 = _write(path, rest, stream)
+        if stream.exit_code:
+            raise _make_error(pod, find_reason(stream.log))
+        if (size, sha256) != (header["size"], header["sha256"]):
+            raise _make_error(pod, f"{size} of {header['size']} bytes were received, or they were altered")
+    finally:
+        stream.close()
+    status = header["status"]
+    return {
+        "size": size,
+        "sha256": sha256,
+        "hash": int(status["hash"]),
+        "revision": int(status["revision"]),
+        "total_keys": int(status["totalKey"]),
+    }
+
+
+def _make_error(pod: MemberPod, reason: str) -> ApiError:
+    target = f"Pod {pod.namespace}/{pod.name} container {pod.container}"
+    return ApiError(pod.client.context, "save a snapshot in", target, reason, hint=suggest_cure(reason) or "Run again.")
+
+
+def _read_header(stream: ExecStream) -> tuple[dict[str, Any] | None, bytes]:
+    """The first line, and what was received after it. None if there is no complete line."""
+    received = b""
+    while b"\n" not in received and len(received) < _MAX_HEADER:
+        part = stream.read()
+        if not part:
+            return None, b""
+        received += part
+    line, _newline, rest = received.partition(b"\n")
+    try:
+        return json.loads(line), rest
+    except ValueError:
+        return None, b""
+
+
+def _write(path: Path, first: bytes, stream: ExecStream) -> tuple[int, str]:
+    """Write a file part by part. Returns its size and SHA-256."""
+    sha256, size = hashlib.sha256(), 0
+    try:
+        with path.open("wb") as file:
+            for part in _read_parts(first, stream):
+                file.write(part)
+                sha256.update(part)
+                size += len(part)
+    except OSError as problem:
+        raise ModuleError(f"cannot write {path}: {problem.strerror}. Check the free space on this host.") from problem
+    return size, sha256.hexdigest()
+
+
+def _read_parts(first: bytes, stream: ExecStream) -> Iterator[bytes]:
+    yield first
+    while part := stream.read():
+        yield part
+
+
+def choose_backup_source(
+    module: Module, database: Database, marked: Collection[str], uids: Mapping[str, str]
+) -> BackupSource:
+    """A member that has the latest writes and room for a snapshot. Raises ModuleError if there is none."""
+    params, contexts = module.params, Contexts(module.params)
+    credentials = read_credentials(params["credentials_secret"])
+    pods = find_member_pods(contexts.clients(), database, marked, credentials)
+    statuses, errors = read_statuses(pods.reachable)
+    problem = source_rules.find_source_problem(statuses, {**pods.problems, **errors})
+    if problem:
+        raise ModuleError(
+            f"{params['namespace']}/{params['name']}: cannot save a snapshot: {problem}. Repair the members first. If "
+            "most of them are lost, use the playbook restore."
+        )
+    name = source_rules.choose_source(statuses)
+    pod, client = pods.reachable[name], pods.reachable[name].client
+    if client.context in uids:
+        require_cluster_uid(client, uids[client.context], "save a snapshot")
+    if not module.check_mode:
+        delete_old_files(pod)
+    space_problem = source_rules.find_space_problem(read_sizes(pod), 2 if params["restore_test"] else 1)
+    if space_problem:
+        raise ModuleError(
+            f"{client.context}: cannot save a snapshot in Pod {pod.namespace}/{pod.name}: {space_problem}. Defragment "
+            "this etcd, or give it a larger volume."
+        )
+    status = statuses[name]
+    return BackupSource(
+        client,
+        {"member": pod.name, "member_id": status.member_id, "cluster_id": status.cluster_id, "version": status.version},
+        lambda path: save_snapshot(
+            pod, path, params["timeout"], restore=params["restore_test"], display=module.display
+        ),
+    )

@@ -1,0 +1,89 @@
+# Private to this collection.
+"""etcd as the store of another database."""
+
+from __future__ import annotations
+
+import base64
+import json
+import shlex
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+
+from .._kube.client import Client
+from .._kube.errors import ApiError, ModuleError
+from .._kubeblocks.credentials import Credentials
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.store import Store
+from .member_pods import find_member_pods
+from .rules.etcdctl import find_reason, parse_output, suggest_cure
+
+_SECONDS = 40.0
+_FUNCTIONS = r"""
+# tolerate TEXT WORD...: an error with this text means that an earlier run has done it.
+tolerate() {
+  local output
+  output=$(ask_etcd 5 "${@:2}" 2>&1) || [[ $output == *"$1"* ]] || { echo "$output"; return 1; }
+}
+"""
+
+
+@dataclass(frozen=True)
+class EtcdStore(Store):
+    """Members in ``marked`` contexts are not used: they may have formed an etcd of their own."""
+
+    clients: Mapping[str, Client]
+    database: Database
+    marked: Collection[str]
+
+    def read(self, user: Credentials, key: str) -> str:
+        answer = parse_output(self._run(user, f"read {key}", f"ask_etcd 5 get {shlex.quote(key)}"))
+        return "".join(
+            base64.b64decode(each.get("value", "")).decode(errors="replace") for each in answer.get("kvs", [])
+        )
+
+    def write(self, user: Credentials, values: Mapping[str, str], key: str, expected: str) -> None:
+        condition = (
+            f"value({json.dumps(key)}) = {json.dumps(expected)}" if expected else f'create({json.dumps(key)}) = "0"'
+        )
+        puts = [f"put {json.dumps(name)} {json.dumps(value)}" for name, value in values.items()]
+        lines = shlex.join([condition, "", *puts, "", ""])
+        self._run(user, f"write {key}", f"printf '%s\\n' {lines} | ask_etcd 5 txn")
+
+    def has_user(self, user: Credentials) -> bool:
+        is_unknown = '[[ $output == *"not found"* || $output == *"authentication failed"* ]]'
+        command = (
+            f'output=$(ask_etcd 5 user get "$ETCDCTL_USER" 2>&1); code=$?; echo "$output"; {is_unknown} || exit $code'
+        )
+        lines = self._run(user, f"read user {user.name}", command).splitlines()  # also those of its log
+        return any(user.name in (parse_output(line) or {}).get("roles", []) for line in lines)
+
+    def add_user(self, admin: Credentials | None, user: Credentials, prefix: str) -> None:
+        name = shlex.quote(user.name)
+        commands = [
+            "read -r password",
+            f"tolerate 'already exists' role add {name}",
+            f"ask_etcd 5 role grant-permission {name} --prefix readwrite {shlex.quote(prefix)}",
+            f"tolerate 'not found' user delete {name}",
+            f'echo "$password" | ask_etcd 5 user add {name} --interactive=false',
+            f"ask_etcd 5 user grant-role {name} {name}",
+        ]
+        self._run(admin, f"add user {user.name}", " && ".join(commands), f"{user.password}\n")
+
+    def delete_user(self, admin: Credentials | None, name: str, prefix: str) -> None:
+        commands = [f"tolerate 'not found' {kind} delete {shlex.quote(name)}" for kind in ("user", "role")]
+        self._run(admin, f"delete {prefix}", " && ".join([*commands, f"ask_etcd 5 del --prefix {shlex.quote(prefix)}"]))
+
+    def _run(self, user: Credentials | None, purpose: str, command: str, stdin: str = "") -> str:
+        """The output in the first member where it succeeds."""
+        found = find_member_pods(self.clients, self.database, self.marked, user)
+        reasons = dict(found.problems)
+        for name, pod in found.reachable.items():
+            try:
+                ((code, output),) = pod.run_commands("etcdctl", _FUNCTIONS + command, timeout=_SECONDS, stdin=stdin)
+            except ApiError as problem:
+                code, output = 1, problem.reason
+            if not code:
+                return output
+            reasons[name] = find_reason(output)
+        text = "; ".join(f"{name}: {reason}" for name, reason in reasons.items())
+        raise ModuleError(f"{self.database.key}: cannot {purpose}: {text}. {suggest_cure(text) or 'Run status.'}")

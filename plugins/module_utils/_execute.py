@@ -1,0 +1,73 @@
+# Private to this collection.
+"""Runs a module: checks which cluster it works on, and returns its result without secrets."""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Callable
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ._contexts import use_operator_names
+from ._kube.credential_plugin import limited_plugins
+from ._kube.errors import ApiError, ModuleError
+from ._kube.kubeconfig import IMPORT_ERROR, temporary_key_files
+from ._kubeblocks.identity import verify_identity
+from ._module import Module
+from ._report import hide_result_secrets
+
+MISSING_LIBRARY = (
+    "this needs the Python package kubernetes (35 or newer) where the task runs: {problem}. "
+    "Install it for that Python, for example: pip install 'kubernetes>=35,!=36.0.0,!=36.0.1'"
+)
+OUTPUT = "output_lines"  # in the result of another process, for the action to display
+RunFunction = Callable[[Module], dict[str, Any]]
+_WITH_OWN_CHECK: set[RunFunction] = set()
+
+
+def check_identity_itself(run: RunFunction) -> RunFunction:
+    """Decorates the ``run()`` of a module for clusters that cannot match the record of contexts."""
+    _WITH_OWN_CHECK.add(run)
+    return run
+
+
+def execute(run: RunFunction, module: Module) -> dict[str, Any]:
+    """Run the module and return its result as a task does, also when it failed. Both bodies of a module end here."""
+    if IMPORT_ERROR:
+        return {"failed": True, "changed": False, "msg": MISSING_LIBRARY.format(problem=IMPORT_ERROR)}
+    try:
+        with temporary_key_files(), limited_plugins():
+            module.params = use_operator_names(module.params, module.warn)
+            if "context" in module.params and run not in _WITH_OWN_CHECK:
+                verify_identity(module)
+            result = {"changed": False, **run(module)}
+        if not module.diff:
+            result.pop("diff", None)
+    except ModuleError as problem:
+        result = {"changed": False, **problem.result, "failed": True, "msg": str(problem)}
+    except ApiError as problem:
+        result = {"changed": False, "failed": True, "msg": str(problem)}
+    except Exception as problem:  # without this, Ansible would show it, and perhaps a credential in it
+        message = f"unexpected error, please report it: {type(problem).__name__}: {problem}"
+        result = {"changed": False, "failed": True, "msg": message, "exception": traceback.format_exc()}
+    if module.warnings:
+        result["warnings"] = list(module.warnings)
+    return hide_result_secrets(result)
+
+
+def run_module(argument_spec: dict[str, Any], run: RunFunction) -> None:
+    """Run as an ordinary module, in a process of its own."""
+    ansible_module = AnsibleModule(argument_spec=argument_spec, supports_check_mode=True)
+    # Ansible would hide all values of secret options wherever they occur, for example "etcd". The options are not
+    # returned.
+    ansible_module.no_log_values.clear()
+    lines: list[str] = []
+    module = Module(ansible_module.params, ansible_module.check_mode, ansible_module._diff, lines.append)
+    result = execute(run, module) | ({OUTPUT: lines} if lines else {})
+    result["invocation"] = {}  # otherwise Ansible adds all options
+    for text in result.pop("warnings", []):
+        ansible_module.warn(text)
+    if result.pop("failed", False):
+        ansible_module.fail_json(**result)
+    ansible_module.exit_json(**result)

@@ -1,0 +1,121 @@
+# Private to this collection.
+"""Finds out whether the members in all contexts form one database."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from .._contexts import Contexts
+from .._engines import choose_database, get_engine
+from .._kube.errors import ApiError
+from .._kube.parallel import query_all
+from .._kube.wait import wait_until
+from .._kubeblocks.cluster_copies import find_copied_cluster
+from .._kubeblocks.clusters import cluster_path, get_cluster_phase
+from .._kubeblocks.marks import read_unavailable_contexts
+from .._kubeblocks.members import read_members
+from .._kubeblocks.rules.engine import Engine
+from .._kubeblocks.rules.members import MemberSample, select_members
+from .._kubeblocks.services import find_missing_addresses, list_peer_services
+from .._module import Module
+
+_EXEC_SECONDS = 8.0
+
+
+@dataclass(frozen=True)
+class MembersState:
+    """The members at one time. ``problems``: why they do not form one healthy database yet. ``phase``: the
+    Cluster's phase in KubeBlocks. ``unavailable``: members in marked contexts. ``others``: Pods with their labels that
+    are no members, a line each."""
+
+    samples: Sequence[MemberSample]
+    problems: Sequence[str]
+    phase: str
+    unavailable: Sequence[str]
+    others: Sequence[str]
+    engine: Engine
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether KubeBlocks has finished. With unavailable members, or Pods that it did not create, it may never
+        report Running."""
+        return self.phase == "Running" or bool((self.unavailable or self.others) and self.phase == "Updating")
+
+
+def read_members_state(params: Mapping[str, Any]) -> MembersState:
+    """Query all contexts in parallel. Members in marked contexts are skipped."""
+    contexts = Contexts(params)
+    cluster, marked, control_plane_problems = _read_control_plane(contexts, params)
+    needs_copy = cluster is None and not params["component"]  # to know the engine
+    copy = find_copied_cluster(contexts, params["namespace"], params["name"]) if needs_copy else None
+    database = choose_database(cluster or copy, params)
+    engine = get_engine(database.definition)
+    unavailable = database.unavailable_members(marked)
+
+    def query(context: str) -> Any:
+        client = contexts.client(context)
+        samples = read_members(client, database, engine.name, engine.read_member)
+        # KubeBlocks starts no Pod until every peer Service has an address.
+        services = [] if samples else list_peer_services(client, database, engine.peer_port)
+        return samples, find_missing_addresses(client, services)
+
+    available = [context for context in contexts.data if context not in marked]
+    answers, failures = query_all(available, query, params["request_timeout"] + 4 * _EXEC_SECONDS)
+    answered = list(answers.values())
+    samples, others = select_members(database, [sample for found, _missing in answered for sample in found])
+    missing = [line for _samples, lines in answered for line in lines]
+    problems = control_plane_problems + [str(problem) for problem in failures.values()] + missing
+    problems += engine.find_problems(samples, params["replicas"], len(unavailable))
+    return MembersState(
+        samples, problems, "" if control_plane_problems else get_cluster_phase(cluster), unavailable, others, engine
+    )
+
+
+def _read_control_plane(contexts: Contexts, params: Mapping[str, Any]) -> tuple[Any, list[str], list[str]]:
+    """The Cluster, the marked contexts, and the error if the control plane does not respond."""
+    if not contexts.control:
+        return None, [], []
+    try:
+        client = contexts.client(contexts.control)
+        cluster = client.get(cluster_path(params["namespace"], params["name"]))
+        return cluster, read_unavailable_contexts(client, params["operator_namespace"]), []
+    except ApiError as problem:
+        return None, [], [str(problem)]
+
+
+def check_members(module: Module, params: Mapping[str, Any]) -> dict[str, Any]:
+    """Check once, or until the members form one database. Displays a line on each change. ``params`` and the result
+    are those of the module database_members_info."""
+    is_waiting = params["wait"] and not module.check_mode
+    states: list[MembersState] = []
+
+    def missing() -> list[str]:
+        state = read_members_state(params)
+        states[:] = [state]
+        if params["wait_phase"] and not state.is_settled:
+            return [*state.problems, f"KubeBlocks reports phase {state.phase or 'unknown'}"]
+        return list(state.problems)
+
+    subject, began = f"{params['component'] or 'database'} {params['namespace']}/{params['name']}", time.monotonic()
+    timeout = params["wait_timeout"] if is_waiting else 0
+    missing_at_end = wait_until(missing, timeout, module.display, subject=subject, pause=params["wait_sleep"])
+    seconds, (state,) = time.monotonic() - began, states
+    problems = [*state.problems, *state.engine.find_alarms(state.samples)]  # nobody has to wait for these
+    for problem in [*state.engine.find_warnings(state.samples), *state.others]:
+        module.warn(f"{problem}.")
+    if is_waiting and missing_at_end and not state.problems:
+        module.warn(
+            f"the members of {params['namespace']}/{params['name']} form one {state.engine.name}, but after "
+            f"{seconds:.0f} s {missing_at_end[0]}. Check the operator's log and the Cluster's status."
+        )
+    return {
+        "members": list(state.samples),
+        "problems": problems,
+        "phase": state.phase,
+        "unavailable_members": list(state.unavailable),
+        "healthy": not problems,
+        "waited": round(seconds, 1),
+    }

@@ -1,0 +1,200 @@
+# Private to this collection.
+"""What status says: first what is wrong and the command for it, then a table. Pure functions."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import product
+from typing import Any
+
+from ..._kubeblocks.rules.cluster_object import ABSENT
+from ..._kubeblocks.rules.database import Database
+from ..._kubeblocks.rules.engine import Engine
+from ..._kubeblocks.rules.members import MemberSample, list_voters
+from ..._kubeblocks.rules.quorum import LOST, QuorumState, add_coordinator
+from ..._report import format_size, format_table, shorten
+
+_HEADER = ("CONTEXT", "OPERATOR", "MEMBER", "STATE", "SIZE", "FREE")
+_COLUMNS = 100
+_FULL = 2**26  # bytes; with less, no database can begin the next file of its log
+States = Mapping[str, Mapping[str, Any]]  # by context, as in the result of status_info
+
+
+@dataclass(frozen=True)
+class DatabaseStatus:
+    """``phase``: of its Cluster, empty if the control plane does not respond. ``samples``: also in ``marked`` contexts.
+    ``coordinator``: its key, if it has one."""
+
+    database: Database
+    engine: Engine
+    samples: Sequence[MemberSample]
+    phase: str
+    marked: Collection[str] = ()
+    coordinator: str = ""
+
+    @property
+    def name(self) -> str:
+        return f"{self.database.namespace}/{self.database.name}"
+
+    @property
+    def counted(self) -> list[MemberSample]:
+        """A marked cluster may be switched off at any moment, or have members of an earlier database."""
+        return [sample for sample in self.samples if sample["context"] not in self.marked]
+
+    @property
+    def can_write(self) -> bool:
+        return any(sample["linearizable"] for sample in self.counted) and not self.engine.find_alarms(self.counted)
+
+    @property
+    def leader(self) -> str:
+        """Its context. Empty if there is none."""
+        return next((each["context"] for each in self.counted if _is_leader(each)), "")
+
+    def find_problems(self, replicas: int) -> list[str]:
+        """``replicas``: expected if the Cluster is unknown."""
+        if not self.counted:
+            return ["no members were found"]
+        unavailable = len(self.database.unavailable_members(self.marked))
+        problems = self.engine.find_problems(self.counted, self.database.replicas or replicas, unavailable)
+        return self.engine.find_alarms(self.counted) + problems
+
+    def predict(self, domains: Mapping[str, str]) -> QuorumState:
+        return self.engine.predict(list_voters(self.database, self.counted), self.marked, domains)
+
+
+def find_failures(statuses: Sequence[DatabaseStatus], states: States) -> list[str]:
+    """For which somebody must get up."""
+    if all(state["error"] for state in states.values()):
+        return ["no cluster responds"]
+    absent = [each.name for each in statuses if each.phase == ABSENT]
+    stopped = [each.name for each in statuses if not each.can_write and each.name not in absent]
+    return [f"{name} does not exist" for name in absent] + [f"{name} cannot write" for name in stopped]
+
+
+def summarize(statuses: Sequence[DatabaseStatus], states: States, domains: Mapping[str, str]) -> list[str]:
+    """What to do, the most important first. Then what each database would survive."""
+    if all(state["error"] for state in states.values()):
+        return ["no cluster responds. Check the network of this host and your login: kubectl get nodes"]
+    control = _get_control_plane(states)
+    marked = control.get("marked_contexts", [])
+    unreachable = [name for name, state in states.items() if state["error"] and name not in marked]
+    cures = {"data": "Run failover", "control": "Repair it. If it is gone for good, run replace_control_plane"}
+    ordered = sorted(statuses, key=lambda each: each.can_write)
+    found = [(each.can_write, f"{each.name}: {line}") for each in ordered for line in _diagnose(each, unreachable)]
+    denied = [name for name in unreachable if states[name].get("is_denied")]
+    lines = [f"this host has no access to {name}. Log in again, or check the kubeconfig" for name in denied]
+    lines += [line for can_write, line in found if not can_write]
+    lines += [f"{name} does not respond. {cures[states[name]['plane']]}" for name in unreachable if name not in denied]
+    lines += [line for can_write, line in found if can_write]
+    if control.get("operator_ready") is False:
+        lines.append("the operator is not ready. Run failover if a cluster is dead, or else site")
+    by_key = {each.database.key: each for each in statuses}
+    return lines + [
+        f"{each.name}: {_describe_quorum(each, by_key.get(each.coordinator), domains)}"
+        for each in ordered
+        if each.samples or each.database.replicas
+    ]
+
+
+def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]:
+    engine, database = status.engine, status.database
+    if status.phase == ABSENT:
+        cure = (
+            "It has members, so run replace_control_plane"
+            if len({each["context"] for each in status.counted}) > 1
+            else "Run site, or check kubeblocks_database"
+        )
+        return [f"it does not exist in the control plane. {cure}"]
+    lines = engine.find_alarms(status.counted)
+    if denied := [each["context"] for each in status.counted if "forbidden" in each["error"]]:
+        return [f"you may not ask its members in {', '.join(denied)}. Run preflight, which lists the rights"]
+    lines += [f"{each['pod']}: {line}" for each in status.counted if (line := _diagnose_member(status, each))]
+    known = {*database.unavailable_members([*status.marked, *unreachable]), *(each["pod"] for each in status.counted)}
+    lines += [
+        f"{pod} has no Pod. Run failover if a cluster is dead, or else repair"
+        for pod in database.pods
+        if pod not in known
+    ]
+    if not any(sample["linearizable"] for sample in status.counted):
+        lines.insert(0, "it cannot write. Repair its clusters. If most are lost for good, run restore --check")
+    return lines
+
+
+def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> str:
+    """Empty if it needs nothing of its own."""
+    for_volume, for_others = (status.engine.suggest_cure(sample["pod"], is_volume=each) for each in (True, False))
+    if sample.get("free", _FULL) < _FULL:
+        return (
+            "its volume is almost full. See docs/volumes.md"
+            if sample["linearizable"]
+            else f"its volume is full: {for_volume}"
+        )
+    if sample["phase"] in ("Pending", "Terminating"):
+        return f"{sample['phase']}. After a drain, uncordon its node. If its node or disk is lost, {for_volume}"
+    is_broken = sample["error"] or (status.can_write and not sample["linearizable"])
+    return f"{shorten(_describe_member(sample))}: {for_others}" if is_broken else ""
+
+
+def _describe_quorum(status: DatabaseStatus, coordinator: DatabaseStatus | None, domains: Mapping[str, str]) -> str:
+    state = status.predict(domains)
+    if coordinator:
+        state = add_coordinator(state, coordinator.name, coordinator.predict(domains))
+    if (state.verdict == LOST) == status.can_write:  # members may work although nobody can ask them
+        ending = "writes work, but no further cluster may fail" if status.can_write else "no writes are possible"
+        return f"{state.message.rpartition(': ')[0]}: {ending}"
+    return state.message
+
+
+def find_shared_leaders(statuses: Sequence[DatabaseStatus]) -> list[str]:
+    return [
+        f"{own.leader} has the leaders of {own.name} and {other.name}, so its loss stops writes for some seconds "
+        f"longer. To avoid that: switchover -e switchover_avoid={own.leader}"
+        for own, other in product(statuses, repeat=2)
+        if own.coordinator == other.database.key and own.leader and own.leader == other.leader
+    ]
+
+
+def format_status(states: States) -> list[str]:
+    """A table with a row for each context and member."""
+    rows: list[tuple[str, ...]] = [_HEADER]
+    for context, state in states.items():
+        first = (context, _describe_operator(context, state, _get_control_plane(states)))
+        for member in state["members"]:
+            sizes = [format_size(member[key]) if key in member else "-" for key in ("size", "free")]
+            rows.append((*first, member["pod"], shorten(_describe_member(member)), *sizes))
+        if not state["members"]:
+            phase = f"Cluster {state['cluster_phase']}" if "cluster_phase" in state else "-"
+            rows.append((*first, "-", "does not respond" if state["error"] else phase, "-", "-"))
+    return format_table(rows, _COLUMNS)
+
+
+def _get_control_plane(states: States) -> Mapping[str, Any]:
+    """Empty if it does not respond."""
+    return next((state for state in states.values() if state["plane"] == "control" and not state["error"]), {})
+
+
+def _is_leader(sample: MemberSample) -> bool:
+    return sample["linearizable"] and sample["member_id"] == sample["leader_id"]
+
+
+def _describe_member(sample: MemberSample) -> str:
+    if sample["error"]:
+        return sample["phase"]
+    return sample.get("role") or (
+        "leader" if _is_leader(sample) else "follower" if sample["linearizable"] else "no quorum"
+    )
+
+
+def _describe_operator(context: str, state: Mapping[str, Any], control: Mapping[str, Any]) -> str:
+    if not control:
+        return "unknown"
+    if state["plane"] == "control":
+        return "ready" if state["operator_ready"] else "not ready"
+    return (
+        "marked"
+        if context in control["marked_contexts"]
+        else "in use"
+        if context in control["operator_contexts"]
+        else "not in use"
+    )

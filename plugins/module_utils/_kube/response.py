@@ -1,0 +1,93 @@
+# Private to this collection.
+"""Reads responses of API servers. One that is too large must not stop the run for the other clusters."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from .errors import ApiError
+
+_TEMPORARY_ERRORS = (500, 502, 503, 504)
+# Of one object, one page of a list, or the output of one command. Kubernetes stores at most 1.5 MB per object.
+MAX_BYTES = 64 * 2**20
+_PART_BYTES = 2**16
+_PAGE, _SMALL_PAGE = 500, 10  # objects
+_LIST_SECONDS = 300.0  # after that, an API server does not continue a list either
+
+
+class ResponseLimitError(Exception):
+    """A response is too large, or a list does not end."""
+
+
+@dataclass(frozen=True)
+class Response:
+    status: int
+    reason: str | None
+    headers: Mapping[str, str]
+    data: bytes
+
+    def parse_object(self) -> dict[str, Any] | None:
+        """The JSON object in the body. Empty for an empty body, None if it is something else."""
+        try:
+            body = json.loads(self.data) if self.data else {}
+        except (ValueError, RecursionError):
+            return None
+        return body if isinstance(body, dict) else None
+
+
+def read_response(response: Any) -> Response:
+    """``response``: of urllib3, without its content. Raises ResponseLimitError, and the errors of urllib3."""
+    data = bytearray()
+    for part in response.stream(_PART_BYTES):
+        data += part
+        if len(data) > MAX_BYTES:
+            response.close()
+            raise ResponseLimitError(f"its response has more than {MAX_BYTES >> 20} MB")
+    response.release_conn()
+    return Response(response.status, response.reason, response.headers, bytes(data))
+
+
+def read_pages(read_page: Callable[[dict[str, str]], Any]) -> list[dict[str, Any]]:
+    """All objects of a list. ``read_page``: gets the query of a page. Raises its ApiError, or ResponseLimitError."""
+    query, items, end = {"limit": str(_PAGE)}, list[dict[str, Any]](), time.monotonic() + _LIST_SECONDS
+    while time.monotonic() < end:
+        try:
+            page = read_page(query) or {}
+        except ApiError as problem:
+            if not isinstance(problem.__cause__, ResponseLimitError) or query["limit"] == str(_SMALL_PAGE):
+                raise
+            query["limit"] = str(_SMALL_PAGE)  # anybody can create many large objects
+            continue
+        items += page.get("items") or []
+        token = (page.get("metadata") or {}).get("continue")
+        if not token:
+            return items
+        if token == query.get("continue"):
+            break
+        query["continue"] = token
+    raise ResponseLimitError("the list does not end")
+
+
+def read_error_message(data: bytes, default: str | None) -> str:
+    """The message of an API server, from the body of a response."""
+    try:
+        return str(json.loads(data)["message"])
+    except (ValueError, KeyError, TypeError, RecursionError):
+        return default or "no reason given"
+
+
+def get_retry_pause(status: int, retry_after: str, *, is_first_read: bool) -> float | None:
+    """Seconds until a request may be repeated, None if it may not.
+
+    An API server that is overloaded says when to try again. One that is being replaced does not, nor does its load
+    balancer. Then only reads are repeated, and only once, because the error may be permanent.
+    """
+    if status != 429 and status < 500:
+        return None
+    if retry_after.isdigit():
+        return max(1.0, float(retry_after))
+    return 1.0 if is_first_read and status in _TEMPORARY_ERRORS else None

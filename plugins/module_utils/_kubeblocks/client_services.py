@@ -1,0 +1,121 @@
+# Private to this collection.
+"""Writes the Services for the clients of a database in one context."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from .._contexts import Contexts
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.exposure import (
+    INTERNAL,
+    LOAD_BALANCER,
+    PLAIN_HTTP,
+    check_load_balancers,
+    is_on_internet,
+    make_annotations,
+)
+from .._kube.objects import Change, Removal, object_path, plan_changes, summarize_steps
+from .._kube.ownership import FIELD_MANAGER, describe_foreign_object
+from .._kube.wait import wait_until
+from .._module import Module
+from .rules.database import Database
+from .rules.services import DATABASE_LABEL, Exposure, get_load_balancer_addresses
+from .services import find_missing_addresses, list_client_services
+
+
+def apply_client_services(
+    module: Module, client: Client, database: Database, desired: Sequence[dict[str, Any]], more: Sequence[Change] = ()
+) -> dict[str, Any]:
+    """Write them and ``more``, delete the others, and wait for addresses. The options are those of etcd_services."""
+    observed = list_client_services(client, database)
+    changes = [*_plan_changes(client, observed, desired), *more]
+    names = {body["metadata"]["name"] for body in desired}
+    superfluous = [Removal(body) for name, body in observed.items() if name not in names]
+    result = summarize_steps([*changes, *superfluous])
+    if not module.check_mode:
+        for change in changes:
+            client.apply(object_path(change.desired), change.desired)
+        for removal in superfluous:
+            client.delete(object_path(removal.observed))
+        missing = _wait_for_addresses(module, client, database, desired) if module.params["wait"] else []
+        created = [change.desired["metadata"]["name"] for change in changes if change.observed is None]
+        if problems := [*_close_public_services(module, client, database, created), *missing]:
+            raise ModuleError("\n".join(problems))
+    return result
+
+
+def make_exposure(params: Mapping[str, Any], *, several: bool) -> Exposure:
+    """``several``: whether more than one Service gets these annotations. Raises ModuleError if they are unsafe."""
+    if params["exposure"] != LOAD_BALANCER:
+        return Exposure(params["exposure"])
+    settings = (params["clouds"], params["scope"], params["annotations"])
+    findings = check_load_balancers(f"{params['context']}, clients", *settings, params["accept"], several=several)
+    if findings:
+        raise ModuleError("\n".join(str(finding) for finding in findings))
+    annotations = {key: str(value) for key, value in make_annotations(*settings).items()}
+    return Exposure(LOAD_BALANCER, annotations, params["load_balancer_class"])
+
+
+def _plan_changes(
+    client: Client, observed: Mapping[str, dict[str, Any]], desired: Sequence[dict[str, Any]]
+) -> list[Change]:
+    existing = [observed.get(body["metadata"]["name"]) for body in desired]
+    changes = plan_changes(existing, desired, FIELD_MANAGER)
+    for change in changes:
+        if change.observed is None:
+            _require_own_service(client, change.desired)
+    return changes
+
+
+def _require_own_service(client: Client, body: dict[str, Any]) -> None:
+    if client.get(object_path(body)) is not None:
+        labels = {DATABASE_LABEL: body["metadata"]["labels"][DATABASE_LABEL]}
+        raise ModuleError(describe_foreign_object(client.context, body, labels))
+
+
+def _wait_for_addresses(
+    module: Module, client: Client, database: Database, desired: Iterable[Mapping[str, Any]]
+) -> list[str]:
+    """Wait until every load balancer has an address. Returns those that have none, with the reasons."""
+    names = {body["metadata"]["name"] for body in desired if body["spec"]["type"] == "LoadBalancer"}
+    timeout = module.params["wait_timeout"]
+
+    def missing() -> list[str]:
+        services = list_client_services(client, database) if names else {}
+        return find_missing_addresses(client, [body for name, body in services.items() if name in names])
+
+    lines = wait_until(missing, timeout, module.display, pause=module.params["wait_sleep"])
+    cure = (
+        "Add addresses to the pool, or fix the load balancer controller, then run again. The run continues from here."
+    )
+    return [*(f"{line}, after {timeout} s." for line in lines), cure] if lines else []
+
+
+def _close_public_services(module: Module, client: Client, database: Database, created: Sequence[str]) -> list[str]:
+    """Delete new Services that got an address on the internet, although internal load balancers were requested. Clients
+    may need the others, so they are only reported. Returns the problems."""
+    params = module.params
+    has_own_range = bool(Contexts(params).get(client.context, {}).get("pools"))
+    is_public_allowed = params["scope"] != INTERNAL or PLAIN_HTTP in params["accept"]
+    if params["exposure"] != LOAD_BALANCER or has_own_range or is_public_allowed:
+        return []
+    problems = []
+    for name, body in list_client_services(client, database).items():
+        addresses = get_load_balancer_addresses(body)
+        if not is_on_internet(INTERNAL, addresses):
+            continue
+        if name in created:
+            client.delete(object_path(body))
+        ending = "was deleted again" if name in created else "still exists, because clients may use it"
+        problems.append(
+            f"{client.context}: Service {database.namespace}/{name} got the address {', '.join(addresses)}, which is "
+            f"on the internet, where anybody could read and write the database. The Service {ending}."
+        )
+    cure = (
+        "Name the cloud in endpoints_clouds, or add its annotation for internal load balancers to "
+        f"endpoints_annotations. If a firewall protects these addresses, accept this finding. [{PLAIN_HTTP}]"
+    )
+    return [*problems, cure] if problems else []

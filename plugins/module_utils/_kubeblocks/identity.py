@@ -1,0 +1,154 @@
+# Private to this collection.
+"""Verifies which cluster each context leads to, before a module may write."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import nullcontext, suppress
+from pathlib import Path
+from typing import Any
+
+from .._context_names import make_aliases
+from .._contexts import Contexts
+from .._kube.client import Client
+from .._kube.cluster_info import get_server_identity, read_cluster_uid
+from .._kube.environment import prepare_task_environment
+from .._kube.errors import ApiError, ModuleError, make_other_cluster_error
+from .._kube.kubeconfig import write_portable_kubeconfig
+from .._kube.parallel import query_all
+from .._module import Module
+from .._report import Finding
+from .context_record import get_control_plane_uid, read_record
+from .marks import read_unavailable_contexts
+from .rules import context_record as rules
+from .rules.inventory import check_inventory
+
+_DEADLINE = 10.0
+# These findings mean that the list of contexts itself is wrong, so no context may be written to.
+_BLOCKING_FINDINGS = (
+    "inventory.control_plane",
+    "inventory.both_planes",
+    "inventory.context_duplicate",
+    "inventory.context_name",
+    "inventory.context_renamed",
+)
+
+
+def verify_identity(module: Module) -> None:
+    """Raises ModuleError if a context leads to another cluster than recorded, or than earlier in this run.
+
+    The first module of a run for this context compares with the record, and notes the UIDs. Later ones only compare the
+    UIDs of their own cluster and of the control plane. Clients of the others do that before they write.
+    """
+    params, contexts = module.params, Contexts(module.params)
+    own = params["context"]
+    if not contexts:
+        return
+    if own not in contexts:
+        raise ModuleError(
+            f"{own}: cannot verify which cluster this is: no host of the inventory has this context. Set "
+            "kubeblocks_context in the inventory, and not in a play."
+        )
+    _require_none(own, [each for each in check_inventory(params["contexts"]) if each.id in _BLOCKING_FINDINGS])
+    client, note = module.client(), _get_note_path(module)
+    control = client if own == contexts.control else contexts.client(contexts.control)
+    observed, is_noted = {own: read_cluster_uid(client)}, bool(note and note.exists())
+    if control is not client:
+        # Once verified, one that does not respond must not keep a data plane from releasing its Lease.
+        with suppress(ApiError) if is_noted else nullcontext():
+            observed[contexts.control] = read_cluster_uid(control)
+    if note and is_noted:
+        module.uids = json.loads(note.read_text())
+        _require_same(module.uids, observed)
+    else:
+        expected = {name: entry["expected_uid"] for name, entry in contexts.items() if entry.get("expected_uid")}
+        _require_same(expected, observed)
+        module.uids = expected | _check_record(module, client, control, observed)
+        _require_same(expected, module.uids)
+        if note:  # tasks of other hosts may read it at any time
+            draft = note.with_suffix(f".{os.getpid()}")
+            draft.write_text(json.dumps(module.uids))
+            draft.replace(note)
+    params["contexts"] = [{**entry, "uid": module.uids.get(name, "")} for name, entry in contexts.items()]
+
+
+def describe_identity(module: Module) -> dict[str, Any]:
+    """The module's cluster, and how tasks of kubernetes.core reach it: see the module context_identity_info."""
+    client, contexts = module.client(), Contexts(module.params)
+    return {
+        "context": client.config.context,
+        "kubeconfig": write_portable_kubeconfig(client.config, module.private_folder),
+        "environment": prepare_task_environment(client.access, client.config.context, module.private_folder),
+        "uid": module.uids.get(client.context) or read_cluster_uid(client),
+        **get_server_identity(client),
+        "control_plane_uid": module.uids.get(contexts.control, ""),
+        "data_planes": contexts.data,
+        "names": make_aliases(module.params["contexts"]),
+    }
+
+
+def _get_note_path(module: Module) -> Path | None:
+    """The file with the UIDs that this run has verified with the same options. None if nothing outlives the module."""
+    options = json.dumps([module.params[key] for key in ("context", "kubeconfig", "operator_namespace", "contexts")])
+    name = f"identity-{hashlib.sha256(options.encode()).hexdigest()}"
+    return Path(module.private_folder, name) if module.private_folder else None
+
+
+def _require_same(expected: Mapping[str, str], observed: Mapping[str, str]) -> None:
+    for context, uid in observed.items():
+        if expected.get(context, uid) != uid:
+            raise make_other_cluster_error(context, "write", expected[context], uid)
+
+
+def _check_record(module: Module, client: Client, control: Client, known: Mapping[str, str]) -> dict[str, str]:
+    """Context → UID: the ``known`` ones, and for the control plane those of all data planes that are not marked.
+
+    Raises ModuleError if a context leads to another cluster than recorded, if two contexts lead to the same cluster, or
+    if a data plane belongs to another control plane.
+    """
+    contexts, namespace = Contexts(module.params), module.params["operator_namespace"]
+    record, path = read_record(control, namespace), f"/api/v1/namespaces/{namespace}"
+    if client is control:
+        marked = read_unavailable_contexts(control, namespace)  # modules that write to these check them themselves
+        names = [context for context in contexts.data if context not in marked]
+        answers = _read_data_planes(contexts, names, path, unrecorded=record is None)
+    else:
+        names, answers = [], {client.context: (known[client.context], get_control_plane_uid(client.get(path)))}
+    uids = {contexts.control: known[contexts.control]} | {context: uid for context, (uid, _named) in answers.items()}
+    planes = {context: entry["plane"] for context, entry in contexts.items()}
+    observed = {context: {"context": context, "uid": uid} for context, uid in uids.items()}
+    named_uids = {context: named for context, (_uid, named) in answers.items()}
+    findings = rules.check_duplicate_clusters(uids, planes, contexts.may_be_control_plane)
+    findings += rules.check_recorded_clusters(observed, record or {}, contexts.control, contexts.may_be_control_plane)
+    findings += rules.check_control_plane(uids[contexts.control], named_uids, recorded=record is not None)
+    _require_none(client.context, findings)
+    # One that does not respond now may do so later.
+    return {context: entry["uid"] for context, entry in (record or {}).items() if context in names} | uids
+
+
+def _read_data_planes(
+    contexts: Contexts, names: Sequence[str], path: str, *, unrecorded: bool
+) -> dict[str, tuple[str, str]]:
+    """Each context that responds → its UID, and that of the control plane which its namespace at ``path`` names."""
+
+    def query(context: str) -> tuple[str, str]:
+        client = contexts.client(context)
+        return read_cluster_uid(client), get_control_plane_uid(client.get(path))
+
+    answers, problems = query_all(names, query, max(_DEADLINE, contexts.timeout) if unrecorded else _DEADLINE)
+    if unrecorded and problems:
+        lines = "\n".join(f"  {context}: {problem}" for context, problem in problems.items())
+        raise ModuleError(
+            f"{contexts.control}: cannot write to this context: it has no record of contexts, and these data planes "
+            f"do not say whether they belong to another control plane:\n{lines}"
+        )
+    return answers
+
+
+def _require_none(context: str, findings: Sequence[Finding]) -> None:
+    if findings:
+        lines = "\n".join(f"  {finding}" for finding in findings)
+        raise ModuleError(f"{context}: cannot write to this context, and nothing was written:\n{lines}")

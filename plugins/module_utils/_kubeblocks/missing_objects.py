@@ -1,0 +1,71 @@
+# Private to this collection.
+"""Gives a new cluster the objects of a database that the operator does not create there again."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.objects import collection_path
+from .._kube.ownership import make_selector
+from .._kube.parallel import query_all
+from .._module import Module
+from .rules.database import OWNER_KINDS, Database
+from .rules.missing_objects import list_needed, plan_copies
+
+_KINDS = ("ConfigMap", "Service")
+_SECONDS = 30.0
+
+
+def find_missing_objects(
+    module: Module, control: Client, clients: Mapping[str, Client], database: Database
+) -> list[tuple[str, dict[str, Any]]]:
+    """Context and body of each object to create. ``clients``: of the clusters with members. Those that do not respond
+    are left out. Raises ModuleError if members need an object that a person has to accept first."""
+    objects, _errors = query_all(clients, lambda context: _list_objects(clients[context], database), _SECONDS)
+    owners, clusters = read_owners(control, database), len({*map(database.get_context, database.pods)})
+    copies, doubts = plan_copies(
+        objects, owners, clusters, module.params["accept"], has_unique_services=database.has_unique_services
+    )
+    if doubts.keys() & list_needed(database):
+        raise ModuleError("\n".join([f"{database.key}: cannot create what its members need:", *doubts.values()]))
+    for doubt in doubts.values():
+        module.warn(doubt)
+    return copies
+
+
+def read_owners(control: Client, database: Database) -> set[str]:
+    """The UIDs of the objects in the control plane for which the operator creates others in the data planes."""
+    paths = [
+        f"{collection_path(api_version, kind, database.namespace)}/{database.workload}"
+        for kind, api_version in OWNER_KINDS.items()
+    ]
+    return {body["metadata"]["uid"] for path in paths if (body := control.get(path))}
+
+
+def describe_copy(context: str, body: Mapping[str, Any]) -> str:
+    return f"{context}: create {body['kind']} {body['metadata']['name']}, which the other clusters have"
+
+
+def create_missing_objects(
+    module: Module, control: Client, clients: Mapping[str, Client], database: Database
+) -> list[str]:
+    """Returns what was created, a line each. Raises ApiError."""
+    created = []
+    for context, body in find_missing_objects(module, control, clients, database):
+        clients[context].create(collection_path("v1", body["kind"], database.namespace), body)
+        created.append(describe_copy(context, body))
+        module.display(created[-1])
+    return created
+
+
+def _list_objects(client: Client, database: Database) -> list[dict[str, Any]]:
+    selectors = (database.labels, {"workloads.kubeblocks.io/instance": database.workload})
+    found = {}
+    for kind in _KINDS:
+        for labels in selectors:
+            for body in client.list(collection_path("v1", kind, database.namespace), labels=make_selector(labels)):
+                found[kind, body["metadata"]["name"]] = {**body, "apiVersion": "v1", "kind": kind}
+    return list(found.values())

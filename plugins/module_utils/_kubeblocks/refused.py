@@ -1,0 +1,34 @@
+# Private to this collection.
+"""Finds what somebody has put into a data plane to look like a part of a database. No playbook uses it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from .._kube.client import Client
+from .._kube.objects import collection_path
+from .._kube.ownership import make_selector
+from .._kube.parallel import query_all
+from .cluster_copies import check_copies
+from .missing_objects import read_owners
+from .rules.database import Database
+from .rules.missing_objects import find_foreign_services
+
+_SECONDS = 30.0
+
+
+def list_refused(
+    control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any], database: Database
+) -> list[str]:
+    """A line for each object. ``clients``: of the data planes that respond. ``cluster``: the Cluster in the control
+    plane."""
+    owners = read_owners(control, database)
+
+    def query(context: str) -> list[str]:
+        path = collection_path("v1", "Service", database.namespace)
+        services = clients[context].list(path, labels=make_selector(database.labels))
+        lines = find_foreign_services(services, owners) + check_copies(clients[context], cluster)
+        return [f"{context} {line}" for line in lines]
+
+    return [line for lines in query_all(clients, query, _SECONDS)[0].values() for line in lines]

@@ -1,0 +1,113 @@
+# Private to this collection.
+"""Checks the inventory. Pure functions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ..._context_names import is_valid_name
+from ..._kube.networks import find_server_problem
+from ..._report import FatalFinding, Finding
+
+
+def check_inventory(contexts: Sequence[Mapping[str, Any]]) -> list[Finding]:
+    """``contexts``: dictionaries with ``name``, ``context``, ``plane`` (control or data) and optionally
+    ``operator_name`` (the requested name), ``kubeconfig`` and ``kubeconfig_context``."""
+    control = [context["name"] for context in contexts if context["plane"] == "control"]
+    findings: list[Finding] = []
+    if len(control) != 1:
+        listed = ", ".join(control) or "none"
+        findings.append(
+            FatalFinding(
+                "inventory.control_plane",
+                "inventory",
+                f"group control_plane has {len(control)} hosts ({listed})",
+                "KubeBlocks has exactly one control plane",
+                "Put exactly one host into the group control_plane",
+            )
+        )
+    data = [context["name"] for context in contexts if context["plane"] == "data"]
+    findings += [
+        FatalFinding(
+            "inventory.both_planes",
+            name,
+            "this host is in both groups control_plane and data_plane",
+            "one host is one context, and it would be configured as both",
+            "Remove it from one group",
+        )
+        for name in control
+        if name in data
+    ]
+    findings += [
+        _refuse_requested_name(context)
+        for context in contexts
+        if context.get("operator_name") not in (None, "", context["context"])
+    ]
+    findings += [
+        FatalFinding(
+            "inventory.server",
+            context["name"],
+            f"kubeblocks_server is {context['server']!r}: {problem}",
+            "the operator could not connect to this cluster",
+            "Set it to https://host:port, with an IPv6 address in brackets",
+        )
+        for context in contexts
+        if (problem := find_server_problem(context.get("server") or ""))
+    ]
+    findings += [
+        finding
+        for position, context in enumerate(contexts)
+        if context["name"] not in control
+        for finding in _check_duplicate(context, contexts[:position])
+    ]
+    if not data:
+        findings.append(
+            FatalFinding(
+                "inventory.data_planes",
+                "inventory",
+                "group data_plane has no hosts",
+                "databases run on data planes",
+                "Add a host for each data plane to the group data_plane",
+            )
+        )
+    return findings
+
+
+def _check_duplicate(context: Mapping[str, Any], others: Sequence[Mapping[str, Any]]) -> list[Finding]:
+    """A host with the name of another one in KubeBlocks, or with the same context of the same kubeconfig."""
+    if any(context["context"] == other["context"] for other in others):
+        message = f"another host has the same name {context['context']!r} in KubeBlocks"
+        impact = "KubeBlocks identifies clusters by this name"
+        remediation = "Set kubeblocks_name for one of them"
+    elif any(_get_source(context) == _get_source(other) for other in others):
+        message = f"another host uses the same context {context['kubeconfig_context']!r}"
+        impact = "one host is one context"
+        remediation = "Set kubeblocks_context. If it is the control plane's own cluster, add a second context for it"
+    else:
+        return []
+    return [FatalFinding("inventory.context_duplicate", context["name"], message, impact, remediation)]
+
+
+def _get_source(context: Mapping[str, Any]) -> tuple[str, str]:
+    """The context's kubeconfig and its name there."""
+    return context.get("kubeconfig") or "", context.get("kubeconfig_context") or context["context"]
+
+
+def _refuse_requested_name(context: Mapping[str, Any]) -> Finding:
+    requested, used = context["operator_name"], context["context"]
+    if not is_valid_name(requested):
+        return FatalFinding(
+            "inventory.context_name",
+            context["name"],
+            f"kubeblocks_name is {requested!r}",
+            "the name becomes a label, which has up to 63 letters, digits, '.', '_' and '-', and no sign at its ends",
+            f"Remove kubeblocks_name, or set it to a name like {used}",
+        )
+    return FatalFinding(
+        "inventory.context_renamed",
+        context["name"],
+        f"kubeblocks_name is {requested!r}, but KubeBlocks knows this cluster as {used!r}",
+        "KubeBlocks would no longer find the members in this cluster",
+        f"Set kubeblocks_name to {used}, or remove it",
+    )

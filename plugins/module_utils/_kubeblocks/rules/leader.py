@@ -1,0 +1,83 @@
+# Private to this collection.
+"""Decides which member should lead a database. Pure functions."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+
+MARKED = "its context is marked as unavailable"  # why a member is left out
+
+
+@dataclass(frozen=True)
+class Candidate:
+    """A member of a database. ``is_leader`` and ``is_voter``: according to etcd. ``is_ready``: whether a linearizable
+    read through it succeeded, so it has all data. ``problem``: why it cannot be asked, empty if it can."""
+
+    pod: str
+    context: str
+    id: str = ""
+    is_leader: bool = False
+    is_voter: bool = False
+    is_ready: bool = False
+    problem: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.pod} ({self.context})"
+
+
+@dataclass(frozen=True)
+class LeaderChoice:
+    """``leader``: the present leader, None if there is none. ``target``: who should lead, None if nobody can or if the
+    leader may stay. ``problem``: why the leader cannot be moved although it should be, in words."""
+
+    leader: Candidate | None
+    target: Candidate | None = None
+    problem: str = ""
+
+
+def choose_leader(candidates: Sequence[Candidate], avoided: Collection[str] = (), requested: str = "") -> LeaderChoice:
+    """``avoided``: contexts in which the leader should not be. ``requested``: the Pod that should lead.
+
+    Without a request, a leader outside the avoided contexts stays. Otherwise the first member that can lead is chosen,
+    so that a repeated run gives the same answer.
+    """
+    leader = next((candidate for candidate in candidates if candidate.is_leader), None)
+    if leader is None:
+        return LeaderChoice(None, problem="it has no leader. It may be electing one, or have lost its quorum")
+    if leader.pod == requested or (not requested and leader.context not in avoided):
+        return LeaderChoice(leader)
+    if leader.problem:
+        return LeaderChoice(leader, problem=f"its leader {leader} cannot be asked to hand over: {leader.problem}")
+    if requested:
+        return _choose_requested(leader, candidates, avoided, requested)
+    reasons = {candidate: _find_obstacle(candidate, avoided) for candidate in candidates}
+    possible = [candidate for candidate, reason in reasons.items() if not reason]
+    if possible:
+        return LeaderChoice(leader, possible[0])
+    others = "; ".join(f"{candidate}: {reason}" for candidate, reason in reasons.items() if candidate != leader)
+    return LeaderChoice(leader, problem=f"no other member can lead: {others or 'there is none'}")
+
+
+def _choose_requested(
+    leader: Candidate, candidates: Sequence[Candidate], avoided: Collection[str], requested: str
+) -> LeaderChoice:
+    target = next((candidate for candidate in candidates if candidate.pod == requested), None)
+    if target is None:
+        names = ", ".join(candidate.pod for candidate in candidates)
+        return LeaderChoice(leader, problem=f"it has no member {requested} (it has: {names})")
+    obstacle = _find_obstacle(target, avoided)
+    if obstacle:
+        return LeaderChoice(leader, problem=f"{target} cannot lead: {obstacle}")
+    return LeaderChoice(leader, target)
+
+
+def _find_obstacle(candidate: Candidate, avoided: Collection[str]) -> str:
+    """Why a member should not lead. Empty if it may."""
+    if candidate.context in avoided:
+        return f"{candidate.context} is to be avoided"
+    if candidate.problem:
+        return candidate.problem
+    if not candidate.is_voter:
+        return "it does not vote"
+    return "" if candidate.is_ready else "it has not caught up"

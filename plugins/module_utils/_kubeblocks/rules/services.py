@@ -1,0 +1,56 @@
+# Private to this collection.
+"""Labels, ports and addresses of the Services of a database. Pure functions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ..._kube.exposure import GLOBAL_SERVICE, LOAD_BALANCER, MESH, NODE_PORT, NONE
+from ..._kube.networks import is_host
+
+_TYPES = {NODE_PORT: "NodePort", LOAD_BALANCER: "LoadBalancer", MESH: "ClusterIP"}
+# Labels of this collection's Services. They do not have KubeBlocks' labels, because KubeBlocks counts Services with
+# those.
+DATABASE_LABEL, MEMBER_LABEL = "kubeblocks.multicluster/clients-of", "kubeblocks.multicluster/member"
+# Label of a stand-in Service: the marked context whose Service it replaces.
+STAND_IN_LABEL = "kubeblocks.multicluster/stands-in-for"
+
+
+def get_ports(service: Mapping[str, Any]) -> list[int]:
+    return [int(entry["port"]) for entry in service["spec"].get("ports") or []]
+
+
+def get_load_balancer_addresses(service: Mapping[str, Any]) -> list[str]:
+    """Addresses or host names that a load balancer gave to a Service, without those that are neither."""
+    ingress = service.get("status", {}).get("loadBalancer", {}).get("ingress") or []
+    addresses = [str(entry.get("ip") or entry.get("hostname") or "") for entry in ingress]
+    return [address for address in addresses if is_host(address)]
+
+
+def is_waiting_for_address(service: Mapping[str, Any]) -> bool:
+    return bool(service["spec"].get("type") == "LoadBalancer" and not get_load_balancer_addresses(service))
+
+
+@dataclass(frozen=True)
+class Exposure:
+    """How clients connect: one of CLIENT_EXPOSURES, with the settings of LoadBalancer Services."""
+
+    kind: str = NONE
+    annotations: Mapping[str, str] = field(default_factory=dict)
+    load_balancer_class: str = ""
+
+
+def expose_service(body: dict[str, Any], exposure: Exposure) -> dict[str, Any]:
+    """Set the type and the annotations of a Service."""
+    body["spec"]["type"] = _TYPES[exposure.kind]
+    if exposure.kind == LOAD_BALANCER:
+        body["metadata"]["annotations"] = dict(exposure.annotations)
+        # Avoids a second hop, and the address is announced by the member's node.
+        body["spec"]["externalTrafficPolicy"] = "Local"
+        if exposure.load_balancer_class:
+            body["spec"]["loadBalancerClass"] = exposure.load_balancer_class
+    if exposure.kind == MESH:
+        body["metadata"]["annotations"] = dict(GLOBAL_SERVICE)
+    return body

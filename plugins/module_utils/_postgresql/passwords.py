@@ -1,0 +1,43 @@
+# Private to this collection.
+"""The passwords of a PostgreSQL. They are not accounts of KubeBlocks, for which a new control plane would make
+others."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Mapping
+
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.objects import decode_secret, object_path
+from .._kube.parallel import query_all
+from .._kubeblocks.rules.agreement import choose_version, list_versions
+from .._kubeblocks.rules.database import Database
+from .._report import remember_secrets
+from .rules.objects import ACCOUNTS, get_secret_name, make_secret
+from .rules.settings import MEMBERS
+
+_SECONDS = 30.0
+
+
+def make_passwords() -> dict[str, str]:
+    passwords = {key: secrets.token_hex(16) for key in ACCOUNTS}
+    remember_secrets(passwords.values())
+    return passwords
+
+
+def read_passwords(control: Client, clients: Mapping[str, Client], database: Database) -> dict[str, str]:
+    """Those in the control plane. If that is new, those that most members have. Raises ModuleError."""
+    path = object_path(make_secret(database, {}))
+    passwords = decode_secret(control.get(path))
+    if not passwords:
+        found, _errors = query_all(database.placement, lambda name: decode_secret(clients[name].get(path)), _SECONDS)
+        version = choose_version(list_versions(found), MEMBERS, ())
+        passwords = version.content if version else {}
+    if passwords.keys() != ACCOUNTS.keys():
+        raise ModuleError(
+            f"{database.key}: cannot read its passwords: neither the control plane nor two data planes have the same "
+            f"Secret {get_secret_name(database)} with {', '.join(ACCOUNTS)}. Copy the right one to the control plane."
+        )
+    remember_secrets(passwords.values())
+    return passwords

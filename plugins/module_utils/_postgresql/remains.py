@@ -1,0 +1,94 @@
+# Private to this collection.
+"""Deletes what a PostgreSQL leaves when its Cluster is deleted. A record in the control plane says what that is."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext
+from dataclasses import replace
+from typing import Any
+
+from .._contexts import Contexts
+from .._kube.client import Client
+from .._kube.objects import collection_path, object_path
+from .._kube.ownership import OWN_LABELS, make_selector
+from .._kubeblocks.cluster_copies import delete_copy
+from .._kubeblocks.clusters import cluster_path, list_clusters, split_databases
+from .._kubeblocks.credentials import read_credentials
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.store import OpenStore
+from .._module import Module
+from .._run_lock import hold_lock
+from .rules.objects import LABEL, Setup, make_definition, make_secret
+from .rules.settings import POSTGRESQL
+
+_RECORD = "kubeblocks-multicluster-postgresql"
+_KINDS = (("apps/v1", "Deployment"), ("v1", "Service"), ("v1", "Secret"))
+
+
+def read_setups(control: Client, namespace: str) -> dict[str, Setup]:
+    """By namespace/name. ``namespace``: of the operator."""
+    data = (control.get(object_path(make_record(namespace, {}))) or {}).get("data") or {}
+    return {key.replace("_", "/"): Setup(**json.loads(text)) for key, text in data.items()}
+
+
+def make_record(namespace: str, setups: Mapping[str, Setup]) -> dict[str, Any]:
+    metadata = {"namespace": namespace, "name": _RECORD, "labels": dict(OWN_LABELS)}
+    data = {key.replace("/", "_"): str(replace(setup, parameters={})) for key, setup in setups.items()}
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
+
+
+def delete_remains(
+    module: Module, control: Client, open_store: OpenStore, is_meant: Callable[[str], bool]
+) -> list[str]:
+    """Returns the databases as namespace/name. Nothing is deleted of one that still has a Pod or a volume."""
+    namespace, contexts, deleted = module.params["operator_namespace"], Contexts(module.params), []
+    for key in filter(is_meant, read_setups(control, namespace)):
+        database = Database(key.partition("/")[0], key.partition("/")[2], POSTGRESQL)
+        path = cluster_path(database.namespace, database.name)
+        if control.get(path):
+            continue
+        clients = [contexts.client(name) for name in contexts.data]
+        with nullcontext() if module.check_mode else hold_lock(module, control, namespace, []):
+            if control.get(path) or any(has_members(client, database) for client in clients):
+                continue
+            if not module.check_mode:
+                _delete(module, control, clients, database, open_store)
+        deleted.append(key)
+    return deleted
+
+
+def has_members(client: Client, database: Database) -> bool:
+    """Whether this cluster has a Pod or a volume of it."""
+    paths = [collection_path("v1", kind, database.namespace) for kind in ("Pod", "PersistentVolumeClaim")]
+    return any(client.list(path, metadata_only=True, labels=make_selector(database.labels)) for path in paths)
+
+
+def _delete(
+    module: Module, control: Client, clients: Sequence[Client], database: Database, open_store: OpenStore
+) -> None:
+    """The record comes last, so that an interrupted run is continued."""
+    namespace = module.params["operator_namespace"]
+    others = read_setups(control, namespace)
+    setup = others.pop(f"{database.namespace}/{database.name}")
+    if store := open_store(setup.etcd):
+        store.delete_user(read_credentials(module.params["credentials_secret"]), setup.scope, setup.prefix)
+    users = split_databases(list_clusters(control), (setup.definition,)).supported
+    for client in clients:
+        if database.namespace not in [each.namespace for each in users]:
+            client.delete(f"{collection_path('v1', 'ServiceAccount', database.namespace)}/kb-{setup.definition}")
+        for path in (collection_path(*kind, database.namespace) for kind in _KINDS):
+            for body in client.list(
+                path, metadata_only=True, labels=make_selector({**OWN_LABELS, LABEL: database.name})
+            ):
+                client.delete(f"{path}/{body['metadata']['name']}", uid=body["metadata"]["uid"])
+        delete_copy(client, database.namespace, database.name)
+    control.delete(object_path(make_secret(database, {})))
+    if not users:
+        control.delete(object_path(make_definition(setup)))
+    record = make_record(namespace, others)
+    if others:
+        control.apply(object_path(record), record)
+    else:
+        control.delete(object_path(record))

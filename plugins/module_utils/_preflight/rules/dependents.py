@@ -1,0 +1,38 @@
+# Private to this collection.
+"""Checks databases that use the first one as their coordinator, such as a PostgreSQL. Pure functions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from ..._kubeblocks.rules.engine import Engine
+from ..._kubeblocks.rules.placement import check_placement_change, check_placement_names
+from ..._report import Finding
+from .context_facts import ContextFacts
+
+_MEMBERS = 3
+
+
+def check_dependent(
+    database: Mapping[str, Any],
+    engine: Engine,
+    control: ContextFacts,
+    default: Sequence[str],
+    domains: Mapping[str, str],
+) -> list[Finding]:
+    """``database``: as in the option. ``default``: the placement of its coordinator. ``domains``: of all data
+    planes."""
+    if existing := control.get("clusters", {}).get(f"{database['namespace']}/{database['name']}"):
+        return check_placement_change(
+            existing["placement"], database["placement"] or existing["placement"], engine.name
+        )
+    placement = database["placement"] or default[:_MEMBERS]
+    impossible = check_placement_names(placement, list(domains), control.get("marked", []), engine.name)
+    return impossible or engine.check_placement(_MEMBERS, placement, list(domains), domains)
+
+
+def rename_variables(findings: Sequence[Finding], engine: str) -> list[Finding]:
+    """The role of each engine has the variables that these findings name for etcd."""
+    return [replace(each, remediation=each.remediation.replace("etcd_", f"{engine}_")) for each in findings]

@@ -1,0 +1,99 @@
+# Private to this collection.
+"""Checks the user's values for the operator's chart. KubeBlocks does not trim names. Pure functions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ..._report import FatalFinding, Finding
+
+_WHERE = "control plane"
+# Keys that the role sets.
+_MANAGED_KEYS = ("contexts", "contextsDisabled", "kubeConfig", "mountPath")
+
+
+def check_operator_values(values: Mapping[str, Any], data_planes: Sequence[str]) -> list[Finding]:
+    """``values``: the user's values for the operator's chart. ``data_planes``: their contexts.
+
+    Keys that the role sets are refused, even if empty: they would override the role's values and could remove a mark.
+    """
+    multi_cluster = values.get("multiCluster") or {}
+    findings = [
+        Finding(
+            "values.shape", _WHERE, f"control_plane_values.{message}", impact, "Use the format of the chart's values"
+        )
+        for message, impact in _check_value_types(values)
+    ]
+    context_problems = _check_contexts(multi_cluster, data_planes) if isinstance(multi_cluster, Mapping) else []
+    remediation = "Remove multiCluster from control_plane_values; the role sets it from the inventory"
+    findings += [
+        FatalFinding(
+            "values.multi_cluster", _WHERE, f"control_plane_values.multiCluster: {message}", impact, remediation
+        )
+        for message, impact in context_problems
+    ]
+    if not context_problems and any(key in multi_cluster for key in _MANAGED_KEYS):
+        listed = ", ".join(key for key in _MANAGED_KEYS if key in multi_cluster)
+        impact = "it would override the role's values, move members to other contexts, and remove marks"
+        message = f"control_plane_values.multiCluster sets {listed}"
+        findings.append(FatalFinding("values.multi_cluster_set", _WHERE, message, impact, remediation))
+    return findings
+
+
+def _check_value_types(values: Mapping[str, Any]) -> list[tuple[str, str]]:
+    """Values of a type that the chart does not accept."""
+    image = values.get("image") or {}
+    secrets = image.get("imagePullSecrets") or [] if isinstance(image, Mapping) else []
+    problems = [
+        (f"{key} is not a mapping", "the chart cannot be rendered")
+        for key in ("multiCluster", "image")
+        if not isinstance(values.get(key) or {}, Mapping)
+    ]
+    if not isinstance(secrets, list) or any(not isinstance(entry, Mapping) or "name" not in entry for entry in secrets):
+        problems.append(("image.imagePullSecrets is not a list of entries with a name", "Pods could not be created"))
+    return problems
+
+
+def _check_contexts(multi_cluster: Mapping[str, Any], data_planes: Sequence[str]) -> list[tuple[str, str]]:
+    """Errors in the contexts that the values name."""
+    contexts, disabled = (
+        _split_names(multi_cluster.get("contexts")),
+        _split_names(multi_cluster.get("contextsDisabled")),
+    )
+    problems = [
+        *_check_names("contexts", contexts, data_planes),
+        *_check_names("contextsDisabled", disabled, data_planes),
+        *(
+            (f"contextsDisabled names {name!r}, which is not in contexts", "the operator does not start")
+            for name in disabled
+            if "contexts" in multi_cluster and name not in contexts
+        ),
+    ]
+    if contexts and "kubeConfig" in multi_cluster and not multi_cluster["kubeConfig"]:
+        problems.append(
+            ("contexts are set, but kubeConfig is empty", "every context would lead to the control plane itself")
+        )
+    return problems
+
+
+def _split_names(text: Any) -> list[str]:
+    return [name for name in str(text or "").split(",") if name]
+
+
+def _check_names(key: str, names: Sequence[str], data_planes: Sequence[str]) -> list[tuple[str, str]]:
+    problems = [
+        (f"{key} has spaces around {name.strip()!r}", "KubeBlocks treats them as part of the name and does not start")
+        for name in names
+        if name != name.strip()
+    ]
+    problems += [
+        (f"{key} names {name!r} more than once", "every request to this cluster would be sent twice")
+        for name in sorted(set(names))
+        if names.count(name) > 1
+    ]
+    return problems + [
+        (f"{key} names {name.strip()!r}, which is not a data plane", "the operator does not start")
+        for name in names
+        if name.strip() not in data_planes
+    ]

@@ -1,0 +1,134 @@
+# Private to this collection.
+"""Identifies a run of a playbook by its process."""
+
+from __future__ import annotations
+
+import datetime
+import getpass
+import os
+import socket
+import sys
+import uuid
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+_PROGRAMS = ("ansible-playbook", "ansible", "ansible-console")
+
+
+@dataclass(frozen=True)
+class RunId:
+    """Host, boot ID, process ID and start time, and the PID namespace, since containers can have the same host name.
+
+    Written as ``host/boot/pid/start/namespace``.
+    """
+
+    host: str
+    boot: str
+    pid: int
+    start: str
+    namespace: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.host}/{self.boot}/{self.pid}/{self.start}/{self.namespace}"
+
+    @classmethod
+    def parse(cls, text: str) -> RunId | None:
+        parts = text.split("/")
+        if len(parts) not in (4, 5) or not parts[2].isdigit():  # earlier versions wrote no namespace
+            return None
+        return cls(parts[0], parts[1], int(parts[2]), *parts[3:])
+
+
+def get_run_id() -> RunId:
+    """The run of the ``ansible-playbook`` or ``ansible`` process above this one. On a remote host there is none, so a
+    new ID is made."""
+    if not Path("/proc/self").exists():
+        return RunId(socket.gethostname(), _read_boot_id(), 0, _get_memory_mark())
+    pid = os.getpid()
+    while pid > 0 and not any(Path(word).name in _PROGRAMS for word in read_command_line(pid)[:3]):
+        pid = _get_parent_pid(pid)
+    # Workers are forks with their parent's command line, so the topmost process is the run.
+    while pid > 1 and read_command_line(_get_parent_pid(pid)) == read_command_line(pid):
+        pid = _get_parent_pid(pid)
+    if pid > 0:
+        return RunId(socket.gethostname(), _read_boot_id(), pid, _get_start_time(pid), _read_pid_namespace())
+    return RunId(socket.gethostname(), _read_boot_id(), 0, uuid.uuid4().hex[:8], _read_pid_namespace())
+
+
+def make_risk(run: str) -> str:
+    """What a person accepts to confirm that this run has ended. It has no effect on the Lease of another one."""
+    return f"lease.held={run}"
+
+
+def is_run_alive(run: RunId) -> bool | None:
+    """Whether the process of a run exists. None if this process cannot tell."""
+    own = (socket.gethostname(), _read_boot_id(), _read_pid_namespace())
+    if run.pid == 0 or run.namespace == "" or (run.host, run.boot, run.namespace) != own:
+        return None
+    return bool(run.start) and _get_start_time(run.pid) == run.start
+
+
+def _get_memory_mark() -> str:
+    """A text that all forks of a process have in common, for systems without ``/proc``: the address of an object that
+    existed before the fork, and the random seed of Python's hashes."""
+    return f"{hash(str(id(sys.modules))) & 0xFFFFFFFF:08x}"
+
+
+def read_command_line(pid: int) -> list[str]:
+    try:
+        return Path(f"/proc/{pid}/cmdline").read_bytes().decode(errors="replace").split("\0")
+    except OSError:
+        return []
+
+
+def _read_process_stat(pid: int) -> list[str]:
+    """Fields of ``/proc/PID/stat`` after the process name, which may contain spaces. Empty if the process is gone."""
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    except OSError:
+        return []
+
+
+def _get_parent_pid(pid: int) -> int:
+    fields = _read_process_stat(pid)
+    return int(fields[1]) if fields else 0
+
+
+def _get_start_time(pid: int) -> str:
+    fields = _read_process_stat(pid)
+    return fields[19] if fields and fields[0] != "Z" else ""
+
+
+def _read_boot_id() -> str:
+    try:
+        return Path("/proc/sys/kernel/random/boot_id").read_text().strip()[:8]
+    except OSError:
+        return "unknown"
+
+
+def _read_pid_namespace() -> str:
+    """The inode of this process's PID namespace. Empty if it is unknown."""
+    try:
+        return str(Path("/proc/self/ns/pid").stat().st_ino)
+    except OSError:
+        return ""
+
+
+def get_user() -> str:
+    try:
+        return getpass.getuser()
+    except (OSError, KeyError):
+        return f"user {os.getuid()}"
+
+
+def get_author() -> str:
+    """The person and the host. After sudo or su, the person is the one who has logged in."""
+    user, person = get_user(), os.environ.get("SUDO_USER")
+    with suppress(OSError):
+        person = person or os.getlogin()
+    return f"{user if person in (None, user) else f'{person} (as {user})'} on {socket.gethostname()}"
+
+
+def get_timestamp() -> str:
+    return datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -1,0 +1,242 @@
+# Private to this collection.
+"""What each level of uninstall deletes in one cluster. All of it can be repeated."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from itertools import product
+
+from .._engines import ENGINES
+from .._failover.rules.admission_policy import ALLOW_ANNOTATION, POLICY_NAME
+from .._failover.rules.orphans import KINDS, KUBEBLOCKS_LABEL
+from .._helm.releases import list_releases
+from .._kube.objects import collection_path
+from .._kube.ownership import is_own_object, make_selector
+from .._kube.wait import wait_until
+from .._kubeblocks.cluster_copies import get_copy_name
+from .._kubeblocks.clusters import cluster_path, list_clusters
+from .._kubeblocks.context_record import get_control_plane_uid
+from .._kubeblocks.permissions import POD_ROLE
+from .._kubeblocks.rules.context_record import CONTROL_PLANE_ANNOTATION
+from .._kubeblocks.rules.database import OWNER_KINDS, Database
+from .._report import shorten_list
+from .._run_lock import read_lease
+from .remover import Remover
+from .rules.objects import Body, describe_object, is_created_here, is_of_database, is_of_installation, select_content
+from .rules.plan import CILIUM
+
+_RBAC, _ADMISSION = "rbac.authorization.k8s.io/v1", "admissionregistration.k8s.io/v1"
+_ADDON, _CREDENTIALS, _METALLB = "kb-addon-etcd", "kubeblocks-contexts", "metallb-system"
+_DATABASE_KINDS = {**OWNER_KINDS, "Deployment": "apps/v1", **KINDS}
+_BACKUPS = "/apis/dataprotection.kubeblocks.io/v1alpha1/backups"
+_COLLECTOR_SECONDS = 60.0
+
+
+def remove_cluster(remover: Remover, key: str) -> None:
+    """Without waiting for the operator, which never finishes while a data plane is dead."""
+    namespace, name = key.split("/")
+    if not remover.module.check_mode and remover.client.get(cluster_path(namespace, name)):
+        remover.client.patch(cluster_path(namespace, name), {"metadata": {"annotations": {ALLOW_ANNOTATION: "true"}}})
+    remover.delete_all(lambda: remover.list_kind("apps.kubeblocks.io/v1", "Cluster", namespace, name))
+
+
+def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collection[str]) -> None:
+    """Their members, volumes and all else. ``remaining``: the Clusters that stay. Both as namespace/name."""
+
+    def list_objects(key: str) -> list[Body]:
+        namespace, name = key.split("/")
+        is_last, components = (
+            not any(each.startswith(f"{namespace}/") for each in remaining),
+            [each.name for each in ENGINES],
+        )
+        config_maps = [
+            get_copy_name(name),
+            *(each.get_config_map_name(Database(namespace, name, each.name)) for each in ENGINES),
+        ]
+        return [
+            body
+            for kind, api_version in _DATABASE_KINDS.items()
+            for body in remover.list_kind(api_version, kind, namespace)
+            if is_of_database(body, name, components, is_last=is_last)
+            or (is_own_object(body) and body["metadata"]["name"] in config_maps)
+        ]
+
+    remover.delete_all(lambda: [body for key in keys for body in list_objects(key)])
+
+
+def remove_operator(remover: Remover, deleted: Collection[str]) -> None:
+    """In the control plane. ``deleted``: Clusters that only exist in check mode."""
+    params, client = remover.module.params, remover.client
+    namespace, releases = params["operator_namespace"], [params["operator_release"]]
+    users = [f"Cluster {key}" for key in list_clusters(client) if key not in deleted]
+    users += map(describe_object, remover.list_objects("Backup", _BACKUPS))
+    releases += [] if users or remover.has_earlier_release(namespace, _ADDON) else [_ADDON]
+    for release in reversed(releases):
+        remover.uninstall_release(namespace, release)
+    _remove_named(remover, _ADMISSION, ("ValidatingAdmissionPolicyBinding", "ValidatingAdmissionPolicy"), [POLICY_NAME])
+    remover.delete_all(lambda: remover.list_kind("v1", "Secret", namespace, _CREDENTIALS))
+    remover.delete_all(
+        lambda: [body for body in remover.list_namespace(namespace) if is_of_installation(body, releases)]
+    )
+    if users:
+        remover.keep(
+            "each CRD of KubeBlocks", f"{shorten_list(users)} would be deleted with them. No operator manages that now"
+        )
+    else:
+        _remove_crds(remover, releases)
+
+
+def remove_operator_lease(remover: Remover) -> None:
+    namespace = remover.module.params["operator_namespace"]
+    if _ADDON not in [each["name"] for each in list_releases(remover.client, namespace)]:
+        remover.delete_lease(namespace)
+
+
+def _remove_crds(remover: Remover, releases: Collection[str]) -> None:
+    def list_crds() -> list[Body]:
+        crds = remover.list_kind("apiextensions.k8s.io/v1", "CustomResourceDefinition")
+        return [body for body in crds if body["metadata"]["name"].endswith(".kubeblocks.io")]
+
+    def list_own() -> list[Body]:
+        """And what keeps them from disappearing, because no operator removes its finalizers."""
+        own = [body for body in list_crds() if is_created_here(body)]
+        return [
+            each for body in own if body["metadata"].get("deletionTimestamp") for each in _list_instances(remover, body)
+        ] + own
+
+    if earlier := [body for body in list_crds() if not is_created_here(body)]:
+        # The charts ask Helm to keep some of their objects.
+        remover.delete_all(
+            lambda: [
+                each for crd in earlier for each in _list_instances(remover, crd) if is_of_installation(each, releases)
+            ]
+        )
+        remover.keep("each CRD of KubeBlocks that site did not create", "it was there before")
+    remover.delete_all(list_own)
+
+
+def _list_instances(remover: Remover, crd: Body) -> list[Body]:
+    spec = (remover.client.get(crd["path"]) or {}).get("spec")
+    if spec is None:
+        return []
+    root = f"/apis/{spec['group']}/{next(each['name'] for each in spec['versions'] if each['storage'])}"
+    kind, plural = spec["names"]["kind"], spec["names"]["plural"]
+    namespaces = {body["metadata"].get("namespace") for body in remover.list_objects(kind, f"{root}/{plural}")}
+    paths = [f"{root}/namespaces/{name}/{plural}" if name else f"{root}/{plural}" for name in namespaces]
+    return [body for path in paths for body in remover.list_objects(kind, path)]
+
+
+def remove_access(remover: Remover) -> None:
+    """The operator's, in a data plane. All its tokens end with its ServiceAccount."""
+    params = remover.module.params
+    _remove_named(remover, _RBAC, ("ClusterRoleBinding", "ClusterRole"), [params["service_account"]])
+    remover.delete_all(
+        lambda: [each for each in remover.list_namespace(params["operator_namespace"]) if is_of_installation(each, ())]
+    )
+    bindings = remover.client.list(collection_path(_RBAC, "RoleBinding"), labels=make_selector(KUBEBLOCKS_LABEL))
+    if (
+        bindings
+        and not remover.module.check_mode
+        and remover.client.list("/api/v1/pods", metadata_only=True, labels=make_selector(KUBEBLOCKS_LABEL))
+    ):
+        remover.keep(f"ClusterRole {POD_ROLE}", "Pods of other databases use it")
+    else:
+        _remove_named(remover, _RBAC, ("ClusterRole",), [POD_ROLE])
+
+
+def _remove_named(remover: Remover, api_version: str, kinds: Sequence[str], names: Sequence[str]) -> None:
+    def list_objects() -> list[Body]:
+        return [
+            body for kind, name in product(kinds, names) for body in remover.list_kind(api_version, kind, name=name)
+        ]
+
+    remover.delete_all(lambda: [body for body in list_objects() if is_created_here(body)])
+
+
+def remove_metallb(remover: Remover) -> None:
+    if read_lease(remover.client, _METALLB) is None:  # site has never installed it here
+        return
+    services = [
+        {**body, "kind": "Service"}
+        for body in remover.client.list("/api/v1/services")
+        if body["spec"].get("type") == "LoadBalancer"
+    ]
+    served = [body for body in services if any("metallb" in key for key in body["metadata"].get("annotations") or {})]
+    # The API server of a mesh goes with Cilium.
+    needed = [
+        body
+        for body in served
+        if (body["metadata"]["namespace"], body["metadata"]["name"]) != ("kube-system", "clustermesh-apiserver")
+        or remover.module.params["level"] != CILIUM
+    ]
+    if users := [name for name in map(describe_object, needed) if name not in remover.deleted]:
+        remover.keep("MetalLB", f"{shorten_list(users)} has its address from it")
+    elif remover.has_earlier_release(_METALLB, "metallb"):
+        remover.keep("MetalLB", "it was there before")
+    else:
+        remover.uninstall_release(_METALLB, "metallb")
+        remover.delete_all(
+            lambda: [body for body in remover.list_namespace(_METALLB) if is_of_installation(body, ["metallb"])]
+        )
+        remover.delete_lease(_METALLB)
+
+
+def remove_namespaces(remover: Remover, names: Sequence[str]) -> None:
+    """``names``: of databases. That of the operator comes last, because it says whose data plane this is."""
+    operator = remover.module.params["operator_namespace"]
+    metallb = [_METALLB] if "MetalLB" not in remover.kept else []
+    ordered = dict.fromkeys([*(name for name in names if name != operator), *metallb, operator])
+    found = [body for name in ordered for body in remover.list_kind("v1", "Namespace", name=name)]
+    empty = [body["metadata"]["name"] for body in found if _is_unneeded(remover, body)]
+    remover.delete_all(lambda: [body for name in empty for body in remover.list_kind("v1", "Namespace", name=name)])
+    for body in found:
+        if body["metadata"]["name"] not in empty and get_control_plane_uid(body) and not remover.module.check_mode:
+            remover.client.patch(body["path"], {"metadata": {"annotations": {CONTROL_PLANE_ANNOTATION: None}}})
+
+
+def _is_unneeded(remover: Remover, namespace: Body) -> bool:
+    content: list[Body] = []
+
+    def find_ending() -> list[str]:
+        """Kubernetes deletes what belonged to a deleted object a little later."""
+        content[:] = select_content(remover.list_namespace(namespace["metadata"]["name"]))
+        uids = {body["metadata"]["uid"] for body in content}
+        orphans = [
+            body for body in content if {each["uid"] for each in body["metadata"].get("ownerReferences") or []} - uids
+        ]
+        return [
+            describe_object(body)
+            for body in content
+            if body in orphans or body["metadata"].get("deletionTimestamp") or body["kind"] == "Endpoints"
+        ]
+
+    if not is_created_here(namespace):
+        remover.keep(describe_object(namespace), "site did not create it")
+        return False
+    if remover.module.check_mode:
+        remover.module.display(
+            f"{remover.client.context}: would delete {describe_object(namespace)} if it is empty then"
+        )
+        return False
+    wait_until(find_ending, _COLLECTOR_SECONDS, back_off=True)
+    if remover.unavailable:
+        remover.keep(describe_object(namespace), f"{shorten_list(remover.unavailable)} does not say what it has there")
+        return False
+    if content:
+        remover.keep(describe_object(namespace), f"it has {shorten_list([*map(describe_object, content)])}")
+    return not content
+
+
+def remove_cilium(remover: Remover) -> None:
+    if remover.has_earlier_release("kube-system", "cilium"):
+        remover.keep("Cilium", "it was there before")
+    elif read_lease(remover.client, "kube-system"):
+        remover.uninstall_release("kube-system", "cilium")
+        remover.delete_all(
+            lambda: [body for body in remover.list_kind("v1", "Secret", "kube-system") if is_created_here(body)]
+        )
+        remover.delete_lease("kube-system")
+        remover.keep(
+            "what Cilium has created itself",
+            "delete /etc/cni/net.d/05-cilium.conflist on each node, see docs/uninstall.md",
+        )

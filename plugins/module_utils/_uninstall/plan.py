@@ -1,0 +1,147 @@
+# Private to this collection.
+"""Finds out what uninstall may delete. Nothing is written."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from .._contexts import Contexts
+from .._coordinators import select_dependents
+from .._failover.orphans import list_kubeblocks_objects
+from .._failover.rules.orphans import CLAIM_KIND
+from .._kube.cluster_info import read_cluster_uid
+from .._kube.errors import ModuleError, get_reason, is_access_problem
+from .._kube.ownership import FIELD_MANAGER
+from .._kube.parallel import query_all
+from .._kubeblocks.cluster_copies import find_copied_cluster, list_copies
+from .._kubeblocks.clusters import list_clusters
+from .._kubeblocks.context_record import get_control_plane_uid, read_record
+from .._kubeblocks.operator import get_operator_contexts, list_operator_deployments
+from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
+from .._module import Module
+from .._report import shorten_list
+from .journal import Journal
+from .remover import Remover
+from .rules.objects import describe_object
+from .rules.plan import ADOPTED_OPERATOR, DATABASES, Seen, choose_owner, find_database_refusals, find_wrong_clusters
+
+
+@dataclass(frozen=True)
+class Plan:
+    """``control``: None if it does not respond. ``data``: by host, those that respond and belong to it.
+    ``unreachable``: host → reason. ``databases``: to delete, dependents first. ``remaining``: the other Clusters. Both
+    as namespace/name."""
+
+    control: Remover | None
+    data: Mapping[str, Remover]
+    unreachable: Mapping[str, str]
+    uids: dict[str, str]
+    databases: Sequence[str] = ()
+    remaining: Collection[str] = ()
+
+
+def find_clusters(module: Module, journal: Journal) -> tuple[Plan, Journal]:
+    """The journal is empty if it is of another control plane. Afterwards, each client of the module only writes to the
+    cluster that was verified. Raises ModuleError."""
+    hosts, namespace = Contexts(module.params, by="name"), module.params["operator_namespace"]
+
+    def query(name: str) -> Seen:
+        client = hosts.client(name)
+        return Seen(read_cluster_uid(client), get_control_plane_uid(client.get(f"/api/v1/namespaces/{namespace}")))
+
+    seen, problems = query_all(hosts, query, 2 * hosts.timeout)
+    record = (read_record(hosts.client(hosts.control), namespace) if hosts.control in seen else None) or {}
+    recorded = {name: record[entry["context"]]["uid"] for name, entry in hosts.items() if entry["context"] in record}
+    if hosts.control not in journal.uids or (record and journal.uids[hosts.control] != seen[hosts.control].uid):
+        journal = Journal()
+    known = journal.uids | recorded
+    owner = choose_owner(hosts.control, seen, known)
+    refusals = find_wrong_clusters(owner, seen, known)
+    refusals += [str(problem) for problem in problems.values() if is_access_problem(problem)]
+    verified = [name for name in hosts.data if name in seen and (seen[name].owner or name in known)]
+    if record and not (verified or module.params["only_data_planes"]) and journal.uids.get(hosts.control) != owner:
+        refusals.append("no data plane confirms that this is its control plane. Run again when one responds")
+    refuse(refusals)
+    for name in sorted(seen.keys() - {hosts.control, *verified}):
+        module.warn(f"{name} is left as it is: nothing shows that it is, or was, a data plane of this control plane.")
+    uids = known | {name: seen[name].uid for name in verified} | {hosts.control: owner}
+    module.params["contexts"] = [{**hosts[name], "uid": uids[name]} for name in (hosts.control, *verified)]
+    pinned = Contexts(module.params, by="name")
+    control = Remover(module, pinned.client(hosts.control)) if hosts.control in seen else None
+    data = {name: Remover(module, pinned.client(name)) for name in verified}
+    return Plan(control, data, {name: get_reason(problem) for name, problem in problems.items()}, uids), journal
+
+
+def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
+    """One that exists must be named in this run: it may have been created again since the last. Raises ModuleError."""
+    params, level = module.params, module.params["level"]
+    clusters = list_clusters(plan.control.client) if plan.control else _read_copies(module, plan)
+    coordinators = {
+        "{namespace}/{name}".format(**body["metadata"]): engine.get_coordinator(body)
+        for engine, body in select_dependents(clusters)
+    }
+    own = {key: body for key, body in clusters.items() if not plan.control or _is_of_site(body)}
+    refusals = find_database_refusals(level, params["databases"], own, clusters.keys() - own.keys(), coordinators)
+    earlier = [key for key in journal.databases if key not in clusters and plan.control]
+    if earlier and level == DATABASES and not params["databases"]:
+        refusals = []  # this run only finishes the last one
+    unknown = [] if plan.control else [key for key in params["databases"] if key not in (*clusters, *journal.databases)]
+    refusals += [f"{key} has no copy in the data planes. Run again when the control plane responds" for key in unknown]
+    release = (params["operator_namespace"], params["operator_release"])
+    if (
+        level != DATABASES
+        and plan.control
+        and ADOPTED_OPERATOR not in params["accept"]
+        and plan.control.has_earlier_release(*release)
+    ):
+        refusals.append(
+            f"the operator was there before site. To remove it all the same: -e uninstall_accept={ADOPTED_OPERATOR}"
+        )
+    refuse(refusals)
+    keys = sorted({*params["databases"], *earlier}, key=lambda key: (key not in coordinators, key))
+    # Without the control plane, each namespace may have Clusters of others.
+    return replace(
+        plan, databases=keys, remaining=clusters.keys() - {*keys} | {f"{key}?" for key in keys if not plan.control}
+    )
+
+
+def add_unused_databases(module: Module, plan: Plan) -> Plan:
+    """For data planes that the operator no longer uses: they may have proxies and Services of any database."""
+    if plan.control is None:
+        return replace(plan, data={})  # it may still use them
+    control, namespace = plan.control.client, module.params["operator_namespace"]
+    record = read_record(control, namespace) or {}
+    used = [name for body in list_operator_deployments(control, namespace) for name in get_operator_contexts(body)]
+    uids = {control.config.uid, *(record[name]["uid"] for name in used if name in record and not module.check_mode)}
+    refusals = []
+    for name, remover in plan.data.items():
+        members = [body for body in list_kubeblocks_objects(remover.client) if body["kind"] in ("Pod", CLAIM_KIND)]
+        if plan.uids[name] in uids:
+            refusals.append(
+                f"{name}: the operator still uses this cluster. Remove it from data_plane, and run all of site"
+            )
+        elif members:
+            refusals.append(
+                f"{name} has {shorten_list([*map(describe_object, members)])}. Delete them if nobody needs this data"
+            )
+    refuse(refusals)
+    return replace(plan, control=None, databases=list(list_clusters(control)))
+
+
+def _is_of_site(cluster: Mapping[str, Any]) -> bool:
+    entries = cluster["metadata"].get("managedFields") or []
+    return any(each["manager"] == FIELD_MANAGER and PLACEMENT_ANNOTATION in json.dumps(each) for each in entries)
+
+
+def _read_copies(module: Module, plan: Plan) -> dict[str, dict[str, Any]]:
+    """What one data plane alone says can only prevent a deletion."""
+    copies = {key: copy for remover in plan.data.values() for key, copy in list_copies(remover.client).items()}
+    return {key: find_copied_cluster(Contexts(module.params), *key.split("/")) or copy for key, copy in copies.items()}
+
+
+def refuse(reasons: Sequence[str]) -> None:
+    if reasons:
+        raise ModuleError("\n  ".join(["Nothing was deleted:", *reasons]))

@@ -1,0 +1,153 @@
+# Private to this collection.
+"""Deletes objects and Helm releases in one cluster, or in check mode only says so."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import cached_property
+from typing import Any
+
+from .._failover.orphans import remove_finalizers
+from .._helm.releases import list_releases, read_release, release_secret_path, run_helm_in
+from .._kube.client import Client
+from .._kube.cluster_info import require_cluster_uid
+from .._kube.errors import ApiError, ModuleError
+from .._kube.objects import collection_path
+from .._kube.wait import wait_until
+from .._module import Module
+from .._report import shorten_list
+from .._run_lock import LEASE, read_lease, wait_for_helm
+from .rules.objects import Body, describe_object
+
+_LOST_NODE_SECONDS = 30.0  # after the time that a Pod has to end
+Lister = Callable[[], Sequence[Body]]
+
+
+@dataclass
+class Remover:
+    """``deleted`` and ``kept``: in words. All methods raise ApiError or ModuleError."""
+
+    module: Module
+    client: Client
+    deleted: list[str] = field(default_factory=list)
+    kept: list[str] = field(default_factory=list)
+    unavailable: list[str] = field(default_factory=list)  # APIs of other servers, whose objects are unknown
+
+    def list_objects(self, kind: str, path: str, name: str = "") -> list[Body]:
+        """Only their metadata, and the ``path`` of each."""
+        bodies = self.client.list(path, metadata_only=True, fields=f"metadata.name={name}" if name else "")
+        return [{**body, "kind": kind, "path": f"{path}/{body['metadata']['name']}"} for body in bodies]
+
+    def list_kind(self, api_version: str, kind: str, namespace: str = "", name: str = "") -> list[Body]:
+        return self.list_objects(kind, collection_path(api_version, kind, namespace), name)
+
+    def list_namespace(self, namespace: str) -> list[Body]:
+        """The objects of all kinds that this cluster can store."""
+        if self.client.get(f"/api/v1/namespaces/{namespace}") is None:
+            return []
+        return [
+            body
+            for root, each in self._kinds
+            for body in self.list_objects(each["kind"], f"{root}/namespaces/{namespace}/{each['name']}")
+        ]
+
+    @cached_property
+    def _kinds(self) -> list[tuple[str, Mapping[str, Any]]]:
+        groups = [group for group in self.client.get("/apis")["groups"] if not group["name"].endswith("metrics.k8s.io")]
+        roots = [
+            ("", "/api/v1"),
+            *((each["name"], f"/apis/{version['groupVersion']}") for each in groups for version in each["versions"]),
+        ]
+        found = {
+            (group, each["name"]): (root, each)
+            for group, root in reversed(roots)  # the preferred version is the first
+            for each in self._list_resources(root)
+            if each["namespaced"] and {"list", "delete"} <= {*each["verbs"]} and each["kind"] != "Event"
+        }
+        return list(found.values())
+
+    def _list_resources(self, root: str) -> list[Mapping[str, Any]]:
+        try:
+            return list((self.client.get(root) or {}).get("resources", []))
+        except ApiError as problem:
+            if problem.status != 503:
+                raise
+            self.unavailable.append(root)
+            return []
+
+    def delete_all(self, list_objects: Lister) -> None:
+        """Until there are none: an operator may create some again, and Pods take a while."""
+
+        def find_left() -> list[str]:
+            bodies = list_objects()
+            self._note([describe_object(body) for body in bodies])
+            for body in () if self.module.check_mode else bodies:
+                self._delete(body)
+            return [shorten_list([*map(describe_object, bodies)])] if bodies and not self.module.check_mode else []
+
+        if left := wait_until(find_left, self.module.params["wait_timeout"], pause=0.5, back_off=True):
+            raise ModuleError(
+                f"cannot delete {left[0]}: it is still there. Check its finalizers and its node, then run again."
+            )
+
+    def _delete(self, body: Body) -> None:
+        try:
+            # First, because the operator adds its finalizer again to what is not being deleted.
+            if body["metadata"].get("deletionTimestamp"):
+                remove_finalizers(self.client, body["path"], body["metadata"])
+                overdue = (
+                    time.time()
+                    + (self.client.clock_offset or 0)
+                    - datetime.fromisoformat(body["metadata"]["deletionTimestamp"]).timestamp()
+                )
+                if body["kind"] == "Pod" and overdue > _LOST_NODE_SECONDS:
+                    self.client.delete(body["path"], uid=body["metadata"]["uid"], is_forced=True)
+            else:
+                self.client.delete(body["path"], uid=body["metadata"]["uid"], propagation="Background")
+        except ApiError as problem:
+            if problem.status not in (404, 409):
+                raise
+
+    def has_earlier_release(self, namespace: str, release: str) -> bool:
+        """Whether it was there before site, which creates its Lease before it runs Helm."""
+        records = self.client.list(
+            release_secret_path(namespace), metadata_only=True, labels=f"owner=helm,name={release}"
+        )
+        lease = read_lease(self.client, namespace)
+        if not (records and lease):
+            return bool(records)
+        oldest = min((each["metadata"] for each in records), key=lambda each: int(each["labels"]["version"]))
+        installed = oldest["creationTimestamp"]
+        if oldest["labels"]["version"] != "1":  # Helm keeps only ten. This time is by the clock of another host
+            installed = read_release(self.client, namespace, oldest["name"])["info"]["first_deployed"]
+        return datetime.fromisoformat(installed) < datetime.fromisoformat(lease["metadata"]["creationTimestamp"])
+
+    def delete_lease(self, namespace: str) -> None:
+        """A release that somebody installs here later is then not taken for one of site."""
+        self.delete_all(lambda: self.list_kind("coordination.k8s.io/v1", "Lease", namespace, LEASE))
+
+    def uninstall_release(self, namespace: str, release: str) -> None:
+        wait_for_helm(self.module, self.client, [release])
+        if release not in [each["name"] for each in list_releases(self.client, namespace)]:
+            return
+        self._note([f"Helm release {namespace}/{release}"])
+        if not self.module.check_mode:
+            require_cluster_uid(self.client, self.client.config.uid, "run Helm")
+            run_helm_in(
+                self.client,
+                [self.module.params["helm_binary"], "uninstall", release, "--namespace", namespace, "--no-hooks"],
+            )
+
+    def keep(self, what: str, reason: str) -> None:
+        self.kept.append(what)
+        self.module.display(f"{self.client.context}: {what} stays: {reason}")
+
+    def _note(self, names: Sequence[str]) -> None:
+        if new := [name for name in names if name not in self.deleted]:
+            self.deleted += new
+            self.module.display(
+                f"{self.client.context}: {'would delete' if self.module.check_mode else 'delete'} {', '.join(new)}"
+            )

@@ -1,0 +1,70 @@
+# Private to this collection.
+"""Which objects uninstall may delete. Pure functions."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any
+
+from ..._failover.rules.orphans import ADOPTED_LABEL, CLAIM_KIND, KUBEBLOCKS_LABEL, SHARED_KINDS
+from ..._kube.ownership import FIELD_MANAGER, is_own_object
+from ..._kubeblocks.rules.services import DATABASE_LABEL
+
+Body = Mapping[str, Any]  # with kind and metadata
+_INSTANCE, _WORKLOAD = "app.kubernetes.io/instance", "workloads.kubeblocks.io/instance"
+_RELEASE = "meta.helm.sh/release-name"
+# Kubernetes creates these in every namespace, or for what was there.
+_AUTOMATIC = {("ServiceAccount", "default"), ("ConfigMap", "kube-root-ca.crt")}
+_TRACES = ("Event", "Lease")
+
+
+def is_created_here(body: Body) -> bool:
+    """Whether this collection has written an object, and nobody before it. In doubt it is somebody else's."""
+    entries = [each for each in body["metadata"].get("managedFields") or [] if not each.get("subresource")]
+    own = [each.get("time", "") for each in entries if each["manager"] == FIELD_MANAGER]
+    others = [each for each in entries if each["manager"] != FIELD_MANAGER]
+    if body["kind"] == "Namespace":  # one that was applied with nothing but its name has no entry
+        if any("f:kubernetes.io/metadata.name" in json.dumps(each) for each in others):
+            return False
+        own = own or ([] if others else [""])
+    return bool(own) and all(each.get("time", "") > max(own) for each in others)
+
+
+def is_of_database(body: Body, name: str, components: Collection[str], *, is_last: bool) -> bool:
+    """``body``: in the namespace of the Cluster ``name``. ``is_last``: whether no other Cluster is there."""
+    labels, workloads = body["metadata"].get("labels") or {}, [f"{name}-{each}" for each in components]
+    if ADOPTED_LABEL.items() <= labels.items():
+        return False
+    if KUBEBLOCKS_LABEL.items() <= labels.items():
+        if body["kind"] in SHARED_KINDS:
+            return is_last
+        return labels[_INSTANCE] == name if _INSTANCE in labels else labels.get(_WORKLOAD) in workloads
+    is_of_engine = any(labels.get(f"kubeblocks.multicluster/{each}") == name for each in components)
+    return labels.get(DATABASE_LABEL) in workloads or (is_of_engine and is_own_object(body))
+
+
+def is_of_installation(body: Body, releases: Collection[str]) -> bool:
+    """``body``: in the namespace of the operator or of MetalLB. ``releases``: that were uninstalled there."""
+    is_left_by_helm = (body["metadata"].get("annotations") or {}).get(_RELEASE) in releases
+    is_data = body["kind"] in ("Cluster", CLAIM_KIND)
+    return (
+        body["kind"] not in _TRACES
+        and not is_data
+        and (is_left_by_helm or is_own_object(body) or is_created_here(body))
+    )
+
+
+def select_content(objects: Iterable[Body]) -> list[Body]:
+    """What keeps a namespace from being empty. Not the copies and settings of databases that were deleted earlier."""
+    return [
+        body
+        for body in objects
+        if body["kind"] not in _TRACES
+        and (body["kind"], body["metadata"]["name"]) not in _AUTOMATIC
+        and not (body["kind"] == "ConfigMap" and is_own_object(body))
+    ]
+
+
+def describe_object(body: Body) -> str:
+    return f"{body['kind']} {'/'.join(filter(None, [body['metadata'].get('namespace'), body['metadata']['name']]))}"

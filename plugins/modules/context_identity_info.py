@@ -1,0 +1,108 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Verifies which cluster a context leads to, before any task writes to it."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: context_identity_info
+short_description: Verify which cluster a context leads to
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Reads the UID of the namespace C(kube-system), which identifies a cluster regardless of its name or address.
+  - The modules of this collection do this themselves. Use it before your own tasks of kubernetes.core, and give them
+    the kubeconfig, context and environment that it returns.
+  - Fails if the UID is not the expected one. With O(contexts) it also fails if the control plane has another cluster on
+    record for this context, or if a data plane belongs to another control plane.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.info
+options:
+  expected_uid:
+    description: The expected UID. Empty to accept any.
+    type: str
+    default: ""
+  contexts:
+    description:
+      - All contexts, to compare with the record in the control plane. Empty to skip that.
+      - The filter P(kubeblocks.multicluster.contexts#filter) makes this list from the inventory.
+    required: false
+    default: []
+"""
+
+EXAMPLES = r"""
+- name: Verify the cluster's identity
+  kubeblocks.multicluster.context_identity_info:
+    context: k8s-1
+  register: verified
+"""
+
+RETURN = r"""
+identity:
+  description: The cluster that the context leads to.
+  returned: success
+  type: dict
+  contains:
+    context: {description: Name of the context in the kubeconfig., type: str, returned: always}
+    kubeconfig:
+      description: Path of the kubeconfig. If several files are joined or have relative paths, this is a private copy for
+        kubernetes.core, which is deleted when ansible-playbook ends.
+      type: str
+      returned: always
+    environment:
+      description:
+        - Value of C(environment) for tasks of kubernetes.core. They ignore environment variables then that
+          would lead them to another cluster, such as C(K8S_AUTH_HOST).
+      type: dict
+      returned: always
+    uid: {description: UID of the namespace kube-system., type: str, returned: always}
+    server: {description: Address of the API server., type: str, returned: always}
+    ca_hash: {description: SHA-256 of the CA certificate., type: str, returned: always}
+    control_plane_uid:
+      description: UID of the control plane, empty without O(contexts).
+      type: str
+      returned: always
+    data_planes:
+      description: Names of the data planes in KubeBlocks, in the order of O(contexts).
+      type: list
+      elements: str
+      returned: always
+    names:
+      description: Host names and names in the kubeconfig, each with the name of that context in KubeBlocks.
+      type: dict
+      returned: always
+"""
+
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import (
+    make_other_cluster_error,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.identity import describe_identity
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **AUTH_OPTIONS,
+    "expected_uid": {"type": "str", "default": ""},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Identify the cluster of the task's context. Raises ModuleError if it is not the expected one."""
+    identity, expected_uid = describe_identity(module), module.params["expected_uid"]
+    if expected_uid not in ("", identity["uid"]):
+        raise make_other_cluster_error(identity["context"], "write", expected_uid, identity["uid"])
+    return {"identity": identity}
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

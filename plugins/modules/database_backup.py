@@ -1,0 +1,311 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Saves a snapshot of a database, checks it, and deletes old ones."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: database_backup
+short_description: Back up a database
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Finds the engine of the database from its Cluster. What follows describes etcd.
+  - Saves a snapshot in the Pod of one member, checks it there, and copies it to this host or to an S3 store. The Pod
+    needs room for it in its volume.
+  - Uses a member that has the latest writes, and not the leader if there is another.
+  - Each backup has a manifest with its checksum, revision, member and cluster ID. A snapshot without a complete manifest
+    is not a backup.
+  - Old backups are deleted after a new one is complete. Other files are never deleted.
+  - Works without the control plane.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._database
+  - kubeblocks.multicluster._database.credentials
+  - kubeblocks.multicluster._backup
+  - kubeblocks.multicluster._attributes
+attributes:
+  diff_mode:
+    description: Returns what changes, or would change, when in diff mode.
+    support: none
+  idempotent:
+    description: A second run right after the first changes nothing.
+    support: none
+    details: Each run saves a new snapshot.
+options:
+  keep:
+    description: How many backups of this etcd to keep. V(0) keeps all.
+    type: int
+    default: 14
+  keep_days:
+    description:
+      - For how many days to keep backups. V(0) sets no limit.
+      - The newest backup is always kept, and so is the newest one with an earlier cluster ID.
+    type: float
+    default: 0
+  restore_test:
+    description: Whether to also restore each snapshot in the member's Pod, as a test. This needs twice the room.
+    type: bool
+    default: false
+  request_timeout:
+    description: Seconds that one request may take.
+    type: float
+    default: 10.0
+  timeout:
+    description: Seconds to save, check and copy a snapshot.
+    type: int
+    default: 3600
+"""
+
+EXAMPLES = r"""
+- name: Back up etcd to this host
+  kubeblocks.multicluster.database_backup:
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+    namespace: etcd
+    name: etcd
+    folder: /var/backups/etcd
+    keep_days: 30
+
+- name: Back up etcd to an S3 store
+  kubeblocks.multicluster.database_backup:
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+    namespace: etcd
+    name: etcd
+    folder: /var/tmp/etcd
+    s3: {bucket: backups, prefix: etcd/, endpoint_url: "https://s3.example.com"}
+"""
+
+RETURN = r"""
+backup:
+  description: The new backup. In check mode only C(context), C(member), C(cluster_id) and C(version) are known.
+  returned: success
+  type: dict
+  contains:
+    name: {description: Name of its files without their endings C(.db) and C(.json)., type: str, returned: always}
+    database: {description: "Namespace, name and component, joined by underscores.", type: str, returned: always}
+    time: {description: When it began (UTC)., type: str, returned: always}
+    state: {description: C(complete)., type: str, returned: always}
+    context: {description: Context of the member., type: str, returned: always}
+    member: {description: Pod of the member., type: str, returned: always}
+    member_id: {description: ID of the member., type: str, returned: always}
+    cluster_id: {description: ID of the etcd cluster., type: str, returned: always}
+    version: {description: Version of etcd., type: str, returned: always}
+    size: {description: Size in bytes., type: int, returned: always}
+    sha256: {description: Checksum of the file., type: str, returned: always}
+    hash: {description: Hash that etcdutl has calculated., type: int, returned: always}
+    revision: {description: Revision of the store. Every write increases it., type: int, returned: always}
+    total_keys: {description: Number of keys and their versions., type: int, returned: always}
+    restored: {description: Whether it was restored as a test., type: bool, returned: always}
+location:
+  description: Where the backups are.
+  returned: success
+  type: str
+deleted:
+  description: Names of the backups that were deleted, or would be in check mode.
+  returned: success
+  type: list
+  elements: str
+damaged:
+  description: Names of backups whose snapshot is missing or has another size. They are not counted and not deleted.
+  returned: success
+  type: list
+  elements: str
+summary:
+  description: The result in one sentence.
+  returned: success
+  type: str
+"""
+
+import datetime
+import secrets
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, replace
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.backups import (
+    STORE_OPTIONS,
+    Store,
+    delete_backup,
+    list_backups,
+    open_store,
+    write_manifest,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.record import note_backup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.rules.manifest import (
+    COMPLETE,
+    TIME_FORMAT,
+    Backup,
+    is_usable,
+    make_backup_name,
+    make_database_key,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.rules.retention import (
+    find_doubt,
+    select_expired,
+    select_interrupted,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    choose_database,
+    get_engine,
+    read_database,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import require_cluster_uid
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import (
+    ApiError,
+    ModuleError,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import (
+    find_copied_cluster,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import BackupSource
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_author
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **DATABASE_OPTIONS,
+    **STORE_OPTIONS,
+    "keep": {"type": "int", "default": 14},
+    "keep_days": {"type": "float", "default": 0},
+    "restore_test": {"type": "bool", "default": False},
+    "request_timeout": {"type": "float", "default": 10.0},
+    "timeout": {"type": "int", "default": 3600},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Save a snapshot of a member that has the latest writes, and then delete old backups."""
+    params = module.params
+    store = open_store(params)
+    database, marked, record = _read_control_plane(module, Contexts(params))
+    key = make_database_key(database.namespace, database.name, database.component)
+    earlier, sizes = list_backups(store, key)  # first, so that a missing permission is found before the snapshot
+    uids = {context: entry["uid"] for context, entry in record.items()}
+    source = get_engine(database.definition).choose_backup_source(module, database, marked, uids)
+    # By the clock of the cluster, because that of this host may be wrong, and backups are ordered and deleted by time.
+    now = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=source.client.clock_offset or 0)
+    time = now.strftime(TIME_FORMAT)
+    oldest = min(now, datetime.datetime.now(datetime.UTC))  # a wrong clock must not make all backups look old
+    name = make_backup_name(key, time, secrets.token_hex(4))
+    backup = Backup(name, key, time, context=source.client.context, **source.facts)
+    if module.check_mode:
+        backup = replace(backup, state=COMPLETE)
+    else:
+        _delete(module, store, select_interrupted(earlier, oldest))  # first, because they may use all the space
+        backup = _save(module, store, source, backup)
+        _note(module, backup, store.location, uids)
+        doubt = find_doubt([*(each for each in earlier if is_usable(each, sizes)), backup])
+        if doubt:
+            module.warn(
+                f"{store.location}: {doubt} To restore a backup, you have to name it. Delete "
+                "the files of those that you do not need."
+            )
+    sizes = {**sizes, backup.snapshot: backup.size}
+    expired = select_expired([*earlier, backup], sizes, params["keep"], params["keep_days"], oldest)
+    if not module.check_mode:
+        expired = _delete(module, store, expired)
+    damaged = [each.name for each in earlier if each.state == COMPLETE and not is_usable(each, sizes)]
+    if damaged:
+        module.warn(
+            f"{store.location}: the snapshots of these backups are missing or have another size: {', '.join(damaged)}. "
+            "Delete their files if you do not need them."
+        )
+    summary = _describe(module, store, backup, len(expired))
+    module.display(summary)
+    return {
+        "changed": True,
+        "backup": asdict(backup),
+        "location": store.location,
+        "deleted": [each.name for each in expired],
+        "damaged": damaged,
+        "summary": summary,
+    }
+
+
+def _note(module: Module, backup: Backup, location: str, uids: Mapping[str, str]) -> None:
+    """In the control plane, if it responds and is the recorded one."""
+    contexts = Contexts(module.params)
+    try:
+        if contexts.control in uids:
+            control = contexts.client(contexts.control)
+            require_cluster_uid(control, uids[contexts.control], "note a backup")
+            note_backup(control, module.params["operator_namespace"], backup, location, get_author())
+    except (ApiError, ModuleError) as problem:
+        module.warn(f"The backup is complete, but status will not show it: {problem}")
+
+
+def _describe(module: Module, store: Store, backup: Backup, deleted: int) -> str:
+    if module.check_mode:
+        return (
+            f"would save a snapshot of {backup.context} {backup.member} in {store.location}, and delete {deleted} old"
+        )
+    return (
+        f"{backup.snapshot} saved in {store.location}: revision {backup.revision}, {backup.total_keys} keys, "
+        f"{backup.size / 1e6:.1f} MB, from {backup.context} {backup.member}. {deleted} old deleted"
+    )
+
+
+def _read_control_plane(
+    module: Module, contexts: Contexts
+) -> tuple[Database, Sequence[str], Mapping[str, Mapping[str, str]]]:
+    """The database, marked contexts, and the recorded identities. If the control plane does not respond, a backup is
+    possible all the same: the data planes have copies of the Cluster."""
+    namespace = module.params["operator_namespace"]
+    try:
+        if contexts.control:
+            client = contexts.client(contexts.control)
+            record = read_record(client, namespace) or {}
+            return read_database(client, module.params), read_unavailable_contexts(client, namespace), record
+    except (ApiError, ModuleError) as problem:  # it may be a new one, after the old one was lost
+        module.warn(f"The identity of the clusters is not verified: {problem}")
+    params = module.params
+    cluster = find_copied_cluster(contexts, params["namespace"], params["name"])
+    if cluster is None:
+        raise ModuleError(
+            f"{params['namespace']}/{params['name']}: cannot save a snapshot: the control plane does not know this "
+            "Cluster, and no two data planes have the same copy of it, so it is unknown which Pods are its members. "
+            "Check its name, or run again when the control plane responds."
+        )
+    return choose_database(cluster, params), [], {}
+
+
+def _save(module: Module, store: Store, source: BackupSource, backup: Backup) -> Backup:
+    """The manifest is written first, so that a later run finds and deletes what this one leaves if it is killed."""
+    params = module.params
+    write_manifest(store, backup)
+    try:
+        path = store.prepare(backup.snapshot)
+        facts = source.save(path)
+        store.add(path, backup.snapshot)
+        complete = replace(backup, **facts, state=COMPLETE, restored=params["restore_test"])
+        write_manifest(store, complete)
+    except (ApiError, ModuleError):
+        _delete(module, store, [backup])
+        raise
+    return complete
+
+
+def _delete(module: Module, store: Store, backups: Iterable[Backup]) -> list[Backup]:
+    """Delete backups, and return those that were deleted. An error is only a warning: a new backup matters more."""
+    deleted = []
+    for backup in backups:
+        try:
+            delete_backup(store, backup)
+            deleted.append(backup)
+        except ModuleError as problem:
+            module.warn(f"An old or incomplete backup remains: {problem}")
+    return deleted
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,131 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Moves the leader of a database to another member."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: database_leader
+short_description: Move the leader of a database to another member
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Finds the engine of the database from its Cluster. What follows describes etcd.
+  - Before work on a cluster, this moves the leader of an etcd away from it. A planned move interrupts writes for some
+    milliseconds, and an election after a failure for about two seconds.
+  - Only a voter that has caught up can become the leader. This is checked with a linearizable read through the member.
+  - The leader also leaves contexts that are marked as unavailable. Otherwise nothing changes without O(member) and
+    O(avoid).
+extends_documentation_fragment:
+  - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._database
+  - kubeblocks.multicluster._database.credentials
+  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.writes
+options:
+  member:
+    description: Name of the Pod that should lead. By default the first one that can, if the present leader has to move.
+    type: str
+    default: ""
+  avoid:
+    description: Contexts in which the leader should not be, for example because work on them is planned.
+    type: list
+    elements: str
+    default: []
+"""
+
+EXAMPLES = r"""
+- name: Move the leader away from a cluster
+  kubeblocks.multicluster.database_leader:
+    context: control
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+    namespace: etcd
+    name: etcd
+    avoid: [k8s-2]
+"""
+
+RETURN = r"""
+leader:
+  description: Name of the Pod that leads, or would lead in check mode.
+  returned: success
+  type: str
+leader_context:
+  description: Its context.
+  returned: success
+  type: str
+previous_leader:
+  description: Name of the Pod that led before.
+  returned: success
+  type: str
+"""
+
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import get_engine, read_database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import read_credentials
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS, hold_lock
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **AUTH_OPTIONS,
+    **DATABASE_OPTIONS,
+    **LEASE_OPTIONS,
+    "member": {"type": "str", "default": ""},
+    "avoid": {"type": "list", "elements": "str", "default": []},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Move the leader if it is not where it should be. Raises ModuleError if no member can lead."""
+    params, client = module.params, module.client()
+    contexts = Contexts(params)
+    unknown = [name for name in params["avoid"] if name not in contexts]
+    if unknown:
+        raise ModuleError(
+            f"cannot avoid {', '.join(unknown)}: the inventory does not have this context (it has: "
+            f"{', '.join(contexts)}). Correct the name."
+        )
+    database = read_database(client, params)
+    marked = read_unavailable_contexts(client, params["operator_namespace"])
+    move = get_engine(database.definition).leader_move(
+        contexts.clients(),
+        database,
+        marked,
+        avoided=[*params["avoid"], *(() if params["member"] else marked)],
+        requested=params["member"],
+        credentials=read_credentials(params["credentials_secret"]),
+    )
+    choice = move.choose()
+    if choice.leader is None or choice.problem:
+        raise ModuleError(f"{database.key}: cannot move the leader: {choice.problem}. Nothing was changed.")
+    before, after = choice.leader, choice.target or choice.leader
+    if choice.target and not module.check_mode:
+        with hold_lock(module, client, params["operator_namespace"], []):  # another run may be moving it away
+            after = move.apply(choice).leader or before
+    verb = "would move" if module.check_mode else "moved"
+    module.display(
+        f"{database.key}: {f'the leader {verb} from {before} to {after}' if choice.target else f'{after} leads'}"
+    )
+    return {
+        "changed": choice.target is not None,
+        "leader": after.pod,
+        "leader_context": after.context,
+        "previous_leader": before.pod,
+        "diff": {"before": {"leader": before.pod}, "after": {"leader": after.pod}},
+    }
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,126 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Checks each member of a database through the API server of its own cluster."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: database_members_info
+short_description: Read the state of the members of a database
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Finds the engine of the database from its Cluster. What follows describes etcd.
+  - Queries each member through the API server of its own cluster. Reads its status, makes a linearizable read, and
+    reads the member list.
+  - KubeBlocks' status is not used, because it can stay C(Running) after a cluster is lost, and can be C(Failed) while
+    all is well.
+  - With O(wait) it waits until the members form one etcd cluster, and shows the progress.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._members
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.info
+options:
+  wait:
+    description: Whether to wait until nothing is missing. Check mode does not wait.
+    type: bool
+    default: false
+  wait_timeout:
+    description: Seconds to wait. The module does not fail after that, but returns what is missing.
+    type: int
+    default: 300
+  wait_phase:
+    description:
+      - Whether to wait for the phase of the Cluster too. This needs the control plane in O(contexts).
+      - The phase can take another minute, and can be V(Failed) for a while although all is well.
+    type: bool
+    default: false
+  wait_sleep:
+    description: Seconds between two checks.
+    type: float
+    default: 2.0
+  operator_namespace:
+    description: Namespace of the operator, which has the record of marked contexts.
+    type: str
+    default: kb-system
+  request_timeout:
+    description: Seconds that one request may take.
+    type: float
+    default: 10.0
+"""
+
+EXAMPLES = r"""
+- name: Wait until three members form one etcd cluster
+  kubeblocks.multicluster.database_members_info:
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+    namespace: etcd
+    name: etcd
+    wait: true
+  register: etcd
+  failed_when: not etcd.healthy
+"""
+
+RETURN = r"""
+members:
+  description:
+    - "One entry for each Pod. C(context), C(pod), C(phase), C(address), C(node_address), C(cluster_id), C(member_id),
+      C(leader_id), C(version), C(linearizable), C(members), C(error)."
+    - C(members) is read only from the leader, and empty in the other entries.
+  returned: success
+  type: list
+  elements: dict
+problems:
+  description: Why the members do not form one healthy etcd cluster, in words.
+  returned: success
+  type: list
+  elements: str
+phase:
+  description: Phase of the Cluster. Empty if the control plane is not in O(contexts).
+  returned: success
+  type: str
+unavailable_members:
+  description: Members in contexts that are marked as unavailable. They are not queried.
+  returned: success
+  type: list
+  elements: str
+healthy:
+  description: Whether all other members can make linearizable reads and agree on cluster ID and leader.
+  returned: success
+  type: bool
+waited:
+  description: Seconds that the module waited.
+  returned: success
+  type: float
+"""
+
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import check_members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import MEMBERS_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **MEMBERS_OPTIONS,
+    "wait": {"type": "bool", "default": False},
+    "wait_timeout": {"type": "int", "default": 300},
+    "wait_phase": {"type": "bool", "default": False},
+    "wait_sleep": {"type": "float", "default": 2.0},
+    "operator_namespace": {"type": "str", "default": "kb-system"},
+    "request_timeout": {"type": "float", "default": 10.0},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Check once, or until the members form one etcd."""
+    return check_members(module, module.params)
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,132 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Replaces members of a database that cannot recover by themselves, and makes room in a full one."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: database_repair
+short_description: Replace members of a database that cannot recover by themselves
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Finds the engine of the database from its Cluster. What follows describes etcd.
+  - Repairs members that lost their disk, were removed from the member list, never started, have the data of another
+    etcd, or have damaged data. KubeBlocks and etcd cannot do that.
+  - The other members must have a quorum, because they have all data. One member after the other is removed from the
+    member list, added as a learner, started with an empty disk, and made a voter when it has caught up.
+  - A disk is only emptied if the member list of the quorum does not contain the ID that is in its data.
+  - The next step depends only on what is observed, so an interrupted run can be repeated.
+  - If etcd refuses writes because it has reached its quota, the history is compacted, the members are defragmented, and
+    the alarm is cleared.
+  - A new cluster in place of a lost one gets the ConfigMaps and Services that the members need. The operator creates
+    them only once. If most clusters do not have one, the message shows it, and V(repair.copy=ID) for O(accept).
+  - Members in contexts that are marked as unavailable are left out, except those in O(marked).
+extends_documentation_fragment:
+  - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._database
+  - kubeblocks.multicluster._database.credentials
+  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.writes
+options:
+  marked:
+    description: Marked contexts that respond again, and whose members are repaired too. C(failback) asks for this if a
+      member has lost its disk.
+    type: list
+    elements: str
+    default: []
+  new_volumes:
+    description:
+      - Members whose volume is deleted and created again, one after the other, if the others have all data.
+      - A member that works keeps its volume, unless it is smaller than O(storage).
+    type: list
+    elements: str
+    default: []
+  storage: {description: Size of new volumes. By default as before., type: str, default: ""}
+  compact:
+    description: Compact and defragment the database even if it is not full. Each run with this option changes something.
+    type: bool
+    default: false
+  cluster_id:
+    description:
+      - Cluster ID (hexadecimal) of the etcd to keep, if the members belong to several.
+      - The data of the others is renamed, and stays in their volumes.
+    type: str
+    default: ""
+  wait_timeout:
+    description:
+      - Seconds to wait for each step. In marked contexts, Kubernetes may pause for five minutes before it starts a member
+        again.
+      - A large database may need more time until a new member has caught up.
+    type: int
+    default: 900
+  operator_release:
+    description: Name of the operator's Helm release.
+    type: str
+    default: kubeblocks
+"""
+
+EXAMPLES = r"""
+- name: Repair the members
+  kubeblocks.multicluster.database_repair:
+    context: control
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+    namespace: etcd
+    name: etcd
+"""
+
+RETURN = r"""
+steps:
+  description: What was done, or would be done in check mode, a line each.
+  returned: success
+  type: list
+  elements: str
+left_out:
+  description: Members in contexts that are marked as unavailable.
+  returned: success
+  type: list
+  elements: str
+table:
+  description: The members and the steps as tables, line by line.
+  returned: success
+  type: list
+  elements: str
+"""
+
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import get_engine, read_database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **AUTH_OPTIONS,
+    **DATABASE_OPTIONS,
+    **LEASE_OPTIONS,
+    "marked": {"type": "list", "elements": "str", "default": []},
+    "new_volumes": {"type": "list", "elements": "str", "default": []},
+    "storage": {"type": "str", "default": ""},
+    "compact": {"type": "bool", "default": False},
+    "cluster_id": {"type": "str", "default": ""},
+    "wait_timeout": {"type": "int", "default": 900},
+    "operator_release": {"type": "str", "default": "kubeblocks"},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Repair all members that can be repaired. Raises ModuleError with the others."""
+    database = read_database(module.client(), module.params)
+    return get_engine(database.definition).repair(module, database)
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,203 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Continues a database that has lost its quorum, or restores a backup into a new one."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: database_restore
+short_description: Restore a database that has lost its quorum, or a backup
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Finds the engine of the database from its Cluster. What follows describes etcd.
+  - If most members of an etcd are lost, the others do not accept writes. This module continues with the one that has the
+    latest data. It becomes an etcd with a single member, and the playbook repair adds the others again.
+  - This is refused while the members could still have a quorum, or could get one by themselves. It first waits for the
+    lost members, unless you name them in O(give_up).
+  - With O(backup), a backup is restored into a new and empty etcd, which may have another name and run in other clusters.
+  - Nothing is deleted. The earlier data of each member is kept in its volume. The revision is increased by one billion, so
+    that clients that watch keys notice that they have to read again.
+  - An interrupted run is continued by the next one.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._database
+  - kubeblocks.multicluster._database.credentials
+  - kubeblocks.multicluster._backup
+  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.writes
+options:
+  give_up:
+    description:
+      - The lost members, by the names of their Pods. They must be exactly those that do not respond.
+      - Only name them if they are switched off or disconnected for good. Otherwise they could continue as another etcd.
+    type: list
+    elements: str
+    default: []
+  wait_timeout:
+    description: Seconds to wait for lost members if O(give_up) is empty.
+    type: int
+    default: 600
+  backup:
+    description: Name of a backup, or V(latest) for the latest backup of this database.
+    type: str
+    default: ""
+  folder:
+    required: false
+  timeout:
+    description: Seconds to copy and restore the data of one member.
+    type: int
+    default: 3600
+"""
+
+EXAMPLES = r"""
+- name: Continue etcd with the member that is left
+  kubeblocks.multicluster.database_restore:
+    context: control
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+    namespace: etcd
+    name: etcd
+    give_up: [etcd-etcd-1, etcd-etcd-2]
+
+- name: Restore a backup into a new etcd
+  kubeblocks.multicluster.database_restore:
+    context: control
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+    namespace: etcd
+    name: restored
+    folder: /var/backups/etcd
+    backup: etcd_etcd_etcd_20261219T181700Z_3f9a01bc
+"""
+
+RETURN = r"""
+source:
+  description: The member or backup with the data.
+  returned: success
+  type: str
+revision:
+  description: All writes up to this revision of the former etcd are there. V(0) if nothing was restored.
+  returned: success
+  type: int
+given_up:
+  description: The members that were given up.
+  returned: success
+  type: list
+  elements: str
+summary:
+  description: The result in one sentence.
+  returned: success
+  type: str
+"""
+
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.backups import (
+    STORE_OPTIONS,
+    list_backups,
+    open_store,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.record import (
+    describe_age,
+    describe_last_backups,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.rules.manifest import (
+    is_usable,
+    make_database_key,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import (
+    list_dependents,
+    list_holds,
+    resume_dependents,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    choose_database,
+    get_engine,
+    read_database,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding, format_size, format_table
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
+
+_IN_USE = "restore.in_use"
+ARGUMENT_SPEC: dict[str, Any] = {
+    **AUTH_OPTIONS,
+    **DATABASE_OPTIONS,
+    **STORE_OPTIONS,
+    **LEASE_OPTIONS,
+    "folder": {"type": "path"},
+    "give_up": {"type": "list", "elements": "str", "default": []},
+    "wait_timeout": {"type": "int", "default": 600},
+    "backup": {"type": "str", "default": ""},
+    "timeout": {"type": "int", "default": 3600},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Restore a backup, or continue without the lost members. Raises ModuleError if that is refused."""
+    params = module.params
+    if params["backup"] and params["give_up"]:
+        raise ModuleError("give_up: cannot be used with backup, because all members get the data of the backup.")
+    if params["backup"] and not params["folder"]:
+        raise ModuleError("folder: is required with backup. Set it to the folder with the backups.")
+    control = module.client()
+    key = f"{params['namespace']}/{params['name']}"
+    if params["backup"]:
+        _require_unused_origin(module, control, key)
+    elif module.check_mode and params["folder"]:
+        _show_backups(module, control)
+    database = read_database(control, params)
+    holds = list_holds(module, control, key)
+    result = get_engine(database.definition).restore(module, database, holds)
+    if holds and not module.check_mode:
+        result["changed"] |= resume_dependents(module, control, key)
+    after = {"source": result["source"]} if result["changed"] else {}
+    return {**result, "diff": {"before": {}, "after": after}}
+
+
+def _require_unused_origin(module: Module, control: Client, target: str) -> None:
+    """Raises ModuleError if the backup is of another database, which a PostgreSQL uses."""
+    origin = "/".join(module.params["backup"].split("_")[:2])
+    users = [cluster["metadata"]["name"] for _engine, cluster in list_dependents(control, origin)]
+    if users and origin != target and _IN_USE not in module.params["accept"]:
+        finding = Finding(
+            _IN_USE,
+            origin,
+            f"{', '.join(users)} elects its leader in this etcd",
+            f"it cannot move to {target}, because it could have two primaries on the way",
+            f"If you only need a copy, and keep {origin}, add this to restore_accept",
+        )
+        raise ModuleError(f"{target}: not restored, and nothing was changed.\n  {finding}")
+
+
+def _show_backups(module: Module, control: Client) -> None:
+    """Those that this user can see, and the last one of anybody. The database may have been deleted."""
+    params = module.params
+    database = choose_database(control.get(cluster_path(params["namespace"], params["name"])), params)
+    key = make_database_key(database.namespace, database.name, database.component)
+    try:
+        store = open_store(params)
+        backups, sizes = list_backups(store, key)
+        rows = [(each.name, describe_age(each), format_size(each.size)) for each in backups if is_usable(each, sizes)]
+        module.display(
+            *format_table([("BACKUP", "AGE", "SIZE"), *reversed(rows)]) if rows else [f"no backup in {store.location}"]
+        )
+    except ModuleError as problem:
+        module.warn(str(problem))
+    if note := describe_last_backups(control, params["operator_namespace"]).get(key):
+        module.display(note)
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

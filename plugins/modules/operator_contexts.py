@@ -1,0 +1,149 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Keeps what the control plane knows about each context: which cluster it is, and the operator's credential."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: operator_contexts
+short_description: Record the contexts, and give the operator access to them
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Stores the UID, address and CA hash of every context in a ConfigMap of the control plane, so that later runs notice
+    if a context leads to another cluster.
+  - Also records which inventory host each context belongs to if its name in KubeBlocks is not the one in the kubeconfig.
+    So the name stays the same.
+  - A context that does not respond keeps its entry. A context without an entry must respond.
+  - If the kubeconfig has another address than recorded, the recorded one is kept while it works from here.
+  - Fails and records nothing if a context leads to another cluster than recorded.
+  - Creates a Secret in the control plane with a kubeconfig that has a context for each data plane, and a token for
+    each.
+  - Tokens are created with TokenRequest, and replaced when half of their lifetime is over.
+  - If a token is replaced by somebody else at the same time, that one is kept.
+  - The operator reads a changed token within a minute without a restart. A changed kubeconfig needs a restart, so its
+    hash is returned.
+  - Contexts that are no longer in the inventory keep their entries while the operator uses them, because it does not
+    start without.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.writes
+options:
+  state:
+    description:
+      - Use V(present) before the operator's Helm release is updated.
+      - Use V(pruned) afterwards. It deletes marks and credentials of contexts that the operator no longer uses, so that
+        a later failover does not count them. Without a Deployment of the operator it changes nothing.
+    type: str
+    default: present
+    choices: [present, pruned]
+  secret:
+    description: Name of the Secret.
+    type: str
+    default: kubeblocks-contexts
+  service_account:
+    description: Name of the operator's ServiceAccount on the data planes.
+    type: str
+    default: kubeblocks-operator
+  token_seconds:
+    description: Lifetime of a new token in seconds. The API server may grant less.
+    type: int
+    default: 31536000
+"""
+
+EXAMPLES = r"""
+- name: Update the operator's credentials
+  kubeblocks.multicluster.operator_contexts:
+    context: control
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+  register: credentials
+"""
+
+RETURN = r"""
+contexts:
+  description: The record, by context, each with C(uid), C(server) and C(ca_hash).
+  returned: with O(state=present)
+  type: dict
+secret:
+  description: Name of the Secret.
+  returned: with O(state=present)
+  type: str
+kubeconfig_hash:
+  description: SHA-256 of the kubeconfig without the tokens, and without contexts that are no longer in the inventory.
+  returned: with O(state=present)
+  type: str
+removed_contexts:
+  description: Contexts that are no longer in the inventory, and still have credentials or a mark.
+  returned: with O(state=present)
+  type: list
+  elements: str
+tokens:
+  description: "One entry for each data plane: C(context), C(renewed), C(reason), C(expires), C(granted_seconds), C(server)."
+  returned: with O(state=present)
+  type: list
+  elements: dict
+marks:
+  description: Contexts whose marks were deleted.
+  returned: with O(state=pruned)
+  type: list
+  elements: str
+credentials:
+  description: Contexts whose credentials were deleted.
+  returned: with O(state=pruned)
+  type: list
+  elements: str
+"""
+
+from dataclasses import replace
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import RunFunction, run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.removed_contexts import (
+    delete_removed_contexts,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import (
+    update_record,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.operator_secret import (
+    update_credentials,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS, hold_lock
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **AUTH_OPTIONS,
+    **LEASE_OPTIONS,
+    "contexts": CONTEXTS_OPTION,
+    "state": {"type": "str", "default": "present", "choices": ["present", "pruned"]},
+    "secret": {"type": "str", "default": "kubeblocks-contexts", "no_log": False},
+    "service_account": {"type": "str", "default": "kubeblocks-operator"},
+    "token_seconds": {"type": "int", "default": 365 * 24 * 3600, "no_log": False},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """The record comes first, because only a recorded cluster may create a token."""
+    if module.params["state"] == "pruned":
+        return _change_with_lock(module, delete_removed_contexts)
+    return join_results(_change_with_lock(module, update_record), update_credentials(module))
+
+
+def _change_with_lock(module: Module, change: RunFunction) -> dict[str, Any]:
+    planned = change(replace(module, check_mode=True))
+    if module.check_mode or not planned["changed"]:
+        return planned
+    with hold_lock(module, module.client(), module.params["operator_namespace"], []):
+        return change(module)  # reads again: another run may just have ended
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,358 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Says what is wrong and what to do, and shows all contexts and members."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: status_info
+short_description: Show the status of all clusters
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Queries all contexts at once. A context that does not respond gets a row that says so, and does not delay the
+    others.
+  - The state of the members comes from themselves, the operator's view from KubeBlocks.
+  - Also shows the etcd of a PostgreSQL.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._members
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.info
+options:
+  others:
+    description: More databases, as namespace/name.
+    type: list
+    elements: str
+    default: []
+  operator_namespace:
+    description: Namespace of the operator.
+    type: str
+    default: kb-system
+  operator_release:
+    description: Name of the operator's Helm release.
+    type: str
+    default: kubeblocks
+  secret:
+    description: Name of the Secret with the operator's tokens.
+    type: str
+    default: kubeblocks-contexts
+  request_timeout:
+    description: Seconds that one request may take.
+    type: float
+    default: 5.0
+"""
+
+EXAMPLES = r"""
+- name: Show the status of all clusters
+  kubeblocks.multicluster.status_info:
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+    namespace: etcd
+    name: etcd
+  register: status
+"""
+
+RETURN = r"""
+status_report:
+  description:
+    - The report as data. C(contexts) by name, and C(summary) and C(problems) in words.
+    - C(failures) is empty unless a database does not exist or cannot write, or no context responds.
+  returned: success
+  type: dict
+login: {description: 'The user and the name of this host, as for ssh.', returned: success, type: str}
+table:
+  description: All that is shown, line by line.
+  returned: success
+  type: list
+  elements: str
+"""
+
+import socket
+import time
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.record import describe_last_backups
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.rules.manifest import make_database_key
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    ENGINES,
+    choose_database,
+    get_engine,
+    guess_databases,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
+    DatabaseStatus,
+    States,
+    find_failures,
+    find_shared_leaders,
+    format_status,
+    summarize,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import read_version
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import (
+    ApiError,
+    get_reason,
+    is_access_problem,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.networks import is_host
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import decode_secret
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all, run_limited
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import (
+    cluster_path,
+    get_cluster_phase,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.former_members import (
+    check_former_members,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_mark_state
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import (
+    MEMBERS_OPTIONS,
+    query_member,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.operator import (
+    list_operator_deployments,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.refused import list_refused
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import ABSENT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import Engine
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.marks import check_marks
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
+    MemberSample,
+    discount_strays,
+    select_members,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tokens import (
+    check_operator_tokens,
+    check_token_renewal,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tokens import (
+    get_token_lifetimes,
+    read_seconds_since_renewal,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import (
+    INFO,
+    Finding,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_user
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **MEMBERS_OPTIONS,
+    "others": {"type": "list", "elements": "str", "default": []},
+    "operator_namespace": {"type": "str", "default": "kb-system"},
+    "operator_release": {"type": "str", "default": "kubeblocks"},
+    "secret": {"type": "str", "default": "kubeblocks-contexts", "no_log": False},
+    "request_timeout": {"type": "float", "default": 5.0},
+}
+_ELECTION_SECONDS = 3.0
+_EXEC_SECONDS = 4.0
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Query all contexts in parallel. A context that does not respond is shown as such."""
+    params, contexts = module.params, Contexts(module.params)
+    keys = list(dict.fromkeys([f"{params['namespace']}/{params['name']}", *params["others"]]))
+    states, statuses, refused = _observe(contexts, params, keys)
+    coordinators = {each.coordinator for each in statuses} - {"", *keys}
+    if coordinators or any(each.samples and not each.can_write for each in statuses):
+        time.sleep(0 if coordinators else _ELECTION_SECONDS)  # an election must not wake anybody
+        states, statuses, refused = _observe(contexts, params, [*keys, *sorted(coordinators)])
+    findings = _check_marks(contexts, states) + _check_former_members(contexts, states) + _check_tokens(states)
+    summary = summarize(statuses, states, contexts.failure_domains)
+    problems = _find_problems(states, statuses, params) + refused
+    details = [line for line in problems if not any(line.partition(" ")[2] in each for each in summary)]
+    lines = [*summary, *format_status(states), *_describe_backups(states, statuses), *map(str, findings), *details]
+    lines += find_shared_leaders(statuses)
+    module.display(*lines)
+    problems = [str(finding) for finding in findings if finding.severity != INFO] + problems
+    report = {"contexts": states, "summary": summary, "problems": problems, "failures": find_failures(statuses, states)}
+    return {"status_report": report, "table": lines, "login": f"{get_user()}@{socket.gethostname()}"}
+
+
+def _observe(
+    contexts: Contexts, params: Mapping[str, Any], keys: Sequence[str]
+) -> tuple[States, list[DatabaseStatus], list[str]]:
+    """The contexts, the databases, and a line for each object that only looks like a part of them."""
+
+    def query(context: str) -> dict[str, Any]:
+        client = contexts.client(context)
+        state = {"error": "", "version": read_version(client), "server": client.server}
+        if contexts[context]["plane"] == "control":
+            return state | _read_operator(client, params, keys)
+        return state | {"found": {key: _read_members(client, _select(params, key)) for key in keys}}
+
+    answers, problems = query_all(contexts, query, params["request_timeout"] * (3 + 3 * len(keys)))
+    answers |= {
+        context: {"error": get_reason(problem), "is_denied": is_access_problem(problem)}
+        for context, problem in problems.items()
+    }
+    states = {
+        context: {"plane": entry["plane"], "members": [], **answers[context]} for context, entry in contexts.items()
+    }
+    control = states.get(contexts.control, {})
+    clusters, marked = control.pop("clusters", {}), control.get("marked_contexts", [])
+    found = {context: state.pop("found") for context, state in states.items() if "found" in state}
+    statuses, refused = [], []
+    for key in keys:
+        cluster, own = clusters.get(key), [each[key] for each in found.values()]
+        status = _make_status(_select(params, key), cluster, own, get_cluster_phase(cluster) if clusters else "")
+        samples, others = select_members(status.database, discount_strays(status.samples))
+        statuses.append(replace(status, samples=samples, marked=marked))
+        refused += others + (_check_cluster(contexts, found.keys() - {*marked}, cluster, status) if cluster else [])
+        for sample in samples:
+            states[sample["context"]]["members"].append(sample)
+    return states, statuses, refused
+
+
+def _select(params: Mapping[str, Any], key: str) -> dict[str, Any]:
+    """The options for one of the databases."""
+    namespace, _slash, name = key.partition("/")
+    is_first = (namespace, name) == (params["namespace"], params["name"])
+    return {"namespace": namespace, "name": name, "component": params["component"] if is_first else ""}
+
+
+def _make_status(
+    names: Mapping[str, Any],
+    cluster: Mapping[str, Any] | None,
+    found: Sequence[Mapping[Engine, list[MemberSample]]],
+    phase: str,
+) -> DatabaseStatus:
+    """With the engine of the Cluster, or else the one with most Pods. ``found``: in each data plane."""
+    most = max(ENGINES, key=lambda engine: sum(len(each[engine]) for each in found))
+    database = choose_database(cluster, names) if cluster else guess_databases(names)[most]
+    engine = get_engine(database.definition)
+    samples = [sample for each in found for sample in each[engine]]
+    return DatabaseStatus(
+        database, engine, samples, phase, coordinator=engine.get_coordinator(cluster) if cluster else ""
+    )
+
+
+def _read_members(client: Client, names: Mapping[str, Any]) -> dict[Engine, list[MemberSample]]:
+    namespace = names["namespace"]
+    pods = client.list(f"/api/v1/namespaces/{namespace}/pods", labels=f"app.kubernetes.io/instance={names['name']}")
+    pods = [pod for pod in pods if is_host(pod["metadata"]["name"])]  # names become parts of commands
+
+    def read(engine: Engine, pod: Mapping[str, Any]) -> MemberSample:
+        sample = query_member(client, pod, engine.name, engine.read_member, _EXEC_SECONDS)
+        with suppress(ApiError, TimeoutError):
+            if sample["error"]:
+                return {
+                    **sample,
+                    **run_limited(partial(engine.read_space, client, namespace, sample["pod"]), _EXEC_SECONDS),
+                }
+        return sample
+
+    return {
+        engine: [read(engine, pod) for pod in pods if guess.labels.items() <= pod["metadata"]["labels"].items()]
+        for engine, guess in guess_databases(names).items()
+    }
+
+
+def _check_cluster(
+    contexts: Contexts, available: Collection[str], cluster: Mapping[str, Any], status: DatabaseStatus
+) -> list[str]:
+    lines, clients = [], {context: contexts.client(context) for context in contexts.data if context in available}
+    if status.engine.has_unfinished_update(cluster):
+        lines.append(f"an update of {status.engine.name} to another version was interrupted. Run site to continue it")
+    with suppress(ApiError):  # the credential may not read them
+        lines += list_refused(contexts.client(contexts.control), clients, cluster, status.database)
+    return lines
+
+
+def _describe_backups(states: States, statuses: Sequence[DatabaseStatus]) -> list[str]:
+    notes = next((state["backups"] for state in states.values() if "backups" in state), None)
+    saved = [each.database for each in statuses if each.engine.has_backups and each.phase != ABSENT]
+    keys = {each.key: make_database_key(each.namespace, each.name, each.component) for each in saved}
+    return (
+        []
+        if notes is None
+        else [f"{name}: {notes.get(key, 'no backup is known. Run backup')}" for name, key in keys.items()]
+    )
+
+
+def _check_marks(contexts: Contexts, states: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
+    names = {context: entry["name"] for context, entry in contexts.items()}
+    control = [(context, state) for context, state in states.items() if "disabled_contexts" in state]
+    return [
+        finding
+        for context, state in control
+        for finding in check_marks(context, state["marks"], state["disabled_contexts"], names)
+    ]
+
+
+def _check_tokens(states: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
+    """The operator's tokens that have expired or will, because they are not renewed."""
+    control = [(context, state) for context, state in states.items() if "tokens" in state]
+    return [
+        finding
+        for context, state in control
+        for finding in check_operator_tokens(state["tokens"], state["marked_contexts"])
+        + check_token_renewal(context, state["seconds_since_renewal"])
+    ]
+
+
+def _check_former_members(contexts: Contexts, states: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
+    """Members of deleted Clusters in marked contexts. Empty if the credential may not read them."""
+    marks: Mapping[str, Any] = next((state["marks"] for state in states.values() if "marks" in state), {})
+    try:
+        return check_former_members(contexts, marks)
+    except ApiError:
+        return []
+
+
+def _find_problems(states: States, statuses: Sequence[DatabaseStatus], params: Mapping[str, Any]) -> list[str]:
+    """The problems of contexts that are not marked."""
+    available = {context: state for context, state in states.items() if context not in statuses[0].marked}
+    problems = [f"{context}: {state['error']}" for context, state in available.items() if state["error"]]
+    problems += [
+        f"{name}: the operator is not ready" for name, state in states.items() if state.get("operator_ready") is False
+    ]
+    for status in statuses:
+        lines = status.engine.find_warnings(status.samples) + status.find_problems(params["replicas"])
+        problems += [f"{status.name}: {line}" for line in lines] if len(statuses) > 1 else lines
+    return problems
+
+
+def _read_operator(client: Client, params: Mapping[str, Any], keys: Sequence[str]) -> dict[str, Any]:
+    namespace = params["operator_namespace"]
+    deployments = list_operator_deployments(client, namespace, params["operator_release"])
+    marks = read_mark_state(client, namespace, deployments)
+    clusters = {key: client.get(cluster_path(*key.split("/"))) for key in keys}
+    return {
+        "marked_contexts": marks.pop("marked"),
+        **marks,
+        **_read_tokens(client, params),
+        "operator_ready": bool(deployments) and all(body["status"].get("readyReplicas") for body in deployments),
+        "clusters": clusters,
+        "cluster_phase": ", ".join(dict.fromkeys(map(get_cluster_phase, clusters.values()))),
+        "backups": describe_last_backups(client, namespace),
+    }
+
+
+def _read_tokens(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
+    """How long the operator's tokens are valid. Empty if the credential may not read them."""
+    try:
+        secret = client.get(f"/api/v1/namespaces/{params['operator_namespace']}/secrets/{params['secret']}")
+        return {
+            "tokens": get_token_lifetimes(decode_secret(secret)),
+            "seconds_since_renewal": read_seconds_since_renewal(client, params["operator_namespace"]),
+        }
+    except ApiError as problem:
+        if problem.status != 403:
+            raise
+        return {}
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

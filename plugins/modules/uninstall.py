@@ -1,0 +1,209 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Removes what site has created."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: uninstall
+short_description: Remove what site has created
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Leaves what was there before, and KubeBlocks' CRDs while somebody else's Cluster exists.
+  - A cluster that does not respond is recorded in O(record), and is cleaned by a later run.
+  - Deletes nothing if a context leads to another cluster than recorded.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._database.credentials
+  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.writes
+options:
+  level:
+    description: How far to go. Each level includes those before it.
+    type: str
+    default: namespaces
+    choices: [databases, operator, load_balancers, namespaces, cilium]
+  databases: {description: 'Databases to delete with all data, as namespace/name.', type: list, elements: str, default: []}
+  namespaces: {description: More namespaces that C(site) has created for databases., type: list, elements: str, default: []}
+  only_data_planes:
+    description: Clean only the data planes in O(contexts), which the operator must not use any more. Deletes no data.
+    type: bool
+    default: false
+  record: {description: File of this host that says what is left., type: path, required: true}
+  operator_namespace: {description: Namespace of the operator., type: str, default: kb-system}
+  operator_release: {description: Its Helm release., type: str, default: kubeblocks}
+  service_account: {description: Its ServiceAccount in the data planes., type: str, default: kubeblocks-operator}
+  helm_binary: {description: Name or path of helm., type: str, default: helm}
+  request_timeout: {description: Seconds that one request may take., type: float, default: 10.0}
+  wait_timeout: {description: Seconds until a deleted object must be gone., type: int, default: 300}
+"""
+
+EXAMPLES = r"""
+- name: Delete one database
+  kubeblocks.multicluster.uninstall:
+    level: databases
+    databases: [orders/orders]
+    record: ~/uninstall.json
+"""
+
+RETURN = r"""
+deleted: {description: 'What was deleted, or would be in check mode, by context.', returned: success, type: dict}
+left: {description: Hosts that need another run., returned: success, type: list, elements: str}
+"""
+
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, nullcontext
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import open_store
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
+    CREDENTIALS_SECRET_OPTION,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS, hold_lock
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.journal import (
+    Journal,
+    read_journal,
+    write_journal,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.levels import (
+    remove_access,
+    remove_cilium,
+    remove_cluster,
+    remove_databases,
+    remove_metallb,
+    remove_namespaces,
+    remove_operator,
+    remove_operator_lease,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.plan import (
+    Plan,
+    add_databases,
+    add_unused_databases,
+    find_clusters,
+    refuse,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.remover import Remover
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.rules.plan import (
+    CILIUM,
+    LEVELS,
+    LOAD_BALANCERS,
+    NAMESPACES,
+    NO_NETWORK,
+    OPERATOR,
+)
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **LEASE_OPTIONS,
+    "contexts": CONTEXTS_OPTION,
+    "credentials_secret": CREDENTIALS_SECRET_OPTION,
+    "level": {"type": "str", "default": NAMESPACES, "choices": list(LEVELS)},
+    "databases": {"type": "list", "elements": "str", "default": []},
+    "namespaces": {"type": "list", "elements": "str", "default": []},
+    "only_data_planes": {"type": "bool", "default": False},
+    "record": {"type": "path", "required": True},
+    "operator_namespace": {"type": "str", "default": "kb-system"},
+    "operator_release": {"type": "str", "default": "kubeblocks"},
+    "service_account": {"type": "str", "default": "kubeblocks-operator"},
+    "helm_binary": {"type": "str", "default": "helm"},
+    "request_timeout": {"type": "float", "default": 10.0},
+    "wait_timeout": {"type": "int", "default": 300},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Raises ModuleError if it is refused, or if something in a cluster that responds cannot be deleted."""
+    params, path = module.params, Path(module.params["record"])
+    if params["level"] == CILIUM:
+        module.display(
+            "Without Cilium, no Pod of these clusters has a network, until you install another network plugin."
+        )
+        if NO_NETWORK not in params["accept"] and not module.check_mode:
+            refuse([f"to remove Cilium all the same, add -e uninstall_accept={NO_NETWORK}"])
+    journal = read_journal(path)
+    plan, journal = find_clusters(module, journal)
+    plan = add_unused_databases(module, plan) if params["only_data_planes"] else add_databases(module, plan, journal)
+    named = [] if params["only_data_planes"] else sorted({*plan.databases, *journal.databases} - {*plan.remaining})
+    if not module.check_mode:
+        write_journal(path, Journal(plan.uids, named, [*plan.uids, *plan.unreachable]))
+    errors = _remove(module, plan)
+    left = [*plan.unreachable, *errors]
+    if not module.check_mode:
+        write_journal(path, Journal(plan.uids, named if left else [], left))
+    for name, reason in plan.unreachable.items():
+        module.warn(
+            f"{name} is not cleaned: {reason}. Run again from this host when it is back. {path} has what is left."
+        )
+    deleted = {
+        each.client.context: each.deleted for each in (plan.control, *plan.data.values()) if each and each.deleted
+    }
+    result = {"changed": bool(deleted), "deleted": deleted, "left": left}
+    if errors:
+        raise ModuleError("\n".join(f"{name}: {error}" for name, error in errors.items()), **result)
+    return result
+
+
+def _remove(module: Module, plan: Plan) -> dict[str, Exception]:
+    """One step after the other, in all clusters at once. Returns the error of each host that dropped out."""
+    params, errors, control = module.params, dict[str, Exception](), plan.control
+    levels = LEVELS[: LEVELS.index(params["level"]) + 1]
+    data = {
+        name: each for name, each in plan.data.items() if not control or plan.uids[name] != control.client.config.uid
+    }
+    everywhere = data | ({Contexts(params, by="name").control: control} if control else {})
+
+    def run_in(removers: Mapping[str, Remover], step: Callable[[Remover], None]) -> None:
+        names = [name for name in removers if name not in errors]
+        errors.update(query_all(names, lambda name: step(removers[name]), 10 * params["wait_timeout"])[1])
+
+    with _lock(module, control):
+        if control:  # first, or the operator would create members again
+            for key in plan.databases:
+                remove_cluster(control, key)
+            remove_databases(control, plan.databases, plan.remaining)
+        run_in(data, lambda each: remove_databases(each, plan.databases, plan.remaining))
+        if control and not errors:
+            stores = partial(open_store, module, control.client)
+            for engine in ENGINES:
+                control.deleted += engine.delete_remains(module, control.client, stores, plan.databases.__contains__)
+        if control and OPERATOR in levels:
+            remove_operator(control, plan.databases)
+    if control and OPERATOR in levels:
+        remove_operator_lease(control)
+    namespaces = [*params["namespaces"], *(key.partition("/")[0] for key in plan.databases)]
+    steps: dict[str, Callable[[Remover], None]] = {
+        OPERATOR: remove_access,
+        LOAD_BALANCERS: remove_metallb,
+        NAMESPACES: lambda each: remove_namespaces(each, namespaces),
+        CILIUM: remove_cilium,
+    }
+    for level in levels[1:]:
+        run_in(plan.data if level == OPERATOR else everywhere, steps[level])
+    return errors
+
+
+def _lock(module: Module, control: Remover | None) -> AbstractContextManager[None]:
+    """Against other runs, as long as there is a control plane to work on."""
+    namespace = module.params["operator_namespace"]
+    if module.check_mode or control is None or read_record(control.client, namespace) is None:
+        return nullcontext()
+    return hold_lock(module, control.client, namespace, [])
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,25 @@
+---
+# docs/variables.md explains them. Modules get some of them without a line in the task: see plugin_utils/_action.py.
+kubeblocks_context: "{{ inventory_hostname }}"
+kubeblocks_kubeconfig: ""
+kubeblocks_database: "{{ __common_etcd.namespace }}/{{ __common_etcd.name }}"
+kubeblocks_database_namespaces: "{{ __common_databases | map(attribute='namespace') | unique }}"
+kubeblocks_credentials_secret: ""
+kubeblocks_accept: []
+kubeblocks_request_timeout: 0
+kubeblocks_wait_timeout: 300
+kubeblocks_version: 1.0.2
+kubeblocks_experimental: false
+kubeblocks_namespace: kb-system
+kubeblocks_release: kubeblocks
+kubeblocks_service_account: kubeblocks-operator
+kubeblocks_helm_binary: ""
+kubeblocks_chart_repo: https://apecloud.github.io/helm-charts
+kubeblocks_chart_ref: kubeblocks
+kubeblocks_etcd_chart_ref: etcd
+kubeblocks_etcd_chart_version: 1.0.2
+kubeblocks_crds: https://github.com/apecloud/kubeblocks/releases/download/v{{ kubeblocks_version }}/kubeblocks_crds.yaml
+kubeblocks_image_registry: ""
+kubeblocks_pull_secrets: []
+kubeblocks_probe_image: "{{ __common_docker }}/apecloud/kubeblocks-tools:{{ kubeblocks_version }}"
+kubeblocks_bash_image: "{{ __common_docker }}/apecloud/bash-busybox:1.37.0-musl-curl"

@@ -1,0 +1,15 @@
+---
+postgresql_name: ""
+postgresql_namespace: postgresql
+postgresql_version: 18
+postgresql_placement: []
+postgresql_storage: 10Gi
+postgresql_storage_class: ""
+postgresql_resources:
+  requests: {cpu: 100m, memory: 512Mi}
+  limits: {cpu: "2", memory: 2Gi}
+postgresql_parameters: {}
+postgresql_termination_policy: Delete
+postgresql_client_exposure: ""
+postgresql_image: "{{ kubeblocks_image_registry or 'ghcr.io' }}/zalando/spilo-18:4.1-p2"
+postgresql_proxy_image: "{{ __common_docker }}/library/haproxy:3.2-alpine"

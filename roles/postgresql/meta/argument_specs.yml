@@ -1,0 +1,47 @@
+---
+argument_specs:
+  main:
+    short_description: Create a PostgreSQL over three data planes
+    description:
+      - Creates three members with Patroni and quorum commit, and a proxy in each data plane.
+    author: The kubeblocks.multicluster authors
+    options:
+      postgresql_name:
+        description: Name of the PostgreSQL. Without one, C(site) creates none.
+        type: str
+      postgresql_namespace:
+        description: Its namespace in all clusters.
+        type: str
+      postgresql_version:
+        description: Major version. Tested are 14 and 18. It cannot be changed.
+        type: int
+      postgresql_placement:
+        description: Its three data planes. By default the first three of etcd. It cannot be changed.
+        type: list
+        elements: str
+      postgresql_storage:
+        description: Size of the volume of each member. It cannot be changed.
+        type: str
+      postgresql_storage_class:
+        description: Their StorageClass. By default that of each cluster. It cannot be changed.
+        type: str
+      postgresql_resources:
+        description: Requests and limits of each member. They cannot be changed.
+        type: dict
+      postgresql_parameters:
+        description: Parameters of PostgreSQL, such as C(work_mem).
+        type: dict
+      postgresql_termination_policy:
+        description: C(DoNotTerminate) keeps members and volumes if somebody deletes the Cluster.
+        type: str
+        choices: [DoNotTerminate, Delete, WipeOut]
+      postgresql_client_exposure:
+        description: For clients outside, C(none), C(node_port) or C(load_balancer). By default C(endpoints_client_exposure).
+        type: str
+        choices: ["", none, node_port, load_balancer]
+      postgresql_image:
+        description: Image with PostgreSQL, Patroni and PgBouncer. By default Zalando's Spilo. It cannot be changed.
+        type: str
+      postgresql_proxy_image:
+        description: Image with HAProxy 2.6 or newer, and a shell.
+        type: str

@@ -1,0 +1,29 @@
+---
+# The defaults of roles that run later.
+__preflight_etcd: "{{ lookup('ansible.builtin.file', role_path ~ '/../etcd/defaults/main.yml') | from_yaml }}"
+__preflight_postgresql_defaults: "{{ lookup('ansible.builtin.file', role_path ~ '/../postgresql/defaults/main.yml') | from_yaml }}"
+__preflight_postgresql:
+  engine: postgresql
+  placement: "{{ postgresql_placement | default([]) }}"
+  resources: "{{ postgresql_resources | default(__preflight_postgresql_defaults.postgresql_resources) }}"
+  storage_class: "{{ postgresql_storage_class | default('') }}"
+__preflight_metallb: "{{ lookup('ansible.builtin.file', role_path ~ '/../load_balancer/defaults/main.yml') | from_yaml }}"
+__preflight_metallb_ref: "{{ load_balancer_chart_ref | default(__preflight_metallb.load_balancer_chart_ref) }}"
+__preflight_metallb_repo: "{{ load_balancer_chart_repo | default(__preflight_metallb.load_balancer_chart_repo) }}"
+__preflight_charts:
+  - release: "{{ kubeblocks_release }}"
+    values: "{{ control_plane_values | default({}) }}"
+    ref: "{{ kubeblocks_chart_ref }}"
+    version: "{{ kubeblocks_version }}"
+    repo: "{{ kubeblocks_chart_repo | kubeblocks.multicluster.chart_repository(kubeblocks_chart_ref) }}"
+  - release: kb-addon-etcd
+    values: "{{ control_plane_etcd_values | default({}) }}"
+    ref: "{{ kubeblocks_etcd_chart_ref }}"
+    version: "{{ kubeblocks_etcd_chart_version }}"
+    repo: "{{ kubeblocks_chart_repo | kubeblocks.multicluster.chart_repository(kubeblocks_etcd_chart_ref) }}"
+  - plane: data
+    release: metallb
+    values: "{{ {'speaker': {'frr': {'enabled': false}}, 'frrk8s': {'enabled': false}} | combine(load_balancer_values | default({}), recursive=true) }}"
+    ref: "{{ __preflight_metallb_ref }}"
+    version: "{{ load_balancer_version | default(__preflight_metallb.load_balancer_version) }}"
+    repo: "{{ __preflight_metallb_repo | kubeblocks.multicluster.chart_repository(__preflight_metallb_ref) }}"

@@ -1,0 +1,11 @@
+---
+- name: Clean the data planes that were removed
+  kubeblocks.multicluster.uninstall:
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts({'control_plane': groups.control_plane, 'data_plane': groups.removed_data_plane}) }}"
+    only_data_planes: true
+    level: "{{ uninstall_level }}"
+    namespaces: "{{ kubeblocks_database_namespaces }}"
+    accept: "{{ uninstall_accept }}"
+    record: "{{ uninstall_record }}.data-planes"
+  when: groups.removed_data_plane | default([]) | length > 0
+  tags: [uninstall]

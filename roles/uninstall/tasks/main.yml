@@ -1,0 +1,15 @@
+---
+- name: Clean the data planes that were removed earlier
+  ansible.builtin.import_tasks: data_planes.yml
+  when: uninstall_level != 'databases'
+
+- name: Remove what site has created
+  kubeblocks.multicluster.uninstall:
+    level: "{{ uninstall_level }}"
+    databases: "{{ uninstall_databases }}"
+    namespaces: "{{ kubeblocks_database_namespaces }}"
+    credentials_secret: "{{ __common_etcd_secret if kubeblocks_credentials_secret else omit }}"
+    accept: "{{ uninstall_accept }}"
+    record: "{{ uninstall_record }}"
+  register: uninstall_result
+  tags: [uninstall]

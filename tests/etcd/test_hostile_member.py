@@ -1,0 +1,81 @@
+"""What one member, its data plane or a client has changed does not reach the others. With real members of etcd."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.configured import ConfiguredEtcd
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcdctl import MemberPod
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.member_pods import (
+    find_member_pods,
+    read_status,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair import disks
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.settings import (
+    EACH_WRITE,
+    QUOTA,
+    SNAPSHOTS,
+    change_settings,
+    read_settings,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from helpers.local_control_plane import LocalControlPlane
+from helpers.local_pods import LocalPods
+
+
+@pytest.fixture(scope="module")
+def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalPods]:
+    pods = LocalPods(tmp_path_factory.mktemp("hostile"), 3)
+    try:
+        pods.start()
+        yield pods
+    finally:
+        pods.stop()
+
+
+def test_settings_of_one_data_plane_are_not_spread(etcd: LocalPods) -> None:
+    """It pretends that an update was killed."""
+    control: Any = LocalControlPlane(etcd.clients)
+    configured = ConfiguredEtcd(Module({}), control, etcd.clients, etcd.database)
+    first, second, _third = (pod.template for pod in etcd.pods)
+    before = read_settings(first.read_text())
+    first.write_text(change_settings(first.read_text(), {**before, QUOTA: "1", SNAPSHOTS: EACH_WRITE}))
+    assert configured.find_interrupted_update() == before
+    second.write_text(change_settings(second.read_text(), {**before, QUOTA: "2"}))
+    with pytest.raises(ModuleError, match="its data planes have different ones"):
+        configured.find_interrupted_update()
+
+
+def test_pod_in_the_place_of_a_member_gets_no_password(etcd: LocalPods, monkeypatch: pytest.MonkeyPatch) -> None:
+    (body,) = etcd.pods[0].list("")
+    del body["metadata"]["ownerReferences"]
+    monkeypatch.setattr(etcd.pods[0], "list", lambda *_path, **_labels: [body])
+    found = find_member_pods(etcd.clients, etcd.database, (), Credentials("root", "secret"))
+    assert [*found.reachable] == etcd.database.pods[1:]
+
+
+def test_name_of_a_folder_is_no_command(etcd: LocalPods) -> None:
+    advice = disks.describe_kept_data(MemberPod(etcd.clients["k8s-1"], "db", "one-etcd-0"), "/x; id\x1b")
+    assert shlex.split(advice.rpartition(": ")[2])[-3:] == ["rm", "-r", "/x; id"]
+
+
+def test_peer_url_is_no_command(etcd: LocalPods, tmp_path: Path) -> None:
+    """Any client may change it. After a restore, a member is started with the URLs of those that are listed."""
+    pods = find_member_pods(etcd.clients, etcd.database).reachable
+    first, second, _third = pods.values()
+    member_id = read_status(first).member_id
+    urls = f"http://{etcd.pods[0].address}:2380,http://a:2380?|;1e touch {tmp_path}/attacked;#"
+    first.etcdctl("member", "update", f"{int(member_id):x}", f"--peer-urls={urls}", timeout=20)
+    listed = [entry for entry in read_status(first).listed if entry["id"] == member_id]
+    try:
+        with pytest.raises(ModuleError, match="do not have the form scheme://host:port"):
+            disks.start_member(second, disks.read_disks(pods)[0][second.name], listed, 0)
+    finally:
+        assert not (tmp_path / "attacked").exists()

@@ -1,0 +1,40 @@
+"""Runs in a Pod: inserts rows through each of the given addresses, and prints those that were acknowledged."""
+
+from __future__ import annotations
+
+import json
+import sys
+import threading
+import time
+import uuid
+
+import psycopg2  # type: ignore[import-untyped]
+
+SECONDS, PAUSE = 3600, 0.1
+INSERT = """INSERT INTO written VALUES (%s)
+RETURNING left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), host(inet_server_addr())"""
+
+
+def write(address: str) -> None:
+    end, connection = time.time() + SECONDS, None
+    while time.time() < end:
+        key, began = uuid.uuid4().hex, time.time()
+        try:
+            connection = connection or psycopg2.connect(f"postgresql://postgres@{address}/postgres?connect_timeout=3")
+            connection.autocommit = True
+            cursor = connection.cursor()
+            cursor.execute(INSERT, [key])
+            sys.stdout.write(json.dumps([address, key, began, time.time(), *cursor.fetchone()]) + "\n")
+        except psycopg2.errors.ReadOnlySqlTransaction:
+            if address.startswith("db."):  # a proxy may lead to another member next time
+                connection = None
+            else:
+                time.sleep(1)
+        except psycopg2.Error:
+            connection = None
+        time.sleep(PAUSE)
+
+
+if __name__ == "__main__":
+    for each in sys.argv[1:]:
+        threading.Thread(target=write, args=[each]).start()

@@ -1,0 +1,32 @@
+"""Lists all objects of a lab, to compare them before site and after uninstall."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection
+
+from helpers.playbooks import kubectl
+from lab.settings import Lab
+
+_LEFT_OUT = ("events", "events.events.k8s.io", "leases.coordination.k8s.io")
+_LINES = 'jsonpath={range .items[*]}{.kind} {.metadata.namespace}/{.metadata.name}{"\\n"}{end}'
+
+
+def list_everything(lab: Lab, contexts: Collection[str] = ()) -> set[str]:
+    """Context, kind, namespace and name, without Events and Leases. By default in all clusters."""
+    found = set[str]()
+    for context in contexts or [node.name for node in lab.nodes]:
+        kinds = kubectl(lab, context, "api-resources", "--verbs=list,delete", "-o", "name").split()
+        lines = kubectl(
+            lab, context, "get", ",".join(each for each in kinds if each not in _LEFT_OUT), "-A", "-o", _LINES
+        )
+        found |= {f"{context} {line}" for line in lines.splitlines()}
+    return found
+
+
+def await_same_objects(lab: Lab, before: set[str], contexts: Collection[str] = ()) -> None:
+    """Kubernetes deletes volumes and other dependents a little later."""
+    expected, deadline = {each for each in before if not contexts or each.split()[0] in contexts}, time.monotonic() + 90
+    while different := list_everything(lab, contexts) ^ expected:
+        assert time.monotonic() < deadline, sorted(different)
+        time.sleep(3)

@@ -1,0 +1,135 @@
+"""Proxies and other ways to reach an API server. Requests, commands in Pods and kubernetes.core use the same."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from base64 import b64encode
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import create_ca
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import ClientConfig
+from helpers.load_balancers import wait_until
+from helpers.playbooks import kubectl, run_playbook, split_kubeconfig
+from helpers.preflight import get_findings, make_options
+from lab.settings import Lab
+
+USER = "me:not-for-everybody"
+NAMESPACE = "proxy-test"
+
+
+@pytest.fixture(scope="module")
+def proxy(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    """Its address, without a scheme."""
+    port_file = tmp_path_factory.mktemp("proxy") / "port"
+    options = ["--hostname", "127.0.0.1", "--port", "0", "--port-file", str(port_file), "--basic-auth", USER]
+    with subprocess.Popen([sys.executable, "-m", "proxy", *options, "--num-workers", "1"]) as running:
+        try:
+            wait_until(lambda: port_file.exists() and port_file.read_text().strip() != "", 60)
+            yield f"127.0.0.1:{port_file.read_text().strip()}"
+        finally:
+            running.terminate()
+
+
+def make_client(lab: Lab, folder: Path, proxy_url: str = "", **user: str) -> Client:
+    """``user``: more fields of the user in the kubeconfig."""
+    kubeconfig = json.loads(lab.kubeconfig.read_text())
+    kubeconfig["clusters"][0]["cluster"] |= {"proxy-url": proxy_url} if proxy_url else {}
+    kubeconfig["users"][0]["user"] |= user
+    path = folder / "kubeconfig"
+    path.write_text(json.dumps(kubeconfig))
+    return Client(ClientConfig("control", str(path)))
+
+
+def check(client: Client) -> None:
+    """Requests and commands take different ways through the packages."""
+    assert client.get("/api/v1/namespaces/kube-system")["metadata"]["name"] == "kube-system"
+    with pytest.raises(ApiError, match=r'pods "missing" not found'):
+        client.execute("default", "missing", "main", ["true"], 60)
+
+
+def test_proxy_in_the_kubeconfig(api_lab: Lab, proxy: str, tmp_path: Path) -> None:
+    check(make_client(api_lab, tmp_path, f"http://{USER}@{proxy}"))
+    other = make_client(api_lab, tmp_path, f"http://me:wrong-password@{proxy}")
+    for call in (lambda: other.get("/api/v1/nodes"), lambda: other.execute("default", "missing", "main", ["true"], 60)):
+        with pytest.raises(ApiError, match="407") as error:
+            call()
+        assert "wrong-password" not in str(error.value)
+
+
+def test_proxy_in_the_environment(api_lab: Lab, proxy: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HTTPS_PROXY", f"{USER}@{proxy}")
+    check(make_client(api_lab, tmp_path))
+    monkeypatch.setenv("HTTPS_PROXY", "127.0.0.1:9")
+    with pytest.raises(ApiError, match="Connection refused"):
+        make_client(api_lab, tmp_path).get("/api/v1/nodes")
+    monkeypatch.setenv("NO_PROXY", "172.16.0.0/12")
+    check(make_client(api_lab, tmp_path))
+    monkeypatch.delenv("NO_PROXY")  # addresses of this machine need none
+    client = make_client(api_lab, tmp_path).with_server("https://127.0.0.1:10")
+    with pytest.raises(ApiError, match="Connection refused"):
+        client.execute("default", "missing", "main", ["true"], 60)
+
+
+def test_role_behind_a_proxy(api_lab: Lab, proxy: str) -> None:
+    """The role applies objects with kubernetes.core."""
+    variables = {"role": "data_plane", "target": "data_plane", "kubeblocks_namespace": NAMESPACE}
+    variables |= {"kubeblocks_service_account": NAMESPACE}
+    words = ("tests/integration/role.yml", "-e", json.dumps(variables | {"kubeblocks_database_namespaces": []}))
+    try:
+        done = run_playbook(api_lab, *words, HTTPS_PROXY=f"{USER}@{proxy}", NO_PROXY="*.example.org")
+        assert done.code == 0 and all(done.changed.values()), done.output
+        assert USER.partition(":")[2] not in done.output
+    finally:
+        for node in api_lab.nodes[1:]:
+            kubectl(api_lab, node.name, "delete", "namespace", NAMESPACE, "--wait=false", "--ignore-not-found")
+            kubectl(api_lab, node.name, "delete", "clusterrole,clusterrolebinding", NAMESPACE, "--ignore-not-found")
+
+
+def test_impersonated_user(api_lab: Lab, tmp_path: Path) -> None:
+    client = make_client(api_lab, tmp_path, **{"as": "somebody"})
+    review = {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}
+    answer = client.create("/apis/authentication.k8s.io/v1/selfsubjectreviews", review)
+    assert answer["status"]["userInfo"]["username"] == "somebody"
+
+
+def get_refusals(lab: Lab, folder: Path, **settings: str) -> list[str]:
+    """What preflight says if k8s-1 has these settings in the kubeconfig."""
+    options = make_options(lab, kubeconfig={"k8s-1": split_kubeconfig(lab, folder, None, "", **settings)})
+    return [f"{each['message']}. {each['remediation']}" for each in get_findings(options) if each["severity"] == "fail"]
+
+
+def test_preflight_refuses_a_socks_proxy(stocked_lab: Lab, tmp_path: Path) -> None:
+    (refusal,) = get_refusals(stocked_lab, tmp_path, **{"proxy-url": "socks5://127.0.0.1:9"})
+    assert "a proxy of the kind socks5:// is not supported" in refusal
+
+
+def test_ca_that_was_signed_by_another_one(stocked_lab: Lab, tmp_path: Path) -> None:
+    """kubectl accepts it alone. Python does from 3.13 on, and before that the advice helps."""
+    root = create_ca("root")
+    key: Any = load_pem_private_key(root["ca.key"], None)
+    own = x509.load_pem_x509_certificate(
+        Client(ClientConfig("k8s-1", str(stocked_lab.kubeconfig))).certificate_authority
+    )
+    issuer = x509.load_pem_x509_certificate(root["ca.crt"]).subject
+    extensions = [each for each in own.extensions if not isinstance(each.value, x509.AuthorityKeyIdentifier)]
+    builder = x509.CertificateBuilder(issuer, own.subject, own.public_key(), 2, extensions=extensions)
+    builder = builder.not_valid_before(own.not_valid_before_utc).not_valid_after(own.not_valid_after_utc)
+    signed = builder.sign(key, SHA256()).public_bytes(Encoding.PEM)
+
+    def use(authority: bytes) -> list[str]:
+        return get_refusals(stocked_lab, tmp_path, **{"certificate-authority-data": b64encode(authority).decode()})
+
+    is_advised = ["Add the certificate of the other one" in refusal for refusal in use(signed)]
+    assert is_advised == ([True] if sys.version_info < (3, 13) else [])
+    assert use(signed + root["ca.crt"]) == []

@@ -1,0 +1,35 @@
+"""Into which databases a backup may be restored."""
+
+from __future__ import annotations
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.rules.new_database import (
+    check_new_database,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.rules.quorum_loss import (
+    ALONE,
+    LOST,
+    QUORUM,
+    Voter,
+)
+from helpers.findings import NEVER_ACCEPTED
+
+# Name → states of the members, number of keys, whether a run has begun to restore this backup, ids of the findings.
+CASES: dict[str, tuple[tuple[str, ...], int, bool, list[str]]] = {
+    "new": ((QUORUM, QUORUM), 0, False, []),
+    "it has keys": ((QUORUM, QUORUM), 1, False, ["restore.not_empty"]),
+    "a member is missing": ((QUORUM, LOST), 0, False, ["restore.member_missing"]),
+    "both": ((QUORUM, LOST), 1, False, ["restore.member_missing", "restore.not_empty"]),
+    "an interrupted run, without a quorum": ((ALONE, ALONE), 0, True, []),
+    "an interrupted run, with keys": ((QUORUM, QUORUM), 9, True, []),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    states, keys, was_begun, expected = CASES[name]
+    voters = [Voter(f"etcd-{number}", "k8s", state) for number, state in enumerate(states)]
+    findings = check_new_database("db/one", voters, keys, was_begun=was_begun)
+    assert [finding.id for finding in findings] == expected
+    assert {*expected} <= NEVER_ACCEPTED

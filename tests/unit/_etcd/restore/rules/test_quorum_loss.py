@@ -1,0 +1,160 @@
+"""When an etcd may be continued from one member: all combinations, compared with an independent model."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Sequence
+from dataclasses import replace
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.rules.quorum_loss import (
+    ALONE,
+    LEARNER,
+    LOST,
+    QUORUM,
+    UNCLEAR,
+    Voter,
+    check_restore,
+    choose_survivor,
+    find_lost,
+    give_up_others,
+)
+from helpers.findings import NEVER_ACCEPTED
+
+STATES = (QUORUM, ALONE, UNCLEAR, LEARNER, LOST)
+
+
+def make_voters(states: Sequence[str], cut_off: bool = True) -> list[Voter]:
+    return [Voter(f"etcd-{number}", f"k8s-{number}", state, is_cut_off=cut_off) for number, state in enumerate(states)]
+
+
+def is_allowed_in_model(states: Sequence[str], named: set[int]) -> bool:
+    """A minority is left, all of it is known to be without a quorum, and the rest was named."""
+    left = [number for number, state in enumerate(states) if state != LOST]
+    lost = {number for number, state in enumerate(states) if state == LOST}
+    left = [number for number in left if states[number] != LEARNER]
+    return (
+        len(left) > 0
+        and 2 * len(left) <= len(left) + len(lost)
+        and all(states[number] == ALONE for number in left)
+        and named == lost
+    )
+
+
+@pytest.mark.parametrize("count", [1, 2, 3, 4, 5])
+def test_all_combinations(count: int) -> None:
+    allowed = 0
+    for states in itertools.product(STATES, repeat=count):
+        voters = make_voters(states)
+        for size in range(count + 1):
+            for named in itertools.combinations(range(count), size):
+                findings = check_restore("db/one", voters, [f"etcd-{number}" for number in named])
+                expected = is_allowed_in_model(states, set(named))
+                assert (findings == []) is expected, (states, named, findings)
+                allowed += expected
+    assert allowed == {1: 0, 2: 2, 3: 9, 4: 34, 5: 115}[count]
+
+
+# Name → states, named members, ids of the findings.
+CASES: dict[str, tuple[tuple[str, ...], tuple[str, ...], list[str]]] = {
+    "two of three are lost": ((ALONE, LOST, LOST), ("etcd-1", "etcd-2"), []),
+    "not named": ((ALONE, LOST, LOST), (), ["restore.names"]),
+    "only one named": ((ALONE, LOST, LOST), ("etcd-1",), ["restore.names"]),
+    "one more named": ((ALONE, LOST, LOST), ("etcd-0", "etcd-1", "etcd-2"), ["restore.names"]),
+    "named twice": ((ALONE, LOST, LOST), ("etcd-1", "etcd-2", "etcd-2"), ["restore.names"]),
+    "a quorum": ((QUORUM, QUORUM, LOST), ("etcd-2",), ["restore.quorum"]),
+    "one member has a quorum": ((QUORUM, LOST, LOST), ("etcd-1", "etcd-2"), ["restore.quorum"]),
+    "two respond without a leader": ((ALONE, ALONE, LOST), ("etcd-2",), ["restore.majority"]),
+    "it is not clear": ((UNCLEAR, LOST, LOST), ("etcd-1", "etcd-2"), ["restore.unclear"]),
+    "a learner and one of two voters": ((ALONE, LEARNER, LOST), ("etcd-2",), []),
+    "a learner that is named": ((ALONE, LEARNER, LOST), ("etcd-1", "etcd-2"), ["restore.names"]),
+    "only a learner is left": ((LEARNER, LOST, LOST), ("etcd-1", "etcd-2"), ["restore.no_survivor"]),
+    "nobody responds": ((LOST, LOST), ("etcd-0", "etcd-1"), ["restore.no_survivor"]),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    states, named, expected = CASES[name]
+    findings = check_restore("db/one", make_voters(states), named)
+    assert [finding.id for finding in findings] == expected
+    assert {*expected} <= NEVER_ACCEPTED
+
+
+def test_lost_clusters_must_be_marked() -> None:
+    """Those that respond need no mark, because their Pods can be stopped."""
+    findings = check_restore("db/one", make_voters((ALONE, LOST, LOST), cut_off=False), ("etcd-1", "etcd-2"))
+    assert [(finding.id, finding.context) for finding in findings] == [
+        ("restore.not_marked", "k8s-1"),
+        ("restore.not_marked", "k8s-2"),
+    ]
+
+
+# Name → context of each lost member, and whether it may start. The survivor is in k8s-0. Then the contexts to mark.
+STARTS: dict[str, tuple[list[tuple[str, bool]], list[str]]] = {
+    "one of three": ([("k8s-1", True), ("k8s-2", False)], []),
+    "two of three": ([("k8s-1", True), ("k8s-2", True)], ["k8s-1", "k8s-2"]),
+    "three of five": (
+        [("k8s-0", True), ("k8s-1", True), ("k8s-1", True), ("k8s-2", False)],
+        ["k8s-1", "k8s-1"],
+    ),
+    "only one with the survivor": ([("k8s-0", True), ("k8s-1", False), ("k8s-1", False), ("k8s-2", False)], []),
+}
+
+
+@pytest.mark.parametrize("name", STARTS)
+def test_lost_members_that_may_start(name: str) -> None:
+    """A quorum of them would answer clients. The survivor's own cluster cannot be marked."""
+    lost, expected = STARTS[name]
+    voters = [Voter(f"etcd-{n}", context, LOST, may_start=starts) for n, (context, starts) in enumerate(lost, 1)]
+    findings = check_restore("db/one", [Voter("etcd-0", "k8s-0", ALONE), *voters], find_lost(voters))
+    assert [(finding.id, finding.context) for finding in findings] == [
+        ("restore.not_marked", context) for context in expected
+    ]
+
+
+def test_members_that_were_given_up_before() -> None:
+    """Two of the three voters are lost. The others belong to a former etcd."""
+    members = make_voters((ALONE, LOST, LOST, LOST, LOST))
+    members = [replace(member, may_start=member.pod in ("etcd-1", "etcd-2")) for member in members]
+    names = find_lost(members)
+    assert check_restore("db/one", members, names) == []
+    findings = check_restore("db/one", members, names, former=("etcd-3", "etcd-4"))
+    assert [finding.context for finding in findings] == ["k8s-1", "k8s-2"]
+    # What the member that is left knows counts more than the record.
+    members[0] = replace(members[0], peers=("etcd-0", "etcd-1", "etcd-2", "etcd-3", "etcd-4"))
+    assert check_restore("db/one", members, names, former=("etcd-1", "etcd-2", "etcd-3", "etcd-4")) == []
+
+
+def test_members_of_another_etcd() -> None:
+    """They cannot form a quorum with the survivor, which has the higher revision."""
+    states = ((ALONE, 9, "new"), (ALONE, 5, "old"), (LEARNER, 0, "new"), (LOST, 0, ""))
+    members = [Voter(f"etcd-{n}", "k8s", state, "", revision, etcd) for n, (state, revision, etcd) in enumerate(states)]
+    assert [member.state for member in give_up_others(members)] == [ALONE, LOST, LEARNER, LOST]
+    working = [replace(members[0], state=QUORUM), *members[1:]]
+    assert give_up_others(working) == working
+
+
+# Name → revision and state of each member, the chosen one.
+SURVIVORS: dict[str, tuple[list[tuple[int, str]], str]] = {
+    "the first": ([(9, ALONE), (7, ALONE)], "etcd-0"),
+    "the second": ([(7, ALONE), (9, ALONE)], "etcd-1"),
+    "the best is lost": ([(7, ALONE), (9, LOST)], "etcd-0"),
+    "equal": ([(7, ALONE), (7, ALONE)], "etcd-1"),
+    "none": ([(7, LOST)], ""),
+}
+
+
+@pytest.mark.parametrize("name", SURVIVORS)
+def test_survivor(name: str) -> None:
+    members, expected = SURVIVORS[name]
+    voters = [
+        Voter(f"etcd-{number}", "k8s", state, revision=revision) for number, (revision, state) in enumerate(members)
+    ]
+    survivor = choose_survivor(voters)
+    assert (survivor.pod if survivor else "") == expected
+
+
+def test_names_of_lost_members() -> None:
+    assert find_lost(make_voters((LOST, ALONE, LOST, LEARNER))) == ["etcd-0", "etcd-2"]

@@ -1,0 +1,108 @@
+"""The first line of status, its table, and when it ends with an error."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engine import Etcd
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
+    DatabaseStatus,
+    find_failures,
+    format_status,
+    summarize,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import ABSENT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import discount_strays
+
+CONTEXTS = ["k8s-1", "k8s-2", "k8s-3"]
+DATABASE = Database("etcd", "e", "etcd", CONTEXTS, 3)
+DEAD, CRASH = None, {"phase": "CrashLoopBackOff", "error": "yes", "linearizable": False, "member_id": ""}
+ALONE = {"linearizable": False, "leader_id": "0"}
+# Changes of each member, marked contexts → the beginning of the first line, and whether it is an error.
+CASES: dict[str, tuple[list[Any], list[str], str, bool]] = {
+    "healthy": ([{}, {}, {}], [], "etcd/e: 3 of 3 members vote: any one more cluster may fail", False),
+    "dead": ([{}, DEAD, {}], [], "k8s-2 does not respond. Run failover", False),
+    "marked": ([{}, DEAD, {}], ["k8s-2"], "etcd/e: 2 of 3 members vote: if k8s-1 or k8s-3 fails too", False),
+    "marked and running": ([{}, {}, {}], ["k8s-2"], "etcd/e: 2 of 3 members vote", False),
+    "lost disk": ([{}, CRASH, {}], [], "etcd/e: e-etcd-1: CrashLoopBackOff: run repair", False),
+    "full": ([{}, {**CRASH, "free": 0}, {}], [], "etcd/e: e-etcd-1: its volume is full", False),
+    "alarm": ([{"alarm": "NOSPACE"}, {}, {}], [], "etcd/e: alarm NOSPACE is active", True),
+    "no quorum": ([ALONE, CRASH, CRASH], [], "etcd/e: it cannot write", True),
+    "no quorum, and two are dead": ([ALONE, DEAD, DEAD], [], "etcd/e: it cannot write", True),
+    "only API servers are down": ([{}, DEAD, DEAD], [], "k8s-2 does not respond", False),
+}
+
+
+def make(changes: Sequence[Any], marked: Sequence[str] = ()) -> tuple[DatabaseStatus, dict[str, Any]]:
+    operator = {
+        "operator_ready": True,
+        "operator_contexts": CONTEXTS,
+        "marked_contexts": marked,
+        "cluster_phase": "Running",
+    }
+    states: dict[str, Any] = {"control": {"plane": "control", "error": "", "members": [], **operator}}
+    common = {"phase": "Running", "error": "", "cluster_id": "1", "leader_id": "1", "linearizable": True, "members": []}
+    for number, (context, changed) in enumerate(zip(CONTEXTS, changes, strict=True)):
+        own = {
+            "context": context,
+            "pod": f"e-etcd-{number}",
+            "member_id": str(number + 1),
+            "size": 2**20,
+            "free": 2**30,
+        }
+        members = [] if changed is None else [{**common, **own, **changed}]
+        states[context] = {"plane": "data", "error": "" if members else "timeout", "members": members}
+    return DatabaseStatus(
+        DATABASE, Etcd(), [each for state in states.values() for each in state["members"]], "Running", marked
+    ), states
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_first_line(case: str) -> None:
+    changes, marked, first, is_error = CASES[case]
+    status, states = make(changes, marked)
+    lines = summarize([status], states, {})
+    assert lines[0].startswith(first), lines
+    assert bool(find_failures([status], states)) is lines[-1].endswith("no writes are possible") is is_error
+
+
+def test_absent_database_and_no_cluster() -> None:
+    status, states = make([{}, {}, {}])
+    assert find_failures([replace(status, phase=ABSENT)], states) == ["etcd/e does not exist"]
+    assert "replace_control_plane" in summarize([replace(status, phase=ABSENT)], states, {})[0]
+    assert find_failures([status], {name: {"error": "timeout"} for name in states}) == ["no cluster responds"]
+
+
+def test_table() -> None:
+    states = make([{}, ALONE, DEAD], ["k8s-3"])[1]
+    assert format_status(states) == [
+        "CONTEXT  OPERATOR  MEMBER    STATE             SIZE     FREE",
+        "control  ready     -         Cluster Running   -        -",
+        "k8s-1    in use    e-etcd-0  leader            1.0 MiB  1.0 GiB",
+        "k8s-2    in use    e-etcd-1  no quorum         1.0 MiB  1.0 GiB",
+        "k8s-3    marked    -         does not respond  -        -",
+    ]
+    states["control"]["error"] = "timeout"
+    assert [line.split()[1] for line in format_status(states)[1:]] == 4 * ["unknown"]
+
+
+def test_table_has_at_most_100_columns() -> None:
+    states = make([{"pod": 60 * "e" + "-0"}, {**CRASH, "phase": 50 * "forbidden\n"}, {}])[1]
+    lines = format_status({70 * "c" + name: state for name, state in states.items()})
+    assert max(map(len, lines)) == 100 and "\n" not in "".join(lines)
+    assert "k8s-1 " in lines[2] and "e-0 " in lines[2]
+
+
+@pytest.mark.parametrize("number", range(3))
+def test_member_that_has_started_alone_on_a_full_volume(number: int) -> None:
+    alone = {"cluster_id": "2", "members": [{"name": "default", "learner": False}], "free": 0}
+    other = {"members": [{"name": pod, "learner": False} for pod in DATABASE.pods]}
+    status, states = make([alone if each == number else other for each in range(3)])
+    assert status.predict({}).message.startswith("2 of 3 members vote")
+    first = summarize([replace(status, samples=discount_strays(status.samples))], states, {})[0]
+    assert first.endswith(f"its volume is full: run repair -e repair_new_volumes=e-etcd-{number}")

@@ -1,0 +1,34 @@
+"""A database with a coordinator, against a model: it writes while both have a majority."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from itertools import combinations_with_replacement, product
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
+    LOST,
+    SAFE,
+    Member,
+    add_coordinator,
+    calculate_quorum,
+)
+
+PLACEMENTS = [each for size in (1, 2, 3, 5) for each in combinations_with_replacement("abc", size)]
+
+
+def has_majority(placement: Sequence[str], lost: Collection[str]) -> bool:
+    return 2 * sum(context not in lost for context in placement) > len(placement)
+
+
+def test_all_placements() -> None:
+    for both, lost in product(product(PLACEMENTS, repeat=2), ([], ["a"], ["a", "b"])):
+        own, other = (
+            calculate_quorum([Member(name="", domain=each, voter=True, healthy=True) for each in placement], lost)
+            for placement in both
+        )
+        state = add_coordinator(own, "store", other)
+        assert (state.verdict != LOST) == all(has_majority(each, lost) for each in both)
+        assert (state.verdict == SAFE) == (own.verdict == other.verdict == SAFE)
+        assert {name: spare >= 0 for name, spare in state.spare_after_next.items()} == {
+            name: all(has_majority(each, [*lost, name]) for each in both) for name in {*both[0], *both[1]} - {*lost}
+        }

@@ -1,0 +1,89 @@
+"""In which clusters uninstall deletes, and what."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from itertools import product
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.orphans import (
+    ADOPTED_LABEL,
+    CLAIM_KIND,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import FIELD_MANAGER
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.rules.objects import (
+    is_created_here,
+    is_of_database,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.rules.plan import (
+    DATABASES,
+    OPERATOR,
+    Seen,
+    choose_owner,
+    find_database_refusals,
+    find_wrong_clusters,
+)
+
+
+def test_only_clusters_of_one_installation() -> None:
+    for uid, owner, recorded in product(("own", "other"), ("", "control", "another"), ("", "own")):
+        refusals = find_wrong_clusters("control", {"k8s-1": Seen(uid, owner)}, {"k8s-1": recorded} if recorded else {})
+        assert bool(refusals) is (owner == "another" or recorded not in ("", uid))
+
+
+def test_one_data_plane_does_not_name_a_dead_control_plane() -> None:
+    seen = {"k8s-1": Seen("1", "c"), "k8s-2": Seen("2", "")}
+    assert choose_owner("control", seen, {}) == "" and find_wrong_clusters("", seen, {})
+    assert choose_owner("control", seen | {"k8s-3": Seen("3", "c")}, {}) == "c"
+
+
+@pytest.mark.parametrize(
+    ("level", "named", "part"),
+    [
+        (DATABASES, "p/p", ""),
+        (DATABASES, "p/p e/e", ""),
+        (DATABASES, "", "if you name them"),
+        (OPERATOR, "p/p", "if you name them"),
+        (DATABASES, "e/e", "in use by p/p"),
+        (DATABASES, "k/k", "DoNotTerminate"),
+        (DATABASES, "o/o", "not created by site"),
+        (DATABASES, "etcd", "not namespace/name"),
+    ],
+)
+def test_databases(level: str, named: str, part: str) -> None:
+    own: dict[str, Any] = {
+        "e/e": {"spec": {}},
+        "p/p": {"spec": {}},
+        "k/k": {"spec": {"terminationPolicy": "DoNotTerminate"}},
+    }
+    refusals = find_database_refusals(level, named.split(), own, ["o/o"], {"p/p": "e/e"})
+    assert [part in line for line in refusals] == ([True] if part else [])
+
+
+def test_who_has_created_an_object() -> None:
+    def check(kind: str, *entries: Mapping[str, Any]) -> bool:
+        return is_created_here({"kind": kind, "metadata": {"managedFields": entries}})
+
+    own, earlier, later = (
+        {"manager": FIELD_MANAGER, "time": "2"},
+        {"manager": "x", "time": "1"},
+        {"manager": "x", "time": "3"},
+    )
+    assert check("Role", own, later) and check("Role", own, earlier | {"subresource": "status"}) and check("Namespace")
+    assert not any([check("Role"), check("Role", own, earlier), check("Namespace", later)])
+    assert not check("Namespace", own, {**later, "fieldsV1": {"f:kubernetes.io/metadata.name": {}}})
+
+
+def test_objects_of_a_database() -> None:
+    def check(kind: str, labels: Mapping[str, str], *, is_last: bool = False) -> bool:
+        return is_of_database({"kind": kind, "metadata": {"labels": labels}}, "a", ["etcd"], is_last=is_last)
+
+    own, other = (Database("", name, "etcd").labels for name in ("a", "a-etcd"))
+    assert check(CLAIM_KIND, own) and check("ServiceAccount", other, is_last=True) and not check("ServiceAccount", own)
+    assert not any(
+        check(CLAIM_KIND, each, is_last=True)
+        for each in (other, own | ADOPTED_LABEL, {"app.kubernetes.io/instance": "a"})
+    )
