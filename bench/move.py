@@ -1,5 +1,7 @@
-"""Measures how long clients must not write while an etcd moves into a new one with five members. Run: make bench-
-move"""
+"""Measures how long clients must not write while an etcd moves into a new one with five members.
+
+Run: make bench-move
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,7 @@
-"""Measures how long PostgreSQL accepts no writes when a cluster is lost, and in a switchover. Run: make bench-
-postgresql"""
+"""Measures how long PostgreSQL accepts no writes when a cluster is lost, and in a switchover.
+
+Run: make bench-postgresql
+"""
 
 from __future__ import annotations
 

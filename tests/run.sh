@@ -90,11 +90,12 @@ together() {
   while [ ${#with_lab[@]} -gt 0 ]; do wait_for_next; done
 }
 
-# Clusters often wait. The stages without a lab use the processors then, and only then.
+# Clusters often wait. Linters and sanity tests use the processors then, and only then. Unit tests must not wait like
+# that: they would stand still for seconds, and some have real timeouts.
 everything() {
   logs=$(mktemp --directory)
-  start "lint and unit" nice -n 19 bash tests/run.sh lint unit
-  start "sanity and newest" nice -n 19 bash tests/run.sh sanity newest
+  start lint nice -n 19 bash tests/run.sh lint
+  start "unit, newest and sanity" bash tests/run.sh unit newest sanity
   together lab-tests
   together mesh postgresql-and-molecule etcd-tests failover module-tests site repair
   while [ ${#name[@]} -gt 0 ]; do wait_for_next; done

@@ -32,4 +32,4 @@ mkdir "$target/tests"
 cp tests/config.yml "$target/tests/"
 cd "$target"
 git init --quiet . && git add --all
-ansible-test sanity --local --color no --python "$(python -c 'import sys; print("%d.%d" % sys.version_info[:2])')"
+nice -n 19 ansible-test sanity --local --color no --python "$(python -c 'import sys; print("%d.%d" % sys.version_info[:2])')"

@@ -19,7 +19,8 @@
               - refusals[0].id == "access.missing"
               - refusals[0].context == "k8s-2"
               - "'get clusterrolebindings' in refusals[0].message"
-              - ansible_failed_result.msg is search("k8s-2.*get clusterrolebindings")
+              - preflight_result.msg is search("k8s-2.*get clusterrolebindings")
+              - ansible_failed_result.msg is search("Nothing was written")
           vars:
             refusals: "{{ preflight_result.preflight_report.findings | selectattr('severity', 'eq', 'fail') }}"
 

@@ -13,7 +13,7 @@ from ._kube.errors import ApiError, ModuleError
 from ._kube.parallel import query_all
 from ._kubeblocks.cluster_copies import list_copies
 from ._kubeblocks.clusters import cluster_path, list_clusters, split_databases
-from ._kubeblocks.marks import read_unavailable_contexts
+from ._kubeblocks.marks import list_unmarked, read_unavailable_contexts
 from ._kubeblocks.rules.agreement import choose_version, list_versions
 from ._kubeblocks.rules.engine import Engine, Hold
 from ._kubeblocks.store import Store
@@ -64,8 +64,7 @@ def require_closed_start(module: Module, control: Client, key: str) -> None:
 def list_holds(module: Module, control: Client, key: str) -> list[Hold]:
     """For a restore. Also of databases that a new control plane has not taken over, if two data planes know them."""
     contexts, known = Contexts(module.params), list_clusters(control)
-    marked = read_unavailable_contexts(control, module.params["operator_namespace"])
-    available = [name for name in contexts.data if name not in marked]
+    available = list_unmarked(module.params, control)
     found = query_all(available, lambda name: list_copies(contexts.client(name)), contexts.timeout)[0]
     for name in {name for copies in found.values() for name in copies} - known.keys():
         versions = list_versions({context: copies[name] for context, copies in found.items() if name in copies})

@@ -102,7 +102,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import (
     apply_cluster,
     apply_settings,
-    list_available,
+    connect_unmarked,
     make_setup,
     open_to_clients,
     plan_new_cluster,
@@ -176,7 +176,7 @@ def _read_etcd(module: Module, control: Client) -> tuple[dict[str, Any] | None, 
 
 def _complete(module: Module, cluster: Mapping[str, Any], *, is_new: bool) -> dict[str, Any]:
     """Apply the parameters, on which it may depend that members start. Wait for them, and open it to clients."""
-    control, clients, database = module.client(), list_available(module), parse_database(cluster, POSTGRESQL)
+    control, clients, database = module.client(), connect_unmarked(module), parse_database(cluster, POSTGRESQL)
     settings = {"changed": False} if is_new else apply_settings(module, clients, cluster)
     members, was_helped = check_members(module, module.params | _ONCE), False
     if not (members["healthy"] or module.check_mode):

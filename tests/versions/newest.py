@@ -28,7 +28,7 @@ def main() -> int:
         "PYTHONPATH": f"{TREE}:{ROOT}",
         "ANSIBLE_COLLECTIONS_PATH": f"{TREE}:{environment.library}",
     }
-    for command in (["bash", "tests/sanity.sh"], _UNIT_TESTS):
+    for command in (_UNIT_TESTS, ["bash", "tests/sanity.sh"]):
         done = subprocess.run(command, cwd=ROOT, env=settings, check=False)
         if done.returncode:
             return done.returncode

@@ -18,7 +18,7 @@ from .._kube.ownership import OWN_LABELS, make_selector
 from .._kube.parallel import query_all
 from .._module import Module
 from .clusters import cluster_path
-from .marks import read_unavailable_contexts
+from .marks import list_unmarked, read_unavailable_contexts
 from .rules.agreement import choose_version, list_versions, make_id
 from .rules.cluster_object import get_placement, parse_database
 from .rules.database import get_pod_of_claim
@@ -173,8 +173,7 @@ def save_copies(module: Module) -> dict[str, Any]:
 
 def require_unused_name(params: Mapping[str, Any], control: Client, cluster: Mapping[str, Any]) -> None:
     """Clients of an earlier database would find an empty one. What marked contexts have is in the record of marks."""
-    contexts, marked = Contexts(params), read_unavailable_contexts(control, params["operator_namespace"])
-    available = [context for context in contexts.data if context not in marked]
+    contexts, available = Contexts(params), list_unmarked(params, control)
     answers, problems = query_all(available, lambda name: list_remains(contexts.client(name), cluster), _SECONDS)
     refusal = f"{control.context}: cannot create Cluster {params['namespace']}/{params['name']}"
     if problems:

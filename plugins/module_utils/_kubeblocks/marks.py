@@ -10,6 +10,7 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import object_path
@@ -68,6 +69,12 @@ def read_contexts_to_disable(client: Client, namespace: str) -> list[str]:
 def read_unavailable_contexts(client: Client, namespace: str) -> list[str]:
     """The same, read from the control plane."""
     return get_unavailable_contexts(read_marks(client, namespace), list_operator_deployments(client, namespace))
+
+
+def list_unmarked(params: Mapping[str, Any], control: Client) -> list[str]:
+    """The data planes of a module's ``contexts`` that are not marked as unavailable."""
+    marked = read_unavailable_contexts(control, params["operator_namespace"])
+    return [context for context in Contexts(params).data if context not in marked]
 
 
 def read_mark_state(client: Client, namespace: str, deployments: Sequence[Mapping[str, Any]]) -> dict[str, Any]:

@@ -20,7 +20,7 @@ from .._kubeblocks.client_services import apply_client_services, make_exposure
 from .._kubeblocks.cluster_copies import make_manifest, require_unused_name
 from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.definitions import wait_for_definition
-from .._kubeblocks.marks import read_unavailable_contexts
+from .._kubeblocks.marks import list_unmarked, read_unavailable_contexts
 from .._kubeblocks.rules.cluster_object import get_placement, parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.placement import check_placement_names
@@ -54,12 +54,8 @@ def refuse(findings: Sequence[Finding], verb: str) -> None:
 
 def plan_new_cluster(module: Module, etcd: Mapping[str, Any] | None, state: QuorumState | None) -> dict[str, Any]:
     """``etcd`` and ``state``: its Cluster and its quorum. Raises ModuleError with all reasons against it."""
-    params, control, contexts, setup = (
-        module.params,
-        module.client(),
-        Contexts(module.params),
-        make_setup(module.params),
-    )
+    params, control = module.params, module.client()
+    contexts, setup = Contexts(params), make_setup(params)
     placement = params["placement"] or (get_placement(etcd) if etcd else contexts.data)[:MEMBERS]
     database = Database(params["namespace"], params["name"], POSTGRESQL, placement, MEMBERS)
     marked = read_unavailable_contexts(control, params["operator_namespace"])
@@ -67,7 +63,7 @@ def plan_new_cluster(module: Module, etcd: Mapping[str, Any] | None, state: Quor
     findings += check_domains(placement, contexts.failure_domains) + check_etcd(setup.etcd, etcd, state, placement)
     refuse(findings, "create")
     cluster = make_cluster(database, setup, etcd or {}, params["termination_policy"])
-    if used := [name for name in contexts.data if name not in marked and has_members(contexts.client(name), database)]:
+    if used := [name for name, client in connect_unmarked(module).items() if has_members(client, database)]:
         cure = "If its control plane was lost, run replace_control_plane. Otherwise set another postgresql_name"
         message = f"an earlier database has left Pods or volumes in {', '.join(used)}"
         refuse(
@@ -117,13 +113,10 @@ def plan_update(module: Module, cluster: Mapping[str, Any]) -> dict[str, Any]:
 
 def apply_cluster(module: Module, change: Change, open_store: OpenStore) -> dict[str, Any]:
     """Write the Cluster, and before it all that its members and clients need."""
-    params, control, clients = module.params, module.client(), list_available(module)
+    params, control, clients = module.params, module.client(), connect_unmarked(module)
     database, setup = parse_database(change.desired, POSTGRESQL), get_setup(change.desired)
-    key, namespace, store = (
-        f"{database.namespace}/{database.name}",
-        params["operator_namespace"],
-        open_store(setup.etcd),
-    )
+    key, namespace = f"{database.namespace}/{database.name}", params["operator_namespace"]
+    store = open_store(setup.etcd)
     if store is None:
         raise ModuleError(f"{database.key}: its etcd {setup.etcd} does not exist. Run site with this etcd_name.")
     if change.observed is None:
@@ -148,13 +141,10 @@ def apply_cluster(module: Module, change: Change, open_store: OpenStore) -> dict
     return join_results(summarize_steps([*(step for _client, step in steps), *last]), {"changed": not has_user})
 
 
-def list_available(module: Module) -> dict[str, Client]:
-    """The data planes that are not marked."""
-    contexts, marked = (
-        Contexts(module.params),
-        read_unavailable_contexts(module.client(), module.params["operator_namespace"]),
-    )
-    return {name: contexts.client(name) for name in contexts.data if name not in marked}
+def connect_unmarked(module: Module) -> dict[str, Client]:
+    """Clients for the data planes that are not marked."""
+    contexts = Contexts(module.params)
+    return {name: contexts.client(name) for name in list_unmarked(module.params, module.client())}
 
 
 def _plan(client: Client, desired: Sequence[dict[str, Any]]) -> list[tuple[Client, Change]]:

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import client as client_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import ClientConfig
@@ -54,6 +55,28 @@ def server() -> Iterator[Overloaded]:
         running.shutdown()
 
 
+class Clock:
+    """Time passes only in pauses, so that a busy machine changes nothing."""
+
+    time = staticmethod(time.time)
+
+    def __init__(self) -> None:
+        self.pauses: list[float] = []
+
+    def monotonic(self) -> float:
+        return sum(self.pauses)
+
+    def sleep(self, seconds: float) -> None:
+        self.pauses.append(seconds)
+
+
+@pytest.fixture(autouse=True)
+def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
+    clock = Clock()
+    monkeypatch.setattr(client_module, "time", clock)
+    return clock
+
+
 def make_client(server: Overloaded, folder: Path) -> Client:
     address = f"http://127.0.0.1:{server.server_port}"
     body = {
@@ -63,14 +86,13 @@ def make_client(server: Overloaded, folder: Path) -> Client:
     }
     path = folder / "kubeconfig"
     path.write_text(json.dumps(body))
-    return Client(ClientConfig("a", str(path), timeout=4))
+    return Client(ClientConfig("a", str(path), timeout=30))
 
 
-def test_rejected_requests_are_repeated(server: Overloaded, tmp_path: Path) -> None:
+def test_rejected_requests_are_repeated(server: Overloaded, tmp_path: Path, clock: Clock) -> None:
     server.answers = [(429, "1"), (500, "1")]
-    began = time.monotonic()
     assert make_client(server, tmp_path).create("/version", {}) == {"message": "status 200"}
-    assert 2 <= time.monotonic() - began < 4
+    assert clock.pauses == [1, 1]
 
 
 def test_reads_are_repeated_once_if_a_load_balancer_reports_an_error(server: Overloaded, tmp_path: Path) -> None:
@@ -86,10 +108,9 @@ def test_reads_are_repeated_once_if_a_load_balancer_reports_an_error(server: Ove
 
 
 @pytest.mark.parametrize("answer", [(429, ""), (429, "60"), (501, ""), (403, "1")])
-def test_other_errors_are_reported_at_once(answer: Answer, server: Overloaded, tmp_path: Path) -> None:
+def test_other_errors_are_reported_at_once(answer: Answer, server: Overloaded, tmp_path: Path, clock: Clock) -> None:
     """Without a pause, with one that is longer than the timeout, and if the server did not ask to try again."""
     server.answers = [answer]
-    began = time.monotonic()
     with pytest.raises(ApiError, match=f"status {answer[0]}"):
         make_client(server, tmp_path).get("/version")
-    assert time.monotonic() - began < 1
+    assert clock.pauses == []
