@@ -22,7 +22,15 @@ from .._kubeblocks.rules.database import OWNER_KINDS, Database
 from .._report import shorten_list
 from .._run_lock import read_lease
 from .remover import Remover
-from .rules.objects import Body, describe_object, is_created_here, is_of_database, is_of_installation, select_content
+from .rules.objects import (
+    Body,
+    describe_object,
+    has_other_database,
+    is_created_here,
+    is_of_database,
+    is_of_installation,
+    select_content,
+)
 from .rules.plan import CILIUM
 
 _RBAC, _ADMISSION = "rbac.authorization.k8s.io/v1", "admissionregistration.k8s.io/v1"
@@ -41,22 +49,23 @@ def remove_cluster(remover: Remover, key: str) -> None:
 
 
 def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collection[str]) -> None:
-    """Their members, volumes and all else. ``remaining``: the Clusters that stay. Both as namespace/name."""
+    """Their members, volumes and all else. ``remaining``: the known Clusters that stay. Both as namespace/name."""
+    components = [each.name for each in ENGINES]
 
     def list_objects(key: str) -> list[Body]:
         namespace, name = key.split("/")
-        is_last, components = (
-            not any(each.startswith(f"{namespace}/") for each in remaining),
-            [each.name for each in ENGINES],
+        bodies = [body for kind, api in _DATABASE_KINDS.items() for body in remover.list_kind(api, kind, namespace)]
+        named, staying = (
+            [each.split("/")[1] for each in some if each.startswith(f"{namespace}/")] for some in (keys, remaining)
         )
+        is_last = not (staying or has_other_database(bodies, named))
         config_maps = [
             get_copy_name(name),
             *(each.get_config_map_name(Database(namespace, name, each.name)) for each in ENGINES),
         ]
         return [
             body
-            for kind, api_version in _DATABASE_KINDS.items()
-            for body in remover.list_kind(api_version, kind, namespace)
+            for body in bodies
             if is_of_database(body, name, components, is_last=is_last)
             or (is_own_object(body) and body["metadata"]["name"] in config_maps)
         ]

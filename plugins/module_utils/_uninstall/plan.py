@@ -102,10 +102,7 @@ def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
         )
     refuse(refusals)
     keys = sorted({*params["databases"], *earlier}, key=lambda key: (key not in coordinators, key))
-    # Without the control plane, each namespace may have Clusters of others.
-    return replace(
-        plan, databases=keys, remaining=clusters.keys() - {*keys} | {f"{key}?" for key in keys if not plan.control}
-    )
+    return replace(plan, databases=keys, remaining=clusters.keys() - {*keys})
 
 
 def add_unused_databases(module: Module, plan: Plan) -> Plan:

@@ -44,6 +44,16 @@ def is_of_database(body: Body, name: str, components: Collection[str], *, is_las
     return labels.get(DATABASE_LABEL) in workloads or (is_of_engine and is_own_object(body))
 
 
+def has_other_database(objects: Iterable[Body], names: Collection[str]) -> bool:
+    """Whether KubeBlocks has made one of these for a Cluster with another name. A data plane can tell that alone."""
+    labels = [body["metadata"].get("labels") or {} for body in objects if body["kind"] not in SHARED_KINDS]
+    return any(
+        each[_INSTANCE] not in names
+        for each in labels
+        if _INSTANCE in each and KUBEBLOCKS_LABEL.items() <= each.items()
+    )
+
+
 def is_of_installation(body: Body, releases: Collection[str]) -> bool:
     """``body``: in the namespace of the operator or of MetalLB. ``releases``: that were uninstalled there."""
     is_left_by_helm = (body["metadata"].get("annotations") or {}).get(_RELEASE) in releases

@@ -15,6 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import FIELD_MANAGER
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.rules.objects import (
+    has_other_database,
     is_created_here,
     is_of_database,
 )
@@ -87,3 +88,15 @@ def test_objects_of_a_database() -> None:
         check(CLAIM_KIND, each, is_last=True)
         for each in (other, own | ADOPTED_LABEL, {"app.kubernetes.io/instance": "a"})
     )
+
+
+def test_other_databases_of_a_namespace() -> None:
+    def check(kind: str, labels: Mapping[str, str]) -> bool:
+        return has_other_database([{"kind": kind, "metadata": {"labels": labels}}], ["a", "b"])
+
+    named, other = (Database("", name, "etcd").labels for name in ("b", "c"))
+    assert check("Service", other) and check(CLAIM_KIND, other)
+    assert not check("Service", named)
+    assert not check("ServiceAccount", other)  # its labels name whichever Cluster has written it last
+    assert not check("Service", {"app.kubernetes.io/instance": "c"})
+    assert not check("ConfigMap", {"app.kubernetes.io/managed-by": "kubeblocks"})
