@@ -14,6 +14,13 @@ MUTATIONS: Mutations = {
         ("WITHOUT_POD if is_marked else UNCLEAR", "UNCLEAR", "new"),
         ("if not traces.has_pod and traces.has_volume:", "if not traces.has_pod and False:", "old"),
     ],
+    ("_etcd/repair/rules/volume.py", "_etcd/repair/rules/test_volume.py", "test_all_sets_of_healthy_members"): [
+        ("if facts.is_corrupt:", "if False:", None),
+        ("replace(facts, members=others)", "facts", None),
+        ("healthy < quorum(len(facts.voters))", "False", None),
+        ("member.is_healthy and broken", "broken", None),
+        ("member.is_healthy and broken", "False", None),
+    ],
     ("_kubeblocks/rules/database.py", "_kubeblocks/rules/test_database.py", "test_unique_services"): [
         ('bool(service.get("podService")) and ', "", "not for each Pod"),
         ("== UNIQUE", "!= 'x'", "in all contexts"),

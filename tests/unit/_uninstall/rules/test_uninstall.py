@@ -12,12 +12,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     ADOPTED_LABEL,
     CLAIM_KIND,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import FIELD_MANAGER
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import FIELD_MANAGER, OWN_LABELS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.rules.objects import (
     has_other_database,
     is_created_here,
     is_of_database,
+    is_of_installation,
+    select_content,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.rules.plan import (
     DATABASES,
@@ -41,20 +43,22 @@ def test_one_data_plane_does_not_name_a_dead_control_plane() -> None:
     assert choose_owner("control", seen | {"k8s-3": Seen("3", "c")}, {}) == "c"
 
 
-@pytest.mark.parametrize(
-    ("level", "named", "part"),
-    [
-        (DATABASES, "p/p", ""),
-        (DATABASES, "p/p e/e", ""),
-        (DATABASES, "", "if you name them"),
-        (OPERATOR, "p/p", "if you name them"),
-        (DATABASES, "e/e", "in use by p/p"),
-        (DATABASES, "k/k", "DoNotTerminate"),
-        (DATABASES, "o/o", "not created by site"),
-        (DATABASES, "etcd", "not namespace/name"),
-    ],
-)
-def test_databases(level: str, named: str, part: str) -> None:
+# Case → level, named databases, and a part of the refusal.
+REQUESTS = {
+    "dependent": (DATABASES, "p/p", ""),
+    "both": (DATABASES, "p/p e/e", ""),
+    "none": (DATABASES, "", "if you name them"),
+    "operator": (OPERATOR, "p/p", "if you name them"),
+    "in use": (DATABASES, "e/e", "in use by p/p"),
+    "protected": (DATABASES, "k/k", "DoNotTerminate"),
+    "of others": (DATABASES, "o/o", "not created by site"),
+    "no namespace": (DATABASES, "etcd", "not namespace/name"),
+}
+
+
+@pytest.mark.parametrize("case", REQUESTS)
+def test_databases(case: str) -> None:
+    level, named, part = REQUESTS[case]
     own: dict[str, Any] = {
         "e/e": {"spec": {}},
         "p/p": {"spec": {}},
@@ -100,3 +104,23 @@ def test_other_databases_of_a_namespace() -> None:
     assert not check("ServiceAccount", other)  # its labels name whichever Cluster has written it last
     assert not check("Service", {"app.kubernetes.io/instance": "c"})
     assert not check("ConfigMap", {"app.kubernetes.io/managed-by": "kubeblocks"})
+
+
+def test_objects_of_an_installation() -> None:
+    def check(kind: str, metadata: Mapping[str, Any]) -> bool:
+        return is_of_installation({"kind": kind, "metadata": metadata}, ["a"])
+
+    own, applied = {"labels": OWN_LABELS}, {"managedFields": [{"manager": FIELD_MANAGER, "time": "1"}]}
+    left, of_others = ({"annotations": {"meta.helm.sh/release-name": name}} for name in ("a", "b"))
+    assert all(check("Secret", each) for each in (own, applied, left))
+    assert not any(check("Secret", each) for each in ({}, of_others))
+    assert not any(check(kind, own) for kind in ("Cluster", CLAIM_KIND, "Lease"))
+
+
+def test_what_keeps_a_namespace() -> None:
+    def make(kind: str, name: str, labels: Mapping[str, str]) -> dict[str, Any]:
+        return {"kind": kind, "metadata": {"name": name, "labels": labels}}
+
+    content = [make("ConfigMap", "default", {}), make("ServiceAccount", "a", {}), make(CLAIM_KIND, "a", OWN_LABELS)]
+    others = [make("Event", "a", {}), make("ServiceAccount", "default", {}), make("ConfigMap", "a", OWN_LABELS)]
+    assert select_content([*others, *content]) == content
