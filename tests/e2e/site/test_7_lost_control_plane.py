@@ -76,6 +76,8 @@ def test_databases_are_taken_over(pods_lab: Lab, lost: str) -> None:
 @pytest.mark.longer
 def test_lost_control_plane_returns(pods_lab: Lab, lost: str) -> None:
     """Its operator has no access any more. It can become the control plane again in the same way."""
+    taken = run_playbook(pods_lab, REPLACE, "-e", f"control_plane_lost={lost}")  # make longer skips the test above
+    assert taken.code == 0, taken.output
     containers, present = list_containers(pods_lab), get_uid(pods_lab)
     faults.heal(pods_lab, "control", print)
     assert get_uid(pods_lab) == lost
