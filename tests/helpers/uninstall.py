@@ -5,10 +5,12 @@ from __future__ import annotations
 import time
 from collections.abc import Collection
 
+from helpers.load_balancers import wait_for
 from helpers.playbooks import kubectl
 from lab.settings import Lab
 
 _LEFT_OUT = ("events", "events.events.k8s.io", "leases.coordination.k8s.io")
+_IN_EACH_NAMESPACE = ("{} ServiceAccount {}/default", "{} ConfigMap {}/kube-root-ca.crt")
 _LINES = 'jsonpath={range .items[*]}{.kind} {.metadata.namespace}/{.metadata.name}{"\\n"}{end}'
 
 
@@ -22,6 +24,19 @@ def list_everything(lab: Lab, contexts: Collection[str] = ()) -> set[str]:
         )
         found |= {f"{context} {line}" for line in lines.splitlines()}
     return found
+
+
+def list_before_site(lab: Lab) -> set[str]:
+    """The same in a new lab, whose nodes can be ready before Kubernetes has created its own objects. It fills the
+    namespaces only after all its controllers have started, each with a ServiceAccount."""
+
+    def find_missing() -> set[str]:
+        found = list_everything(lab)
+        namespaces = [each.split(" Namespace /") for each in found if " Namespace /" in each]
+        return {each.format(*namespace) for each in _IN_EACH_NAMESPACE for namespace in namespaces} - found
+
+    wait_for(find_missing, lambda missing: not missing)
+    return list_everything(lab)
 
 
 def await_same_objects(lab: Lab, before: set[str], contexts: Collection[str] = ()) -> None:

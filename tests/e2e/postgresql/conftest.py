@@ -12,7 +12,7 @@ from helpers.kubeblocks import make_namespace
 from helpers.labs import running
 from helpers.playbooks import kubectl
 from helpers.postgresql import add_postgresql
-from helpers.uninstall import list_everything
+from helpers.uninstall import list_before_site
 from lab.settings import Lab
 
 
@@ -28,6 +28,4 @@ def lab() -> Iterator[Lab]:
 def before(lab: Lab) -> set[str]:
     """All objects before site. Somebody else has already created one of its namespaces."""
     kubectl(lab, "k8s-1", "apply", "-f", "-", stdin=json.dumps(make_namespace("etcd")))
-    for name in ("serviceaccount/default", "configmap/kube-root-ca.crt"):
-        kubectl(lab, "k8s-1", "wait", "--for=create", "-n", "etcd", name)
-    return list_everything(lab)
+    return list_before_site(lab)

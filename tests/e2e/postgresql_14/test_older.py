@@ -38,7 +38,7 @@ from helpers.postgresql import (
     start_writers,
     stop_writers,
 )
-from helpers.uninstall import await_same_objects, list_everything
+from helpers.uninstall import await_same_objects, list_before_site
 from lab import faults
 from lab.build.packages import tools
 from lab.build.programs import OLDER_ETCD_VERSION
@@ -62,7 +62,7 @@ def lab() -> Iterator[Lab]:
 
 @pytest.fixture(scope="module", autouse=True)
 def before(lab: Lab) -> set[str]:
-    return list_everything(lab)
+    return list_before_site(lab)
 
 
 def succeed(lab: Lab, playbook: str, *words: str, **variables: Any) -> str:

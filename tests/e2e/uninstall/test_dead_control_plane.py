@@ -7,7 +7,7 @@ import pytest
 from helpers.etcd_repairs import SITE, run
 from helpers.failover import inject_faults
 from helpers.labs import running
-from helpers.uninstall import await_same_objects, list_everything
+from helpers.uninstall import await_same_objects, list_before_site
 from lab import faults
 from lab.settings import Lab
 
@@ -17,7 +17,7 @@ UNINSTALL = "playbooks/uninstall.yml"
 @pytest.mark.longer
 def test_control_plane_is_cleaned_when_it_returns() -> None:
     with running(Lab("tgone", range=7)) as lab:
-        before = list_everything(lab)
+        before = list_before_site(lab)
         site = run(lab, SITE)
         assert site.code == 0, site.output
         with inject_faults(lab, faults.Fault("control", "partition")):
