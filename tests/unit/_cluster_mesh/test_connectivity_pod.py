@@ -19,6 +19,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules import connectivity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules.connectivity import Result
 from ansible_collections.kubeblocks.multicluster.plugins.modules import mesh_connectivity
+from helpers.clock import Clock
 
 LOOPBACK = "127.0.0.1"
 PEERS = {"a": "192.0.2.1", "b": "192.0.2.2", "c": "192.0.2.3"}
@@ -120,19 +121,6 @@ def test_failed_check_is_retried(closed: int) -> None:
         server.shutdown()
         server.server_close()
     assert answer["ok"]
-
-
-class Clock:
-    """Time that passes only in ``sleep``."""
-
-    def __init__(self) -> None:
-        self.now = 0.0
-
-    def monotonic(self) -> float:
-        return self.now
-
-    def sleep(self, seconds: float) -> None:
-        self.now += seconds
 
 
 def test_late_question_is_retried_too(monkeypatch: pytest.MonkeyPatch) -> None:
