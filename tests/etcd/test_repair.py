@@ -131,10 +131,7 @@ def test_runs_that_are_killed_after_each_change(start: Start) -> None:
     etcd.pods[0].etcdctl("put", "before", "it")
     members = etcd.pods[0].etcdctl("member", "list").splitlines()
     (removed,) = (line.split(",")[0] for line in members if etcd.pods[2].name in line)
-    wait_until(
-        lambda: "removed from cluster" in etcd.pods[0].execute("", "", "kbagent", remove_command(removed), 60)[1],
-        "it is removed",
-    )
+    wait_until(lambda: "removed from cluster" in etcd.pods[0].try_etcdctl("member", "remove", removed), "it is removed")
     killed = kill_after_each(etcd.pods, REPAIR_CHANGES)
     for _change in range(3):
         with pytest.raises(KilledRun):
@@ -143,10 +140,6 @@ def test_runs_that_are_killed_after_each_change(start: Start) -> None:
     assert repair(etcd) == ([f"{etcd.pods[2].name}: {DESCRIPTIONS[PROTECT]}"], [])
     assert repair(etcd) == ([], [])
     assert have_all_data(etcd, "before")
-
-
-def remove_command(member_id: str) -> list[str]:
-    return ["etcdctl", "--command-timeout=5s", "member", "remove", member_id]
 
 
 def test_two_lost_disks_of_five(start: Start) -> None:
@@ -240,7 +233,7 @@ def test_member_with_other_data(start: Start) -> None:
     etcd.pods[0].etcdctl("put", "key", VALUE.decode())
     wait_until(lambda: any(VALUE in path.read_bytes() for path in broken.data.glob("member/snap/db")), "it is saved")
     change_data(broken, "member/snap/db")
-    wait_until(lambda: "CORRUPT" in etcd.pods[0].etcdctl("alarm", "list"), "etcd notices it")
+    wait_until(lambda: "CORRUPT" in etcd.pods[0].try_etcdctl("alarm", "list"), "etcd notices it")
     done, problems = repair(etcd)
     assert (done[0], problems) == (f"{broken.name}: {DESCRIPTIONS[REMOVE]}", [])
     assert broken.etcdctl("get", "key", "--consistency=s") == f"key\n{VALUE.decode()}\n"
@@ -287,9 +280,7 @@ def test_full_database(start: Start) -> None:
     value = "x" * 120_000  # Linux allows little more in an argument
 
     def is_full() -> bool:
-        return (
-            "database space exceeded" in etcd.pods[0].execute("", "", "kbagent", ["etcdctl", "put", "x", value], 60)[1]
-        )
+        return "database space exceeded" in etcd.pods[0].try_etcdctl("put", "x", value)
 
     wait_until(is_full, "it is full")
     control: Any = LocalControlPlane(etcd.clients)

@@ -26,7 +26,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.continue_alone import continue_alone
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.database import RestoredDatabase
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.from_backup import restore_backup
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.restores import (
     read_restores,
@@ -200,15 +200,22 @@ def test_survivor_was_restarted(start: Start, has_users: bool) -> None:
     survivor.etcdctl("put", "before", "it")
     user = enable_users(survivor) if has_users else []
     connect_others(etcd, are_connected=False)
-    restarts, client = survivor.restarts, etcd.clients[survivor.context]
+    restarts = survivor.restarts
     survivor.restart()
     wait_until(lambda: survivor.restarts > restarts, "it has ended")
-    wait_until(lambda: read_open_log(MemberPod(client, "db", survivor.name)) is not None, "it has opened its data")
+    wait_until(lambda: has_open_log(etcd.clients[survivor.context]), "it has opened its data")
     result = continue_alone(
         make_target(etcd, LocalControlPlane(etcd.clients), [survivor], give_up=[pod.name for pod in lost])
     )
     assert result["revision"] == 2
     assert survivor.etcdctl(*user, "get", "before") == "before\nit\n"
+
+
+def has_open_log(client: Any) -> bool:
+    try:
+        return read_open_log(MemberPod(client, "db", client.name)) is not None
+    except ApiError:  # a restart is counted before the next container exists
+        return False
 
 
 def enable_users(pod: LocalPod) -> list[str]:
@@ -227,8 +234,7 @@ def test_quorum_is_lost_during_a_repair(start: Start) -> None:
     kill_after_each([learner], ['|| rm "$DATA"'])
     with pytest.raises(KilledRun):
         repair(etcd)
-    read = ["etcdctl", "--command-timeout=2s", "get", "x"]
-    wait_until(lambda: "learner" in learner.execute("", "", "kbagent", read, 60)[1], "it has joined")
+    wait_until(lambda: "learner" in learner.try_etcdctl("get", "x"), "it has joined")
     etcd.set_connected(lost, is_connected=False)
     wait_until(lambda: not etcd.can_read(survivor), "the quorum is lost")
     continue_alone(make_target(etcd, LocalControlPlane(etcd.clients), [survivor, learner], give_up=[lost.name]))

@@ -181,6 +181,11 @@ class LocalPod:
         assert done.returncode == 0, done.stderr
         return done.stdout
 
+    def try_etcdctl(self, *words: str) -> str:
+        """The output with errors. For conditions to wait for, because any command can fail during an election."""
+        done = self._run(["etcdctl", "--command-timeout=5s", *words])
+        return done.stdout + done.stderr
+
     @contextmanager
     def waiting_client(self) -> Iterator[None]:
         """A client that waits for an answer. Without a quorum, etcd 3.5 does not end before this client does."""
