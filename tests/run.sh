@@ -52,7 +52,15 @@ failover() { e2e-part load_balancers failover; }
 repair() { e2e-part repair; }
 postgresql() { e2e-part postgresql; }
 postgresql-and-molecule() { postgresql && molecule; } # their labs have the same addresses
-longer() { pytest -q -m longer tests/e2e tests/etcd; } # not in CI
+# Not in CI. One folder after the other: a lab runs until its pytest ends, and too many at once fail for lack of time.
+longer() {
+  local folder
+  for folder in $(grep -rl --include='*.py' mark.longer tests | xargs dirname | sort -u); do
+    echo "--- $folder"
+    pytest -q -m longer "$folder" || failed=1
+  done
+  return "$failed"
+}
 killed() { pytest -q -s tests/soak/test_killed.py; }
 soak() { pytest -q -s tests/soak/test_soak.py; }
 

@@ -6,6 +6,7 @@ import math
 
 from helpers.mutations import Mutations
 
+_STATUS = ("_health/rules/status.py", "_health/rules/test_status.py")
 MUTATIONS: Mutations = {
     ("_health/rules/verdict.py", "_health/rules/test_verdict.py", "test_verdicts"): [
         ("agreeing >= min_samples and", "", "dead, one sample too few"),
@@ -81,5 +82,19 @@ MUTATIONS: Mutations = {
     ("_health/rules/member_probe.py", "_health/rules/test_member_probe.py", "test_two_etcds_with_a_quorum"): [
         ("is_one_cluster and _is_healthy", "_is_healthy", "one-etcd-0"),
         ('is_one_cluster and best["by_quorum"]', 'best["by_quorum"]', "one-etcd-1"),
+    ],
+    (*_STATUS, "test_first_line"): [
+        (" and not self.engine.find_alarms(self.counted)", "", "alarm"),
+        ('any(sample["linearizable"] for sample in self.counted) and ', "", "no quorum"),
+        (" and name not in marked", "", "marked"),
+        ('sample.get("free", _FULL) < _FULL', "False", "full"),
+        ('sample.get("free", _FULL) < _FULL', "True", "healthy"),
+        ('if not any(sample["linearizable"] for', 'if not all(sample["linearizable"] for', "lost disk"),
+        ("in found if not can_write]", "in found if False]", "no quorum, and two are dead"),
+    ],
+    (*_STATUS, "test_only_a_marked_cluster_can_write"): [(' if sample["context"] not in self.marked', "", None)],
+    (*_STATUS, "test_absent_database_and_no_cluster"): [
+        ("if each.phase == ABSENT]", "if False]", None),
+        ("status.counted}) > 1", "status.counted}) > 3", None),
     ],
 }

@@ -93,6 +93,16 @@ def test_members_are_found_by_their_pods_and_volumes() -> None:
     assert list_existing_databases({"k8s-3": [claim]}) == {"etcd/one": ["k8s-3"]}  # its Pods were deleted
 
 
+def test_objects_that_are_no_members() -> None:
+    elsewhere, unlabelled = make_object("Pod", "one-etcd-0"), make_object("Pod", "one-etcd-1", cluster="")
+    elsewhere["metadata"]["namespace"] = "other"
+    service = make_object("Service", "one-etcd-2")
+    objects = {"k8s-1": [elsewhere, unlabelled], "north": [service]}
+    assert find_members(make_database(CONTEXTS, 3), objects) == []
+    assert list_existing_databases(objects) == {"other/one": ["k8s-1"]}
+    assert find_renamed_contexts(objects) == []
+
+
 def test_renamed_contexts() -> None:
     """The objects have the annotation k8s-1."""
     objects = {"k8s-1": [make_object("Pod", "one-etcd-0")], "north": [make_object("Pod", "one-etcd-1")] * 2}

@@ -71,6 +71,12 @@ def test_first_line(case: str) -> None:
     assert bool(find_failures([status], states)) is lines[-1].endswith("no writes are possible") is is_error
 
 
+def test_only_a_marked_cluster_can_write() -> None:
+    """Its member may belong to an earlier database."""
+    status, states = make([ALONE, {}, ALONE], ["k8s-2"])
+    assert find_failures([status], states) == ["etcd/e cannot write"]
+
+
 def test_absent_database_and_no_cluster() -> None:
     status, states = make([{}, {}, {}])
     assert find_failures([replace(status, phase=ABSENT)], states) == ["etcd/e does not exist"]

@@ -11,12 +11,14 @@ import yaml
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import (
     UNIQUE,
     UNIQUE_KEY,
+    Database,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
     Member,
     calculate_quorum,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import (
+    check_change,
     check_domains,
     check_etcd,
     check_image,
@@ -69,7 +71,28 @@ def test_etcd(case: str) -> None:
 
 def test_failure_domains() -> None:
     assert check_domains("abc", {"a": "north"}) == []
-    assert all([check_domains("ab", {}), check_domains("abcd", {}), check_domains("abc", {"a": "north", "b": "north"})])
+    shared = {"a": "north", "b": "north"}
+    assert all(check_domains(*each) for each in (("ab", {}), ("abcd", {}), ("abc", shared), ("abcd", shared)))
+
+
+@pytest.mark.parametrize("change", [{"storage": "1023Mi"}, {"parameters": {"fsync": False}}])
+def test_invalid_options(change: dict[str, Any]) -> None:
+    assert len(check_options("db", replace(SETUP, **change))) == 1
+
+
+FIXED = {"version": 14, "image": "other", "storage": "2Gi", "storage_class": "fast", "resources": {"limits": {}}}
+
+
+@pytest.mark.parametrize("option", FIXED)
+def test_option_that_cannot_be_changed(option: str) -> None:
+    change: dict[str, Any] = {option: FIXED[option]}
+    findings = check_change(Database("db", "db", "postgresql", "abc"), SETUP, replace(SETUP, **change), "abc")
+    assert [f"postgresql_{option} is" in each.message for each in findings] == [True]
+
+
+def test_placement_cannot_be_changed() -> None:
+    database, tuned = Database("db", "db", "postgresql", "abc"), replace(SETUP, parameters={"jit": False})
+    assert [len(check_change(database, SETUP, tuned, each)) for each in ("abc", "", "acb")] == [0, 0, 1]
 
 
 @pytest.mark.parametrize("name", ["", "1db", "Db", "db-", "a.b", 31 * "a"])

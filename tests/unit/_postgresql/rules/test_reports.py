@@ -9,8 +9,10 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
+    RESTORED,
     Report,
     find_member_problems,
+    find_member_warnings,
     make_state,
     parse_report,
 )
@@ -29,15 +31,73 @@ CHANGES: dict[str, dict[str, Any]] = {
 }
 
 
+def make_samples(*reports: Report) -> Any:
+    return [{**make_state(each), "context": "c", "pod": each.pod, "error": ""} for each in reports]
+
+
 def find(*reports: Report) -> list[str]:
-    samples: Any = [{**make_state(each), "context": "c", "pod": each.pod, "error": ""} for each in reports]
-    return find_member_problems(samples, 3, 1)
+    return find_member_problems(make_samples(*reports), 3, 1)
 
 
 @pytest.mark.parametrize("problem", CHANGES)
 def test_problems(problem: str) -> None:
     assert find(PRIMARY, REPLICA) == []
     assert find(PRIMARY, replace(REPLICA, **CHANGES[problem]))[:1] == [problem]
+
+
+def test_primary_that_another_member_has_replaced() -> None:
+    assert find(replace(PRIMARY, leader="db-2", timeline=1), REPLICA) == ["c db-0: a primary without the leader key"]
+
+
+def test_restored_etcd() -> None:
+    """Its pause must not be ended by hand."""
+    paused = replace(REPLICA, settings={**SAFETY, "pause": True, RESTORED: "1"})
+    assert [line.partition(".")[0] for line in find(PRIMARY, paused)] == [
+        "it has no primary since its etcd was restored"
+    ]
+    assert find_member_warnings(make_samples(paused)) == []
+
+
+WARNINGS: dict[str, dict[str, Any]] = {
+    "db-1 needs a restart for port": {"pending": ["port"]},
+    "commits can be lost, because somebody has changed check_timeline": {
+        "settings": {**SAFETY, "check_timeline": False}
+    },
+    "Patroni is paused, so nobody replaces a lost primary": {"settings": {**SAFETY, "pause": True}},
+}
+
+
+@pytest.mark.parametrize("warning", WARNINGS)
+def test_warnings(warning: str) -> None:
+    lines = find_member_warnings(make_samples(PRIMARY, replace(REPLICA, **WARNINGS[warning])))
+    assert [line.partition(".")[0] for line in lines] == [warning]
+
+
+def make_answer(*members: dict[str, Any], **changed: Any) -> str:
+    """Of a primary. ``members``: as etcd lists them."""
+    own = {"state": "running", "role": "primary", "patroni": {"scope": "db-1"}, **changed}
+    return f"patroni {json.dumps(own)}\ncluster {json.dumps({'members': members})}"
+
+
+LEADER = {"name": "db-0", "role": "leader"}
+# The answer of db-0 → whether it is healthy, and whether its commits are confirmed.
+ANSWERS = {
+    "leader": (make_answer(LEADER, replication=[{"sync_state": "quorum"}]), True, True),
+    "asynchronous replica": (make_answer(LEADER, replication=[{"sync_state": "async"}]), True, False),
+    "starts": (make_answer(LEADER, state="starting"), False, False),
+    "not promoted yet": (make_answer(LEADER, role="replica"), False, False),
+    "without etcd": (make_answer(), False, False),
+    "without etcd, but with all replicas": (make_answer(failsafe_mode_is_active=True), True, False),
+    "another leader": (make_answer({**LEADER, "name": "db-1"}, {**LEADER, "role": "replica"}), False, False),
+    "stranger": (make_answer({**LEADER, "name": "other-0"}, LEADER), True, False),
+}
+
+
+@pytest.mark.parametrize("case", ANSWERS)
+def test_answers_of_a_primary(case: str) -> None:
+    answer, *expected = ANSWERS[case]
+    report = parse_report("db-0", answer)
+    assert report and [report.is_healthy, report.is_confirmed] == expected
 
 
 def test_writes_wait_for_a_replica() -> None:
