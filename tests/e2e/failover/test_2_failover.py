@@ -375,6 +375,9 @@ class TestFailures:
 
     @pytest.mark.longer
     def test_orphans_are_reported_and_deleted_on_request(self, lab: Lab) -> None:
+        if not have_marks(lab, DEAD):  # make longer leaves out the tests that mark it and delete the database
+            self.test_next_run_completes_a_killed_one(lab)
+            self.test_deletion_is_denied_while_marked(lab)
         faults.heal(lab, None, print)
         wait_until(lambda: can_read(lab, DEAD, "etcd-etcd-1", "etcd"))
         reported = run_with_short_window(lab, "failback")
