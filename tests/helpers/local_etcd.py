@@ -133,7 +133,9 @@ class SteadyEtcd(LocalEtcd):
     timeout = 20.0
 
     def __init__(self, folder: Path, members: int) -> None:
-        super().__init__(folder, members, "http", "--heartbeat-interval=2000", "--election-timeout=30000")
+        # One member alone stays the leader, and would only start later.
+        timeouts = ("--heartbeat-interval=2000", "--election-timeout=30000") if members > 1 else ()
+        super().__init__(folder, members, "http", *timeouts)
 
 
 class IsolatedEtcd(LocalEtcd):

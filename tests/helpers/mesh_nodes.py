@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from helpers.objects import delete_namespace
 from helpers.playbooks import kubectl, make_contexts
 from lab.settings import Lab
 
@@ -23,7 +24,7 @@ def create_mesh_nodes(lab: Lab) -> Iterator[None]:
     yield
     for node in lab.nodes:
         kubectl(lab, node.name, "delete", "node", node.name)
-        kubectl(lab, node.name, "delete", "namespace", NAMESPACE, "--wait=true")
+        delete_namespace(lab, node.name, NAMESPACE)
 
 
 def make_node(lab: Lab, context: str) -> None:

@@ -24,7 +24,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
 from helpers.kubeblocks import make_client
-from helpers.objects import create_node
+from helpers.objects import create_node, delete_namespace
 from helpers.playbooks import AuditLog, kubectl, make_preflight_options, run_playbook
 from helpers.rbac import (
     LAB_CHARTS,
@@ -52,7 +52,8 @@ def limited_user(api_lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iter
     prepare_user(api_lab, contexts, path)
     yield api_lab, path
     for context in contexts:
-        kubectl(api_lab, context, "delete", "namespace", *NAMESPACES)
+        for namespace in NAMESPACES:
+            delete_namespace(api_lab, context, namespace)
 
 
 @dataclass(frozen=True)

@@ -27,6 +27,7 @@ from helpers.kubeblocks import (
     make_cluster,
     make_namespace,
 )
+from helpers.objects import delete_namespace
 from helpers.playbooks import AuditLog, kubectl
 from lab.settings import Lab
 
@@ -210,7 +211,7 @@ def make_clusters(client: Client) -> None:
 def delete_all(lab: Lab, client: Client) -> None:
     _policy.apply_steps(client, _policy.plan_policy(client, [], []))
     await_policy(client, on=False)
-    kubectl(lab, "control", "delete", "namespace", NAMESPACE, "--ignore-not-found")
+    delete_namespace(lab, "control", NAMESPACE)
 
 
 def await_policy(client: Client, *, on: bool, context: str = MARKED) -> None:

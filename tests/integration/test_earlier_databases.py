@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
 from types import SimpleNamespace
 from typing import Any
 
@@ -36,7 +37,8 @@ from helpers.kubeblocks import (
     make_namespace,
     make_object,
 )
-from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.objects import create_objects
+from helpers.playbooks import call_module, make_contexts
 from helpers.preflight import DATA_PLANES
 from lab.settings import Lab
 
@@ -47,13 +49,10 @@ PLACEMENT = ("k8s-3", "k8s-1", "k8s-2")  # not the order of the inventory
 @pytest.fixture(scope="module")
 def lab(api_lab: Lab) -> Iterator[Lab]:
     """Each test uses a database with another name."""
-    with install_crds(make_client(api_lab)):
+    with install_crds(make_client(api_lab)), ExitStack() as stack:
         for node in api_lab.nodes:
-            apply(api_lab, node.name, make_namespace(NAMESPACE))
+            stack.enter_context(create_objects(api_lab, node.name, make_namespace(NAMESPACE)))
         yield api_lab
-        for is_waiting in ("false", "true"):
-            for node in api_lab.nodes:
-                kubectl(api_lab, node.name, "delete", "ns", NAMESPACE, "--ignore-not-found", f"--wait={is_waiting}")
 
 
 def apply(lab: Lab, context: str, body: dict[str, Any]) -> Any:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -35,7 +36,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
 from helpers.kubeblocks import install_crds, make_client, make_cluster, make_manifest, make_namespace, make_object
-from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.objects import create_objects
+from helpers.playbooks import call_module, make_contexts
 from helpers.preflight import DATA_PLANES
 from lab.settings import Lab
 
@@ -108,10 +110,9 @@ class Toy(Engine):
 @pytest.fixture(scope="module")
 def lab(api_lab: Lab) -> Iterator[Lab]:
     ENGINES.append(Toy())
-    with install_crds(make_client(api_lab)):
+    with install_crds(make_client(api_lab)), ExitStack() as stack:
         for node in api_lab.nodes:
-            make_client(api_lab, node.name).apply(object_path(make_namespace(NAMESPACE)), make_namespace(NAMESPACE))
-            kubectl(api_lab, node.name, "wait", "--for=create", "-n", NAMESPACE, "serviceaccount/default")
+            stack.enter_context(create_objects(api_lab, node.name, make_namespace(NAMESPACE)))
         make_client(api_lab).apply(object_path(CLUSTER), CLUSTER)
         for context, name in zip(DATA_PLANES, PODS, strict=True):
             client, labels = make_client(api_lab, context), parse_database(CLUSTER, "toy").labels
@@ -122,9 +123,6 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
             save_copy(client, CLUSTER, dry_run=False)
         yield api_lab
         ENGINES.pop()
-        for is_waiting in ("false", "true"):
-            for node in api_lab.nodes:
-                kubectl(api_lab, node.name, "delete", "ns", NAMESPACE, "--ignore-not-found", f"--wait={is_waiting}")
 
 
 def call(lab: Lab, module: str, **options: Any) -> dict[str, Any]:

@@ -10,6 +10,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import acquire_lease
 from helpers.kubeblocks import make_client
+from helpers.objects import delete_namespace
 from helpers.playbooks import kubectl
 from lab.settings import Lab
 
@@ -23,7 +24,7 @@ def namespace(api_lab: Lab) -> Iterator[None]:
     """The operator's namespace."""
     kubectl(api_lab, "control", "create", "namespace", NAMESPACE)
     yield
-    kubectl(api_lab, "control", "delete", "namespace", NAMESPACE)
+    delete_namespace(api_lab, "control", NAMESPACE)
 
 
 @pytest.fixture

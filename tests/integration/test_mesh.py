@@ -70,10 +70,9 @@ def test_returned_cluster_with_old_data_is_no_peer(lab_with_nodes: Lab) -> None:
 
     assert list_peers(finished=True) == ["control", "k8s-2"], "nobody can respond with old data"
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "db"}}
-    account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"namespace": "db", "name": "default"}}
     containers = [{"name": "etcd", "image": "lab.invalid/nothing:1"}]
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "db", "name": "one-etcd-1"}}
-    with create_objects(lab_with_nodes, "k8s-2", namespace, account, pod | {"spec": {"containers": containers}}):
+    with create_objects(lab_with_nodes, "k8s-2", namespace, pod | {"spec": {"containers": containers}}):
         assert list_peers(finished=True) == ["control"]
     assert list_peers(finished=False) == ["control", "k8s-2"], "its data may be the only one"
     assert list_peers(finished=True, emptied=["one-etcd-1"]) == ["control", "k8s-2"]

@@ -32,6 +32,7 @@ from helpers.kubeblocks import (
     make_namespace,
     make_object,
 )
+from helpers.objects import await_default_account, delete_namespace
 from helpers.playbooks import AuditLog, kubectl
 from lab.settings import Lab
 
@@ -115,12 +116,11 @@ def clusters(api_lab: Lab) -> Iterator[Setup]:
     setup = Setup(api_lab, make_client(api_lab), make_client(api_lab, CONTEXT))
     with install_crds(setup.control):
         create_clusters(setup)
-        await_account(setup.data)
+        await_default_account(setup.data, NAMESPACE)
         yield setup
         delete_objects(setup)
-        for wait in ("false", "true"):
-            for context in ("control", CONTEXT):
-                kubectl(api_lab, context, "delete", "namespace", NAMESPACE, "--ignore-not-found", f"--wait={wait}")
+        for context in ("control", CONTEXT):
+            delete_namespace(api_lab, context, NAMESPACE)
 
 
 def create_clusters(setup: Setup) -> None:
@@ -134,14 +134,6 @@ def create_clusters(setup: Setup) -> None:
     shard = {"namespace": NAMESPACE, "name": "split-part-x7k", "labels": {INSTANCE: "split", COMPONENT: "part-x7k"}}
     body = {"apiVersion": "apps.kubeblocks.io/v1", "kind": "Component", "metadata": shard}
     setup.control.create(clusters.replace("clusters", "components"), {**body, "spec": {"compDef": "x", "replicas": 3}})
-
-
-def await_account(client: Client) -> None:
-    """Pods cannot be created before the default ServiceAccount of the namespace exists."""
-    deadline = time.monotonic() + 300
-    while client.get(f"/api/v1/namespaces/{NAMESPACE}/serviceaccounts/default") is None:
-        assert time.monotonic() < deadline, "the namespace has no ServiceAccount after 300 s"
-        time.sleep(0.1)
 
 
 @pytest.fixture

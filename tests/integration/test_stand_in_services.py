@@ -15,6 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import ClientConfig
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import Databases
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from helpers.objects import delete_namespace
 from helpers.playbooks import kubectl
 from lab.settings import Lab
 
@@ -62,7 +63,7 @@ def namespace(api_lab: Lab) -> Iterator[None]:
         kubectl(api_lab, context, "create", "namespace", "stand")
     yield
     for context in PLANES:
-        kubectl(api_lab, context, "delete", "namespace", "stand")
+        delete_namespace(api_lab, context, "stand")
 
 
 @pytest.fixture

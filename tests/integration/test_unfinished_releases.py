@@ -13,6 +13,7 @@ import pytest
 
 from helpers.failover import run_helm
 from helpers.load_balancers import wait_until
+from helpers.objects import delete_namespace
 from helpers.playbooks import call_module, kubectl
 from lab.build.packages import tools
 from lab.settings import Lab
@@ -44,7 +45,7 @@ def chart(api_lab: Lab, tmp_path: Path) -> Iterator[Path]:
     kubectl(api_lab, "control", "create", "namespace", NAMESPACE)
     run_helm(api_lab, "install", RELEASE, str(tmp_path), *write_values(tmp_path, OLD), namespace=NAMESPACE)
     yield tmp_path
-    kubectl(api_lab, "control", "delete", "namespace", NAMESPACE)
+    delete_namespace(api_lab, "control", NAMESPACE)
 
 
 def write_values(folder: Path, values: dict[str, Any]) -> list[str]:
