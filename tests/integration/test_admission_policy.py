@@ -27,6 +27,7 @@ from helpers.kubeblocks import (
     make_cluster,
     make_namespace,
 )
+from helpers.load_balancers import wait_until
 from helpers.objects import delete_namespace
 from helpers.playbooks import AuditLog, kubectl
 from lab.settings import Lab
@@ -217,10 +218,7 @@ def delete_all(lab: Lab, client: Client) -> None:
 def await_policy(client: Client, *, on: bool, context: str = MARKED) -> None:
     """Wait until a dry run is denied or allowed. An API server needs a moment to apply a policy."""
     body = make_cluster("default", "probe", context)
-    deadline = time.monotonic() + 300
-    while bool(get_denial(lambda: client.apply(object_path(body), body, dry_run=True))) is not on:
-        assert time.monotonic() < deadline, f"the policy is not {'on' if on else 'off'} after 300 s"
-        time.sleep(0.1)
+    wait_until(lambda: bool(get_denial(lambda: client.apply(object_path(body), body, dry_run=True))) is on, 300, 0.1)
 
 
 def get_denial(request: Callable[[], Any]) -> str:
