@@ -1,6 +1,6 @@
 ---
 major_changes:
-  - site - creates a PostgreSQL over three clusters if the inventory has ``postgresql_name``. It fails over by itself, and loses no commit.
+  - site - creates a PostgreSQL over three clusters if the inventory has ``postgresql_name``. It fails over by itself. It can lose commits when two faults meet.
 minor_changes:
   - restore - replaces the keys of Patroni in a restored etcd, and gives the PostgreSQL a primary when two of its members respond.
 bugfixes:
