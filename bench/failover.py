@@ -19,6 +19,7 @@ from fault_matrix import testbed
 from fault_matrix.kinds import SHORT, VICTIM
 from figures import format_median, machine, warn_if_busy
 from helpers.failover import delete_operator_pods
+from helpers.waiting import poll
 
 METHODS = ("helm", "patch")
 RUNS = 10
@@ -64,7 +65,7 @@ def measure_failover(inventory: Path, method: str) -> tuple[float, float, float]
         seconds = outcome.result["seconds"]
         decided_at = datetime.datetime.fromisoformat(outcome.ended_at).timestamp() - seconds["total"]
         leader_at = decided_at + seconds["leader"]
-        testbed.wait_until(lambda: any(min(times) >= leader_at for times in changes), _TIMEOUT)
+        poll(lambda: any(min(times) >= leader_at for times in changes), timeout=_TIMEOUT, pause=0.5)
     observed, served = (
         min((times[index] for times in changes if times[index] >= leader_at), default=float("inf")) - decided_at
         for index in (0, 1)

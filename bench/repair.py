@@ -23,6 +23,7 @@ from helpers.etcd_clients import Writer
 from helpers.etcd_repairs import RISKS, lose_disk
 from helpers.load_balancers import ETCD, client_targets, get_endpoints_info
 from helpers.playbooks import kubectl
+from helpers.waiting import poll
 
 SURVIVOR, SECOND_SURVIVOR = "etcd-etcd-0", "etcd-etcd-4"
 BROKEN, POD = "k8s-3", "etcd-etcd-2"
@@ -53,7 +54,7 @@ def run_until(condition: Callable[[], bool], name: str, inventory: Path, **varia
     """Run a playbook to its end, and return after how many seconds the condition was met."""
     began = time.monotonic()
     process = testbed.start_playbook(name, inventory, **variables)
-    testbed.wait_until(lambda: condition() or process.poll() is not None, _TIMEOUT)
+    poll(lambda: condition() or process.poll() is not None, timeout=_TIMEOUT, pause=0.5)
     seconds = time.monotonic() - began
     output, errors = process.communicate(timeout=_TIMEOUT)
     if process.returncode:
@@ -78,7 +79,7 @@ def measure_switchover(inventory: Path, number: int) -> Figures:
 def measure_repair(inventory: Path, _number: int) -> Figures:
     """A member has lost its disk."""
     lose_disk(testbed.LAB, BROKEN, POD)
-    testbed.wait_until(has_started, _TIMEOUT)
+    poll(has_started, timeout=_TIMEOUT, pause=0.5)
     return measure(lambda: repair_until_it_votes(inventory))
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -34,6 +33,7 @@ from helpers.failover import (
 )
 from helpers.load_balancers import ETCD
 from helpers.playbooks import PlaybookResult, kubectl
+from helpers.waiting import poll
 from lab import faults
 from lab.settings import Lab, load
 
@@ -173,12 +173,13 @@ def _run_playbook(testbed: Testbed, state: State, step: Step) -> None:
         # An uncertain verdict marks nothing.
         return result.code == 0 and not (step.action == plan.FAILOVER and state.unmarked_dead and is_uncertain(result))
 
-    results, deadline = _run_together(run, step.runs), time.monotonic() + _MAX_RETRIES
-    while not any(map(is_expected, results)):
-        unexpected = [result.output for result in results if not _is_temporary(result)]
-        assert not unexpected, f"expected {refusal or 'success'}, observed {unexpected[0]}"
-        assert time.monotonic() < deadline, f"expected {refusal or 'success'}, observed {results[0].output}"
-        results = [run()]
+    def is_final(results: list[PlaybookResult]) -> bool:
+        return any(map(is_expected, results)) or not all(map(_is_temporary, results))
+
+    results = _run_together(run, step.runs)
+    if not is_final(results):
+        results = poll(lambda: [run()], is_final, timeout=_MAX_RETRIES)
+    assert any(map(is_expected, results)), f"expected {refusal or 'success'}, observed {results[0].output}"
 
 
 def _run_together(run: Callable[[], PlaybookResult], number: int) -> list[PlaybookResult]:

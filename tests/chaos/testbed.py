@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -23,6 +22,7 @@ from helpers.failover import (
 )
 from helpers.load_balancers import ETCD, await_endpoints_info, client_targets
 from helpers.playbooks import kubectl
+from helpers.waiting import poll
 from lab.settings import Lab
 
 CLUSTERS = "apps.kubeblocks.io/v1/clusters"
@@ -78,15 +78,14 @@ def patch_cluster(lab: Lab, change: dict[str, Any]) -> None:
 
 def wait_until_equal(read: Callable[[], Any], expected: Any, timeout: float = TIMEOUT) -> Any:
     """The last value. Errors are values too, because a member or an API server may respond late."""
-    deadline = time.monotonic() + timeout
-    while True:
+
+    def read_or_error() -> Any:
         try:
-            value = read()
+            return read()
         except AssertionError as error:
-            value = str(error)
-        if value == expected or time.monotonic() > deadline:
-            return value
-        time.sleep(1)
+            return str(error)
+
+    return poll(read_or_error, lambda value: value == expected, timeout=timeout)
 
 
 # Checks after each step. Each returns the difference, empty if there is none.
@@ -102,20 +101,22 @@ def compare_marks(testbed: Testbed, state: State) -> str:
 
 def compare_histories(testbed: Testbed, state: State) -> str:
     """Members that respond must have the same hash of all keys and revisions up to the latest revision."""
-    pods, deadline = testbed.list_pods(state.responding), time.monotonic() + TIMEOUT
-    problem = "no response"
-    while time.monotonic() < deadline:
+    pods = testbed.list_pods(state.responding)
+
+    def read() -> list[tuple[int, int]] | AssertionError:
         try:
-            hashes = read_hashes([testbed.addresses[pod] for pod in pods])
+            return read_hashes([testbed.addresses[pod] for pod in pods])
         except AssertionError as error:
-            problem = str(error)
-            time.sleep(1)
-            continue
-        # The hash depends on the revision of the last compaction, which members execute one after the other.
-        if len({compacted for _, compacted in hashes}) == 1:
-            is_same = len(set(hashes)) == 1
-            return "" if is_same else f"history: {', '.join(pods)} must be equal, but their hashes are {hashes}"
-    return f"history: {', '.join(pods)} must respond, but after {TIMEOUT:.0f} s: {problem}"
+            return error
+
+    def is_comparable(hashes: list[tuple[int, int]] | AssertionError) -> bool:
+        """The hash depends on the revision of the last compaction, which members execute one after the other."""
+        return isinstance(hashes, list) and len({compacted for _, compacted in hashes}) == 1
+
+    hashes = poll(read, is_comparable, timeout=TIMEOUT)
+    if isinstance(hashes, AssertionError) or not is_comparable(hashes):
+        return f"history: {', '.join(pods)} must respond, but after {TIMEOUT:.0f} s: {hashes}"
+    return "" if len(set(hashes)) == 1 else f"history: {', '.join(pods)} must be equal, but their hashes are {hashes}"
 
 
 def read_hashes(addresses: Collection[str]) -> list[tuple[int, int]]:

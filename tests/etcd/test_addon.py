@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 import trustme
 
-from helpers.local_etcd import wait_until
 from helpers.local_pods import LocalPod, LocalPods
+from helpers.waiting import wait_until
 
 Create = Callable[..., LocalPods]
 SECTIONS = ("client-transport-security:", "peer-transport-security:")

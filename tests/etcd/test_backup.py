@@ -21,7 +21,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.snap
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.volume import read_sizes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
-from helpers.local_etcd import FirstMember, IsolatedEtcd, run_command, wait_until
+from helpers.local_etcd import FirstMember, IsolatedEtcd, run_command
+from helpers.waiting import wait_until
 from lab.build.programs import program
 
 VERSIONS = ["etcd35", "etcd"]

@@ -27,7 +27,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.ru
     make_backup_name,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from helpers.local_etcd import find_free_ports, wait_until
+from helpers.local_etcd import find_free_ports
+from helpers.waiting import wait_until
 from lab.build.programs import S3, build
 
 SECRET, BUCKET, DATABASE, TIME = "only for this test", "backups", "db_one_etcd", "20260102T030405Z"

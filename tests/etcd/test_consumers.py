@@ -16,7 +16,8 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.render import FORMATS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import RenderSettings
 from helpers.endpoints import ENDPOINT_LISTS, endpoint
-from helpers.local_etcd import LocalEtcd, find_free_ports, run_command, wait_until
+from helpers.local_etcd import LocalEtcd, find_free_ports, run_command
+from helpers.waiting import wait_until
 from lab.system import PACKAGES
 
 NAMES = RenderSettings(name="etcd", namespace="demo", zone="etcd.example.org", serial=7, bind="127.0.0.1:2379")

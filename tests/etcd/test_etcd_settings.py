@@ -20,8 +20,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rule
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.local_control_plane import NAMESPACE, LocalControlPlane
-from helpers.local_etcd import TIMEOUT
 from helpers.local_pods import LocalPods
+from helpers.waiting import TIMEOUT
 
 SOURCE = "/api/v1/namespaces/db/configmaps/one-etcd-configuration"
 

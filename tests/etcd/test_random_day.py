@@ -9,7 +9,8 @@ import pytest
 
 from chaos.testbed import read_hashes
 from helpers.etcd_clients import Writer, etcdctl
-from helpers.local_etcd import LocalEtcd, wait_until
+from helpers.local_etcd import LocalEtcd
+from helpers.waiting import wait_until
 
 
 @pytest.fixture

@@ -32,8 +32,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.interrupted_runs import REPAIR_CHANGES
 from helpers.local_control_plane import LocalControlPlane
-from helpers.local_etcd import TIMEOUT, wait_until
 from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each
+from helpers.waiting import TIMEOUT, wait_until
 
 Start = Callable[..., LocalPods]
 VALUE = b"Value that is damaged later"

@@ -35,8 +35,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.interrupted_runs import RESTORE_CHANGES
 from helpers.local_control_plane import CLUSTER_UID, NAMESPACE, LocalControlPlane
-from helpers.local_etcd import TIMEOUT, wait_until
 from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each, killed_after
+from helpers.waiting import TIMEOUT, wait_until
 
 Start = Callable[..., LocalPods]
 DATABASE = {"namespace": "db", "name": "one", "component": "etcd", "operator_namespace": NAMESPACE}

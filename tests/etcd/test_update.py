@@ -14,8 +14,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.upda
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.local_control_plane import LocalControlPlane
-from helpers.local_etcd import TIMEOUT, wait_until
 from helpers.local_pods import LocalPods
+from helpers.waiting import TIMEOUT, wait_until
 
 OLD, NEW = "etcd35", "etcd"
 WORKLOAD = "/apis/workloads.kubeblocks.io/v1/namespaces/db/instancesets/one-etcd"

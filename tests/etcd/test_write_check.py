@@ -17,8 +17,9 @@ from typing import Any
 import pytest
 
 from helpers.etcd_clients import Writer
-from helpers.local_etcd import TIMEOUT, LocalEtcd, SteadyEtcd, wait_until
+from helpers.local_etcd import LocalEtcd, SteadyEtcd
 from helpers.playbooks import BIN, ROOT, make_environment, run_module
+from helpers.waiting import TIMEOUT, wait_until
 from lab.cluster import pki
 from lab.settings import Lab
 

@@ -19,6 +19,7 @@ from fault_matrix.outcome import Outcome, describe_outcome
 from fault_matrix.rows import Row
 from helpers import failover
 from helpers.processes import kill_tree
+from helpers.waiting import poll
 from lab.cluster import cgroups, machine
 from lab.cluster.api import Api
 from lab.settings import LabError
@@ -121,11 +122,11 @@ def _return_changed(run: FaultRun, how: str, expected: set[str], name: str) -> N
     """The cluster returns, but not as it was. The mark must not be removed, and the message must have this name."""
     testbed.heal()
     testbed.inject_faults((VICTIM, how, ""))
-    deadline = time.monotonic() + 120
-    while True:
-        outcome = testbed.run_playbook("failback", run.inventory, failover_window=run.window)
-        if not outcome.code or expected & set(outcome.refusals) or time.monotonic() > deadline:
-            break
+    outcome = poll(
+        lambda: testbed.run_playbook("failback", run.inventory, failover_window=run.window),
+        lambda outcome: not outcome.code or expected & set(outcome.refusals),
+        timeout=120,
+    )
     run.row["failback_output"] = outcome.errors.strip()
     names = f"names {name}" if name in outcome.errors else f"DOES NOT NAME {name}"
     run.actions.append(f"failback {describe_outcome(outcome)} ({names})" if outcome.code else "failback NOT REFUSED")
@@ -138,8 +139,8 @@ def kill_failover(run: FaultRun) -> None:
     process = testbed.start_playbook("failover", run.inventory, failover_window=run.window)
     stepper = Stepper(process.pid)
     try:
-        testbed.wait_until(lambda: _holds_lease(process.pid) or process.poll() is not None, 420, 0.05)
-        is_reached = testbed.wait_until(
+        poll(lambda: _holds_lease(process.pid) or process.poll() is not None, timeout=420, pause=0.05)
+        is_reached = poll(
             lambda: stepper.stops_at(lambda: _is_reached(step, old_leaders)) or process.poll() is not None, 420, 0
         )
         steps = [name for name in _STEP_CHECKS if _is_reached(name, old_leaders)]

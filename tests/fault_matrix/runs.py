@@ -18,6 +18,7 @@ from fault_matrix.procedures import PROCEDURES, FaultRun
 from fault_matrix.rows import FAULT, VERDICT, Row
 from helpers.etcd_clients import Writer, etcdctl
 from helpers.failover import get_marks
+from helpers.waiting import poll
 from lab.build import kubernetes
 from lab.build.programs import ETCD_VERSION, KUBEBLOCKS_VERSION
 from lab.settings import KUBERNETES
@@ -58,7 +59,7 @@ def measure_fault(name: str, window: float, inventory: Path) -> Row:
     endpoint = testbed.get_intact_address()
     prefix = f"fault/{time.time_ns()}/"
     with Writer(endpoint, prefix) as writer:
-        testbed.wait_until(lambda: len(writer.acknowledged) > 10, 30)
+        poll(lambda: len(writer.acknowledged) > 10, timeout=30)
         testbed.inject_faults(*kind.faults)
         try:
             PROCEDURES[kind.procedure](run)
@@ -68,7 +69,7 @@ def measure_fault(name: str, window: float, inventory: Path) -> Row:
         state = _recover(run)
         recovery = time.monotonic() - healed
         before = len(writer.acknowledged)
-        testbed.wait_until(lambda: len(writer.acknowledged) > before + 10, 30)
+        poll(lambda: len(writer.acknowledged) > before + 10, timeout=30)
     lost = writer.find_lost(endpoint)
     etcdctl(endpoint, "del", "--prefix", prefix)
     verdicts = run.row.pop("verdicts", {})

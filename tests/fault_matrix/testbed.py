@@ -8,7 +8,6 @@ import shutil
 import subprocess
 import sys
 import time
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -34,6 +33,7 @@ from helpers.playbooks import (
     make_contexts,
     make_environment,
 )
+from helpers.waiting import poll
 from lab import faults, lifecycle
 from lab.build.images import archives
 from lab.build.oci import REGISTRY
@@ -108,7 +108,7 @@ def get_verdicts(window: float) -> dict[str, str]:
 
 def get_intact_address() -> str:
     """The client address of a member in the context that never has a fault."""
-    wait_until(lambda: "etcd-etcd-0" in client_targets(get_endpoints_info(LAB)), 60)
+    poll(lambda: "etcd-etcd-0" in client_targets(get_endpoints_info(LAB)), timeout=60)
     return client_targets(get_endpoints_info(LAB))["etcd-etcd-0"]
 
 
@@ -124,7 +124,7 @@ def move_leader(context: str) -> str:
                 leader = _request_leader(",".join(client_targets(get_endpoints_info(LAB)).values()), pod)
         return leader == pod
 
-    wait_until(is_leader, 60)
+    poll(is_leader, timeout=60)
     return leader
 
 
@@ -175,18 +175,19 @@ def list_disabled_contexts() -> set[str]:
 
 def wait_until_healthy(timeout: float = _TIMEOUT) -> list[str]:
     """Returns the remaining problems."""
-    deadline, shown = time.monotonic() + timeout, list[str]()
-    while True:
+    shown = list[str]()
+
+    def read_problems() -> list[str]:
         try:
             problems = list_problems()
         except (AssertionError, LabError, subprocess.SubprocessError, KeyError) as error:
             problems = [f"cannot read the state: {error}"]
-        if not problems or time.monotonic() > deadline:
-            return problems
-        if problems != shown:
+        if problems and problems != shown:
             log(f"waiting: {'; '.join(problems)}")
-            shown = problems
-        time.sleep(1)
+            shown[:] = problems
+        return problems
+
+    return poll(read_problems, lambda problems: not problems, timeout=timeout)
 
 
 def list_releases() -> list[dict[str, str]]:
@@ -235,14 +236,6 @@ def change_canary(timeout: float) -> ChangeTimes:
     return ChangeTimes(observed, None)
 
 
-def wait_until(condition: Callable[[], bool], timeout: float, interval: float = 0.5) -> bool:
-    """Returns whether the condition was met in time."""
-    deadline = time.monotonic() + timeout
-    while not (is_met := condition()) and time.monotonic() < deadline:
-        time.sleep(interval)
-    return is_met
-
-
 # Faults and repair
 
 
@@ -271,13 +264,14 @@ def run_failback(
     inventory: Path, window: float, refusals: list[str] | None = None, timeout: float = _TIMEOUT
 ) -> Outcome:
     """Run failback, and retry while a returned context recovers. The ids of the refusals are added to ``refusals``."""
-    deadline = time.monotonic() + timeout
-    while True:
-        outcome = run_playbook("failback", inventory, failover_window=window)
-        if not outcome.code or not set(outcome.refusals) <= _TEMPORARY_REFUSALS or time.monotonic() > deadline:
-            return outcome
-        if refusals is not None:
+
+    def is_final(outcome: Outcome) -> bool:
+        is_temporary = bool(outcome.code) and set(outcome.refusals) <= _TEMPORARY_REFUSALS
+        if is_temporary and refusals is not None:
             refusals.append(", ".join(outcome.refusals))
+        return not is_temporary
+
+    return poll(lambda: run_playbook("failback", inventory, failover_window=window), is_final, timeout=timeout)
 
 
 def run_failback_and_repair(inventory: Path, window: float) -> Outcome:
@@ -289,7 +283,7 @@ def run_failback_and_repair(inventory: Path, window: float) -> Outcome:
         outcome = run_playbook("failback", inventory, failover_window=window)
         return not outcome.code or "repair_marked" in outcome.errors
 
-    wait_until(is_decided, _TIMEOUT)
+    poll(is_decided, timeout=_TIMEOUT)
     if not outcome.code:
         return outcome
     repaired = run_playbook("repair", inventory, repair_marked=sorted(failover.get_marks(LAB)))

@@ -19,8 +19,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     MEMBER_PROBLEM,
     NOT_ALIVE,
 )
-from helpers.load_balancers import DATA_PLANES, LOAD_BALANCER_VARIABLES, wait_until
+from helpers.load_balancers import DATA_PLANES, LOAD_BALANCER_VARIABLES
 from helpers.playbooks import PlaybookResult, call_module, kubectl, make_contexts, run_playbook
+from helpers.waiting import poll, wait_for, wait_until
 from lab import faults
 from lab.build.packages import tools
 from lab.cluster.api import Api
@@ -77,7 +78,7 @@ def create_canary(lab: Lab) -> None:
     wait_until(lambda: get_phase(lab, CANARY) == "Running")
 
 
-def await_canary_update(lab: Lab, timeout: float = 600) -> bool:
+def await_canary_update(lab: Lab) -> bool:
     """Change the canary and wait until its Pod has the change.
 
     The observed generation of the Cluster is not enough: the controller of Clusters continues to work while the
@@ -92,7 +93,7 @@ def await_canary_update(lab: Lab, timeout: float = 600) -> bool:
         pod = get_object(lab, "pods", f"{CANARY['name']}-etcd-0", CANARY["namespace"], "k8s-1")
         return bool(pod["metadata"].get("annotations", {}).get("lab.invalid/change") == value)
 
-    wait_until(is_updated, timeout)
+    wait_until(is_updated)
     return True
 
 
@@ -204,12 +205,9 @@ def is_uncertain(result: PlaybookResult) -> bool:
     return bool(verdicts & {"UNKNOWN", "OBSERVER_ISOLATED"} or (result.code and has_doubt))
 
 
-def retry_while_uncertain(run: Callable[[], PlaybookResult], timeout: float = 900) -> PlaybookResult:
+def retry_while_uncertain(run: Callable[[], PlaybookResult]) -> PlaybookResult:
     """Run a playbook until its result is certain."""
-    deadline = time.monotonic() + timeout
-    while is_uncertain(result := run()):
-        assert time.monotonic() < deadline, result.output
-    return result
+    return wait_for(run, lambda result: not is_uncertain(result))
 
 
 def is_too_early(result: PlaybookResult) -> bool:
@@ -222,11 +220,9 @@ def is_too_early(result: PlaybookResult) -> bool:
     )
 
 
-def retry_until_unmarked(failback: Callable[[], PlaybookResult], timeout: float = 900) -> None:
+def retry_until_unmarked(failback: Callable[[], PlaybookResult]) -> None:
     """Run failback until it succeeds."""
-    deadline = time.monotonic() + timeout
-    while (result := failback()).code != 0 and time.monotonic() < deadline:
-        assert is_too_early(result), result.output
+    result = poll(failback, lambda result: result.code == 0 or not is_too_early(result))
     assert result.code == 0, result.output
 
 

@@ -6,7 +6,7 @@ import subprocess
 import sys
 from dataclasses import dataclass
 
-from helpers.load_balancers import wait_for
+from helpers.waiting import wait_for
 from lab.build.programs import program
 from lab.cluster.api import Api
 from lab.settings import Lab, Node

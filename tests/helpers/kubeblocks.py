@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import ClientConfig
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
+from helpers.waiting import wait_until
 from lab.build.crds import KUBEBLOCKS
 from lab.settings import Lab
 
@@ -53,20 +54,13 @@ def install_crds(client: Client) -> Iterator[None]:
     yield
     for body in missing:
         client.delete(object_path(body))
-    deadline = time.monotonic() + 300
-    while any(client.get(object_path(body)) for body in missing):
-        assert time.monotonic() < deadline, "CRDs are still being deleted"
-        time.sleep(0.1)
+    wait_until(lambda: not any(client.get(object_path(body)) for body in missing), "the CRDs are deleted")
 
 
-def await_paths(client: Client, paths: Iterable[str], seconds: float = 300) -> None:
+def await_paths(client: Client, paths: Iterable[str]) -> None:
     """Wait until the API server serves these paths."""
-    deadline = time.monotonic() + seconds
-    pending = list(paths)
-    while pending:
-        assert time.monotonic() < deadline, f"not served: {pending}"
-        pending = [path for path in pending if not _is_served(client, path)]
-        time.sleep(0.05)
+    for path in paths:
+        wait_until(partial(_is_served, client, path), f"{path} is served")
 
 
 def _is_served(client: Client, path: str) -> bool:

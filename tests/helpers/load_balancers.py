@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 import socket
-import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from helpers.playbooks import PlaybookResult, call_module, copy_inventory, kubectl, make_contexts, run_playbook
+from helpers.waiting import wait_for
 from lab.build.programs import OLDER_ETCD_VERSION
 from lab.settings import Lab
 
@@ -24,7 +24,6 @@ LOAD_BALANCER_VARIABLES = {
 }
 ETCD = {"namespace": "etcd", "name": "etcd"}
 METALLB = "metallb-system"
-T = TypeVar("T")
 
 
 def run_with_load_balancers(lab: Lab, inventory: Path, *words: str, **changed: Any) -> PlaybookResult:
@@ -103,32 +102,3 @@ def list_zombies(lab: Lab) -> set[str]:
     inside = ("-n", ETCD["namespace"], "-c", "etcd", "--", "bash", "-c", script)
     outputs = {pod: kubectl(lab, context, "exec", pod, *inside) for pod, context in zip(PODS, DATA_PLANES, strict=True)}
     return {f"{pod}: {line}" for pod, text in outputs.items() for line in text.splitlines()}
-
-
-def wait_until(condition: Callable[[], bool], timeout: float = 600, interval: float = 0.5) -> None:
-    """``timeout``: in seconds, long enough for a machine that runs several labs. ``interval``: the shortest pause.
-
-    A condition that is slow to check is checked less often, to keep the machine free for the lab.
-    """
-    began = time.monotonic()
-    checked = began
-    while not condition():
-        now = time.monotonic()
-        assert now - began < timeout, f"the condition was not met within {timeout:g} s"
-        time.sleep(max(interval, min(10.0, 2 * (now - checked))))
-        checked = time.monotonic()
-
-
-def wait_for(read: Callable[[], T], condition: Callable[[T], bool]) -> T:
-    """The first value that meets the condition."""
-    values: list[T] = []
-
-    def is_met() -> bool:
-        values[:] = [read()]
-        return condition(values[0])
-
-    try:
-        wait_until(is_met)
-    except AssertionError as problem:
-        raise AssertionError(values) from problem
-    return values[0]

@@ -7,16 +7,13 @@ import os
 import socket
 import subprocess
 import tempfile
-import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any, Self
 
+from helpers.waiting import TIMEOUT, wait_until
 from lab.build.programs import program
-
-# In seconds. Long enough for a busy machine.
-TIMEOUT = 300.0
 
 
 def run_command(*command: str | Path, timeout: float = 120) -> subprocess.CompletedProcess[str]:
@@ -29,15 +26,6 @@ def find_free_ports(count: int) -> list[int]:
         for each in sockets:
             each.bind(("127.0.0.1", 0))
         return [each.getsockname()[1] for each in sockets]
-
-
-def wait_until(condition: Callable[[], bool], what: str) -> float:
-    """Wait for a condition, and return how long it took in seconds."""
-    started = time.monotonic()
-    while not condition():
-        assert time.monotonic() - started < TIMEOUT, f"not within {TIMEOUT:.0f} s: {what}"
-        time.sleep(0.05)
-    return time.monotonic() - started
 
 
 class LocalEtcd:

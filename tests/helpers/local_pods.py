@@ -23,8 +23,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcd
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.configuration import make_config_map
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
-from helpers.local_etcd import ProcessStream, run_command, wait_until
+from helpers.local_etcd import ProcessStream, run_command
 from helpers.processes import list_children
+from helpers.waiting import wait_until
 from lab.build.programs import program
 from lab.inventory import CHARTS
 

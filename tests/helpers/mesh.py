@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from helpers.load_balancers import wait_for
 from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.waiting import wait_for
 from lab.build.images import PYTHON
 from lab.cluster.network import UPLINK
 from lab.settings import Lab

@@ -10,9 +10,9 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.connectivity_pod import PORT
 from ansible_collections.kubeblocks.multicluster.plugins.modules import mesh_connectivity as _mesh_connectivity
-from helpers.load_balancers import wait_until
 from helpers.mesh import PYTHON_IMAGE, list_contexts
 from helpers.playbooks import kubectl
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 NAMESPACE, SERVICE = "mesh-requests", "everywhere"

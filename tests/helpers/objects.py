@@ -10,8 +10,8 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from helpers.kubeblocks import make_client
-from helpers.load_balancers import wait_until
 from helpers.playbooks import kubectl
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 # Kubernetes creates them again as long as their namespace exists.
@@ -43,7 +43,7 @@ def create_objects(lab: Lab, context: str, *bodies: dict[str, Any], verb: str = 
 
 def await_default_account(client: Client, namespace: str) -> None:
     """Pods cannot be created in a new namespace before Kubernetes has created it."""
-    wait_until(lambda: bool(client.get(f"/api/v1/namespaces/{namespace}/serviceaccounts/default")), 300, 0.05)
+    wait_until(lambda: bool(client.get(f"/api/v1/namespaces/{namespace}/serviceaccounts/default")))
 
 
 def delete_namespace(lab: Lab, context: str, name: str) -> None:
@@ -65,10 +65,10 @@ def delete_namespace(lab: Lab, context: str, name: str) -> None:
             client.delete(each, propagation="Background")
         return not left
 
-    wait_until(delete_objects, 300, 0.05)
+    wait_until(delete_objects)
     # Without its finalizer, the controller leaves it alone. Otherwise it could empty the next one with this name.
     client.replace(f"{path}/finalize", {**client.get(path), "spec": {"finalizers": []}})
-    wait_until(lambda: client.delete(path) is None, 300, 0)  # the first request only marks it
+    wait_until(lambda: client.delete(path) is None)  # the first request only marks it
     for each in _IN_EACH_NAMESPACE:
         client.delete(path + each)
 

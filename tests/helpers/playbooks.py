@@ -53,6 +53,9 @@ class PlaybookResult:
     code: int
     output: str
 
+    def __str__(self) -> str:
+        return f"exit code {self.code}:\n{self.output}"
+
     @property
     def changed(self) -> dict[str, int]:
         """Host → number of changed tasks."""

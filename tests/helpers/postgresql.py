@@ -13,9 +13,9 @@ from typing import Any, NamedTuple
 import yaml
 
 from helpers.etcd_repairs import run_in_member
-from helpers.load_balancers import wait_for, wait_until
 from helpers.playbooks import ROOT, call_module, kubectl, make_contexts
 from helpers.uninstall import list_everything
+from helpers.waiting import wait_for, wait_until
 from lab.build.postgresql import IMAGES
 from lab.settings import Lab
 
@@ -153,7 +153,7 @@ def read_rows(lab: Lab, contexts: Iterable[str] = MEMBERS, last: int = -1) -> li
 def await_writes(lab: Lab, contexts: Collection[str]) -> None:
     """Until both addresses of each of these clusters acknowledge a new row."""
     since, expected = time.time(), {*product(contexts, (LOCAL, POOL))}
-    wait_until(lambda: expected <= {row[:2] for row in read_rows(lab, contexts, 30) if row.began > since}, 240, 2)
+    wait_until(lambda: expected <= {row[:2] for row in read_rows(lab, contexts, 30) if row.began > since})
 
 
 def find_lost_rows(lab: Lab, rows: Sequence[Row]) -> set[str]:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import sys
-import time
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
@@ -25,6 +24,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     get_data_plane_permissions,
 )
 from helpers.playbooks import kubectl
+from helpers.waiting import wait_until
 from lab.build.packages import tools
 from lab.inventory import CHARTS
 from lab.settings import Lab, load
@@ -44,12 +44,9 @@ def await_authorizer(client: Client, namespace: str, account: str, request: dict
     groups = ["system:authenticated", "system:serviceaccounts", f"system:serviceaccounts:{namespace}"]
     spec = {"user": f"system:serviceaccount:{namespace}:{account}", "groups": groups, **request}
     review = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview", "spec": spec}
-    deadline = time.monotonic() + 300
-    while client.create("/apis/authorization.k8s.io/v1/subjectaccessreviews", review)["status"]["allowed"] != allowed:
-        assert time.monotonic() < deadline, (
-            f"{client.context}: {account} may {'not ' if allowed else 'still '}do {request}"
-        )
-        time.sleep(0.02)
+    path = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
+    what = f"{client.context}: {account} may {'' if allowed else 'not '}do {request}"
+    wait_until(lambda: client.create(path, review)["status"]["allowed"] == allowed, what)
 
 
 def list_control_plane_permissions() -> list[Permission]:

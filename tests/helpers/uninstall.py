@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Collection
 
-from helpers.load_balancers import wait_for
 from helpers.playbooks import kubectl
+from helpers.waiting import wait_for
 from lab.settings import Lab
 
 _LEFT_OUT = ("events", "events.events.k8s.io", "leases.coordination.k8s.io")
@@ -41,7 +40,5 @@ def list_before_site(lab: Lab) -> set[str]:
 
 def await_same_objects(lab: Lab, before: set[str], contexts: Collection[str] = ()) -> None:
     """Kubernetes deletes volumes and other dependents a little later."""
-    expected, deadline = {each for each in before if not contexts or each.split()[0] in contexts}, time.monotonic() + 90
-    while different := list_everything(lab, contexts) ^ expected:
-        assert time.monotonic() < deadline, sorted(different)
-        time.sleep(3)
+    expected = {each for each in before if not contexts or each.split()[0] in contexts}
+    wait_for(lambda: sorted(list_everything(lab, contexts) ^ expected), lambda different: not different, timeout=90)

@@ -27,9 +27,9 @@ from helpers.kubeblocks import (
     make_cluster,
     make_namespace,
 )
-from helpers.load_balancers import wait_until
 from helpers.objects import delete_namespace
 from helpers.playbooks import AuditLog, kubectl
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 NAMESPACE = "protected"
@@ -218,7 +218,7 @@ def delete_all(lab: Lab, client: Client) -> None:
 def await_policy(client: Client, *, on: bool, context: str = MARKED) -> None:
     """Wait until a dry run is denied or allowed. An API server needs a moment to apply a policy."""
     body = make_cluster("default", "probe", context)
-    wait_until(lambda: bool(get_denial(lambda: client.apply(object_path(body), body, dry_run=True))) is on, 300, 0.1)
+    wait_until(lambda: bool(get_denial(lambda: client.apply(object_path(body), body, dry_run=True))) is on)
 
 
 def get_denial(request: Callable[[], Any]) -> str:

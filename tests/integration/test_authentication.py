@@ -18,8 +18,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import MemberSample
-from helpers.local_etcd import FirstMember, IsolatedEtcd, LocalEtcd, SteadyEtcd, wait_until
+from helpers.local_etcd import FirstMember, IsolatedEtcd, LocalEtcd, SteadyEtcd
 from helpers.playbooks import call_module, kubectl
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 VERSIONS = ["etcd35", "etcd"]

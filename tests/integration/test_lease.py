@@ -14,9 +14,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils import _ru
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import read_command_line
-from helpers.load_balancers import wait_until
 from helpers.playbooks import BIN, AuditLog, call_module, kubectl, make_contexts, make_environment
 from helpers.processes import list_children
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 AT_ONCE = 8
@@ -80,7 +80,7 @@ def test_workers_end_with_a_killed_playbook(api_lab: Lab) -> None:
         workers = list_children(run.pid)
         assert workers
         run.kill()
-    wait_until(lambda: not any(any(read_command_line(worker)) for worker in workers), 10)
+    wait_until(lambda: not any(any(read_command_line(worker)) for worker in workers), timeout=10)
 
 
 def test_runs_that_begin_at_the_same_time(api_lab: Lab) -> None:

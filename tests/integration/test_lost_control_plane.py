@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from helpers.local_etcd import wait_until
 from helpers.objects import create_objects
 from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 NAMESPACE, ACCOUNT, LOST = "lost", "kubeblocks-operator", "uid-of-the-lost-one"

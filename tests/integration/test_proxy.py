@@ -19,9 +19,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cert
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import ClientConfig
-from helpers.load_balancers import wait_until
 from helpers.playbooks import kubectl, run_playbook, split_kubeconfig
 from helpers.preflight import get_findings, make_options
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 USER = "me:not-for-everybody"
@@ -35,7 +35,7 @@ def proxy(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     options = ["--hostname", "127.0.0.1", "--port", "0", "--port-file", str(port_file), "--basic-auth", USER]
     with subprocess.Popen([sys.executable, "-m", "proxy", *options, "--num-workers", "1"]) as running:
         try:
-            wait_until(lambda: port_file.exists() and port_file.read_text().strip() != "", 60)
+            wait_until(lambda: port_file.exists() and port_file.read_text().strip() != "")
             yield f"127.0.0.1:{port_file.read_text().strip()}"
         finally:
             running.terminate()

@@ -13,9 +13,9 @@ from typing import Any
 import pytest
 
 from helpers.kubeblocks import install_crds, make_client, make_cluster, make_namespace
-from helpers.load_balancers import wait_until
 from helpers.objects import create_objects
 from helpers.playbooks import call_module, make_contexts
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 NAMESPACE, SERVICE = "public", "etcd-etcd-0-client"

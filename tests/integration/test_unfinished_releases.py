@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from helpers.failover import run_helm
-from helpers.load_balancers import wait_until
 from helpers.objects import delete_namespace
 from helpers.playbooks import call_module, kubectl
+from helpers.waiting import wait_until
 from lab.build.packages import tools
 from lab.settings import Lab
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from helpers.waiting import wait_until
 from lab import system
 from lab.cluster import cgroups
 
@@ -43,8 +44,7 @@ def test_freeze_and_kill() -> None:
     (folder,) = cgroups.folders(f"{NAME}/system")
     script = f"echo $$ > {folder}/cgroup.procs; while :; do :; done"
     with subprocess.Popen(["sh", "-c", script], text=True) as process:
-        while cgroups.processes(NAME) != {process.pid}:
-            time.sleep(0.02)
+        wait_until(lambda: cgroups.processes(NAME) == {process.pid})
         assert (cgroups.is_frozen(NAME), is_counting(process)) == (False, True)
         cgroups.freeze(NAME)
         assert (cgroups.is_frozen(NAME), is_counting(process)) == (True, False)

@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 from resources import find_new_resources, list_all_resources, list_resources
 
+from helpers.waiting import wait_until
 from lab.build import unpacked
 from lab.build.images import archives
 from lab.cluster import machine
@@ -145,10 +146,7 @@ def _check_restart_of_killed_processes(run_lab: RunLab) -> None:
     node = load_lab().nodes[1]
     old_pid = get_pids()[node.name]["kube-apiserver"]
     os.kill(old_pid, signal.SIGKILL)
-    deadline = time.monotonic() + 300
-    while not (Api(node).ready() and get_pids()[node.name]["kube-apiserver"] not in (0, old_pid)):
-        assert time.monotonic() < deadline, "the API server was not restarted"
-        time.sleep(0.2)
+    wait_until(lambda: Api(node).ready() and get_pids()[node.name]["kube-apiserver"] not in (0, old_pid))
     os.kill(int((node.folder / "run" / "supervisord.pid").read_text()), signal.SIGKILL)
     assert "processes started" in start_lab(run_lab, "--profile", "api")
     assert run_lab("--name", NAME, "status").returncode == 0

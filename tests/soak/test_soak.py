@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -11,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from helpers.playbooks import kubectl, run_playbook
+from helpers.waiting import wait_for
 from lab import lifecycle
 from lab.settings import Lab
 
@@ -65,8 +65,5 @@ def test_thirty_databases_leave_no_volumes(lab: Lab) -> None:
             list(pool.map(lambda name: _create_database(lab, name), batch))
         assert len(_list_volumes(lab)) == 3 * 3 * len(batch)  # a folder, a volume and a claim for each member
         kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", *batch)
-        deadline = time.monotonic() + 180
-        while _list_volumes(lab) and time.monotonic() < deadline:
-            time.sleep(1)
-        assert _list_volumes(lab) == []
+        wait_for(lambda: _list_volumes(lab), lambda volumes: not volumes)
         _log(f"{start + len(batch)} databases created and deleted, no volumes left")

@@ -20,8 +20,9 @@ from helpers.failover import (
     run_with_short_window,
 )
 from helpers.labs import running
-from helpers.load_balancers import ETCD, inventory_with_pools, run_site, wait_for, wait_until
+from helpers.load_balancers import ETCD, inventory_with_pools, run_site
 from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.settings import Lab
 

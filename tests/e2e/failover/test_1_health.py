@@ -13,8 +13,9 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health import sample as _sample
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
-from helpers.load_balancers import DATA_PLANES, await_endpoints_info, list_zombies, wait_for, wait_until
+from helpers.load_balancers import DATA_PLANES, await_endpoints_info, list_zombies
 from helpers.playbooks import AuditLog, PlaybookResult, call_module, make_contexts
+from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.build.oci import REGISTRY
 from lab.build.store import Log

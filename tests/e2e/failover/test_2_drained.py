@@ -17,8 +17,9 @@ from helpers.failover import (
     retry_while_uncertain,
     run_with_short_window,
 )
-from helpers.load_balancers import ETCD, wait_for, wait_until
+from helpers.load_balancers import ETCD
 from helpers.playbooks import PlaybookResult, kubectl
+from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
 
 MARKED = "k8s-2"

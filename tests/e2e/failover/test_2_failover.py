@@ -46,7 +46,6 @@ from helpers.load_balancers import (
     PODS,
     await_endpoints_info,
     client_targets,
-    wait_until,
 )
 from helpers.playbooks import (
     BIN,
@@ -58,6 +57,7 @@ from helpers.playbooks import (
     make_environment,
 )
 from helpers.processes import kill_tree
+from helpers.waiting import wait_until
 from lab import faults
 from lab.cluster import machine
 from lab.settings import Lab
@@ -323,7 +323,7 @@ def kill_when_marked(lab: Lab, playbook: str, variables: dict[str, Any]) -> None
         with subprocess.Popen(
             command, env=make_environment(), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
         ) as process:
-            wait_until(lambda: have_marks(lab, DEAD) or process.poll() is not None, interval=0.1)
+            wait_until(lambda: have_marks(lab, DEAD) or process.poll() is not None, pause=0.1)
             kill_tree(process.pid)
         return have_marks(lab, DEAD)
 

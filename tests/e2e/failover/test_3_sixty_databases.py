@@ -17,8 +17,9 @@ from helpers.failover import (
     run_with_short_window,
 )
 from helpers.kubeblocks import make_namespace
-from helpers.load_balancers import DATA_PLANES, wait_for, wait_until
+from helpers.load_balancers import DATA_PLANES
 from helpers.playbooks import PlaybookResult, call_module, kubectl, make_contexts
+from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.settings import Lab
 

@@ -24,9 +24,9 @@ from helpers.load_balancers import (
     client_targets,
     is_in_pool,
     run_with_load_balancers,
-    wait_until,
 )
 from helpers.playbooks import PlaybookResult, call_module, kubectl, make_contexts, run_module, run_playbook
+from helpers.waiting import wait_until
 from lab import faults
 from lab.build.programs import program
 from lab.settings import Lab

@@ -26,7 +26,6 @@ from helpers.load_balancers import (
     await_endpoints_info,
     client_targets,
     get_pool,
-    wait_until,
 )
 from helpers.objects import create_objects
 from helpers.playbooks import (
@@ -38,6 +37,7 @@ from helpers.playbooks import (
     run_module,
     run_playbook,
 )
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 SCALE_CONTROLLER = ("scale", "deployment", "-n", METALLB, "metallb-controller")

@@ -8,9 +8,9 @@ from xml.etree import ElementTree
 
 import pytest
 
-from helpers.load_balancers import wait_until
 from helpers.mesh import check_connectivity, drop_packets, list_contexts
 from helpers.playbooks import PlaybookResult, kubectl, run_playbook
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 SOURCE, TARGET = "k8s-1", "k8s-2"

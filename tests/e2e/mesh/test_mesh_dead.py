@@ -16,10 +16,10 @@ from helpers.failover import (
     retry_while_uncertain,
     run_helm,
 )
-from helpers.load_balancers import wait_until
 from helpers.mesh import KUBE_SYSTEM, await_mesh_info, get_mesh_info, list_contexts, run_in_agent
 from helpers.mesh_requests import NAMESPACE, SERVICE, send_requests
 from helpers.playbooks import PlaybookResult, kubectl, run_playbook
+from helpers.waiting import wait_until
 from lab import faults
 from lab.settings import Lab
 

@@ -13,7 +13,6 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import certificates
 from ansible_collections.kubeblocks.multicluster.plugins.modules import mesh_certificates
 from helpers.failover import get_object
-from helpers.load_balancers import wait_until
 from helpers.mesh import (
     KUBE_SYSTEM,
     MESH_API,
@@ -28,6 +27,7 @@ from helpers.mesh import (
     run_in_agent,
 )
 from helpers.playbooks import PlaybookResult, kubectl
+from helpers.waiting import wait_until
 from lab import faults
 from lab.settings import Lab
 

@@ -23,7 +23,6 @@ from helpers.failover import (
     retry_while_uncertain,
     run_with_short_window,
 )
-from helpers.load_balancers import wait_for, wait_until
 from helpers.playbooks import AuditLog, call_module, get_control_plane_uid, make_contexts
 from helpers.postgresql import (
     DATABASE,
@@ -41,6 +40,7 @@ from helpers.postgresql import (
     run_in_postgresql,
     start_writers,
 )
+from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.settings import Lab
 

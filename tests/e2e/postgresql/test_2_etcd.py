@@ -11,7 +11,7 @@ import pytest
 
 from helpers.etcd_repairs import run, run_in_member
 from helpers.kubeblocks import make_cluster
-from helpers.load_balancers import ETCD, wait_for, wait_until
+from helpers.load_balancers import ETCD
 from helpers.objects import create_objects
 from helpers.postgresql import (
     LOCAL,
@@ -27,6 +27,7 @@ from helpers.postgresql import (
     run_in_postgresql,
     signal_member,
 )
+from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
 
 

@@ -19,7 +19,6 @@ from helpers.failover import inject_faults, retry_until_unmarked, run_with_short
 from helpers.killed_runs import kill_run
 from helpers.kubeblocks import make_cluster
 from helpers.labs import running
-from helpers.load_balancers import wait_for
 from helpers.playbooks import call_module, kubectl, make_contexts
 from helpers.postgresql import (
     MEMBERS,
@@ -39,6 +38,7 @@ from helpers.postgresql import (
     stop_writers,
 )
 from helpers.uninstall import await_same_objects, list_before_site
+from helpers.waiting import wait_for
 from lab import faults
 from lab.build.packages import tools
 from lab.build.programs import OLDER_ETCD_VERSION

@@ -9,9 +9,10 @@ import pytest
 from helpers.etcd_repairs import REPAIR, SITE, run, run_in_member
 from helpers.failover import get_object, get_phase, inject_faults, is_healthy
 from helpers.killed_runs import kill_run
-from helpers.load_balancers import DATA_PLANES, ETCD, PODS, wait_for
+from helpers.load_balancers import DATA_PLANES, ETCD, PODS
 from helpers.playbooks import kubectl
 from helpers.postgresql import await_leader, call_for, read_status
+from helpers.waiting import wait_for
 from lab import faults
 from lab.settings import Lab
 

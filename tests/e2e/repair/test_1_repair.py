@@ -17,9 +17,10 @@ from helpers.failover import (
     retry_while_uncertain,
     run_with_short_window,
 )
-from helpers.load_balancers import ETCD, wait_for, wait_until
+from helpers.load_balancers import ETCD
 from helpers.playbooks import call_module, kubectl, make_contexts
 from helpers.postgresql import read_status
+from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.settings import Lab
 

@@ -18,8 +18,9 @@ from helpers.failover import (
     retry_until_unmarked,
     run_with_short_window,
 )
-from helpers.load_balancers import ETCD, wait_for, wait_until
+from helpers.load_balancers import ETCD
 from helpers.playbooks import kubectl
+from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.settings import Lab
 

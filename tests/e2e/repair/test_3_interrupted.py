@@ -24,6 +24,7 @@ from helpers.interrupted_runs import (
     run_with_command,
 )
 from helpers.playbooks import PlaybookResult
+from helpers.waiting import poll
 
 LAB, SITE = testbed.LAB, testbed.SITE
 pytestmark = pytest.mark.longer
@@ -105,7 +106,7 @@ def run_with_fault(inventory: Path, playbook: str, words: Sequence[str], record:
     command = ("lab", "--name", LAB.name, *words)
     with ThreadPoolExecutor(1) as pool:
         running = pool.submit(run_with_command, LAB, inventory, playbook, *command, record=record, **variables)
-        testbed.wait_until(lambda: record.exists() or running.done(), 300)
+        poll(lambda: record.exists() or running.done(), timeout=300)
         wait([running], FAULT_SECONDS)
         testbed.heal(words[1])
         result = running.result()
@@ -148,9 +149,7 @@ def test_killed_restore(inventory: Path) -> None:
     outcome = run_until_complete(LAB, inventory, "restore", restore_give_up=list(LOST.values()))
     check(outcome, *RESTORE_CHANGES)
     testbed.heal()
-    testbed.wait_until(
-        lambda: "repair_marked" in testbed.run_playbook("failback", inventory, failover_window=SHORT).errors, 300
-    )
+    poll(lambda: "repair_marked" in testbed.run_playbook("failback", inventory, failover_window=SHORT).errors)
     check(run_until_complete(LAB, inventory, "repair", repair_marked=list(LOST)), *REPAIR_CHANGES[1:3])
     assert testbed.run_failback(inventory, SHORT).code == 0
 

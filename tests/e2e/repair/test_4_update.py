@@ -11,8 +11,8 @@ import pytest
 from helpers.etcd_repairs import MESH, SITE, run
 from helpers.failover import is_healthy
 from helpers.interrupted_runs import run_until_complete
-from helpers.load_balancers import wait_for, wait_until
 from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.waiting import wait_for, wait_until
 from lab.build.programs import ETCD_VERSION, OLDER_ETCD_VERSION
 from lab.settings import Lab
 

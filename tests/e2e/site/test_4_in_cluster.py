@@ -10,8 +10,9 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.probe_pod import ProbePod, _make_job
-from helpers.load_balancers import DATA_PLANES, list_zombies, wait_for, wait_until
+from helpers.load_balancers import DATA_PLANES, list_zombies
 from helpers.playbooks import AuditLog, call_module, kubectl, make_contexts, make_preflight_options, run_playbook
+from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.build.oci import REGISTRY
 from lab.settings import Lab

@@ -11,8 +11,9 @@ from typing import Any
 import pytest
 
 from helpers.etcd_clients import exec_etcdctl, get_services
-from helpers.load_balancers import DATA_PLANES, PODS, await_endpoints_info, wait_until
+from helpers.load_balancers import DATA_PLANES, PODS, await_endpoints_info
 from helpers.playbooks import kubectl, run_playbook
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 SITE = "playbooks/site.yml"

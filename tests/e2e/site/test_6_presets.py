@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import itertools
 import json
-import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -18,6 +17,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.modules import etcd_cluster as _cluster
 from helpers.etcd_clients import get_services
 from helpers.playbooks import AuditLog, kubectl, run_playbook
+from helpers.waiting import wait_for
 from lab.settings import Lab
 
 PREFIX = "service.beta.kubernetes.io"
@@ -83,11 +83,8 @@ def services(pods_lab: Lab) -> Iterator[dict[str, dict[str, Any]]]:
         options = {"peer_clouds": list(clouds), "peer_scope": scope, "peer_annotations": annotations}
         create_cluster(pods_lab, name=make_name(clouds, scope), accept=["exposure.plain_internet"], **options)
     expected = {f"{make_name(clouds, scope)}-etcd-0" for clouds, scope in CASES}
-    deadline = time.monotonic() + 600
-    while not expected <= set(existing := get_services(pods_lab, "k8s-1")) and time.monotonic() < deadline:
-        time.sleep(1)
-    assert expected <= set(existing), expected - set(existing)
-    yield existing
+    wait_for(lambda: expected - set(get_services(pods_lab, "k8s-1")), lambda missing: not missing)
+    yield get_services(pods_lab, "k8s-1")
     clusters = [make_name(*case) for case in CASES]
     kubectl(pods_lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "--wait=false", *clusters)
 

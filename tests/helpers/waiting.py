@@ -1,0 +1,50 @@
+"""The one way in which tests wait."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import TypeVar
+
+T = TypeVar("T")
+TIMEOUT = 240.0  # seconds; enough for a busy machine, and less than the time limit of a test
+_SHORTEST_PAUSE, _LONGEST_PAUSE = 0.02, 1.0
+
+
+def poll(
+    read: Callable[[], T], condition: Callable[[T], object] = bool, *, timeout: float = TIMEOUT, pause: float = 0
+) -> T:
+    """The first value that meets the condition, or the last one after ``timeout`` seconds.
+
+    ``pause``: seconds between two reads, to catch a short moment. By default it grows with the time that has passed and
+    that a read takes, so that waiting leaves the processors to the programs that are awaited.
+    """
+    began = time.monotonic()
+    while True:
+        asked = time.monotonic()
+        value = read()
+        now = time.monotonic()
+        if condition(value) or now - began >= timeout:
+            return value
+        time.sleep(pause or min(_LONGEST_PAUSE, max(_SHORTEST_PAUSE, (now - began) / 10, 2 * (now - asked))))
+
+
+def wait_for(
+    read: Callable[[], T], condition: Callable[[T], object] = bool, *, timeout: float = TIMEOUT, pause: float = 0
+) -> T:
+    """Like ``poll``, but fails with the last value if it does not meet the condition."""
+
+    def read_and_check() -> tuple[T, object]:
+        value = read()
+        return value, condition(value)
+
+    value, is_met = poll(read_and_check, lambda pair: pair[1], timeout=timeout, pause=pause)
+    assert is_met, f"after {timeout:g} s it is still {value}"
+    return value
+
+
+def wait_until(condition: Callable[[], object], what: str = "", *, timeout: float = TIMEOUT, pause: float = 0) -> float:
+    """Fails unless the condition is met in time. Returns the seconds that it took."""
+    began = time.monotonic()
+    assert poll(condition, timeout=timeout, pause=pause), f"not within {timeout:g} s: {what or 'the condition'}"
+    return time.monotonic() - began
