@@ -1,6 +1,7 @@
-"""Each condition in the rules is removed or changed in turn, and the named test must fail.
+"""Conditions of the most dangerous rules are removed or changed in turn, and the named test must fail.
 
-The changes are in the folder mutations. They quote the source, so adapt them when you change it.
+The changes are in the folder mutations. They quote the source, so a renamed variable breaks them. That price is only
+paid for rules that delete data (objects, volumes, data of members, backups) or choose a leader, primary or survivor.
 """
 
 from __future__ import annotations

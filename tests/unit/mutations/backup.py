@@ -1,4 +1,4 @@
-"""Mutations of backups: see tests/unit/test_mutations.py."""
+"""Mutations of which backups are deleted: see tests/unit/test_mutations.py."""
 
 from __future__ import annotations
 
@@ -41,18 +41,5 @@ MUTATIONS: Mutations = {
         ("highest.revision > latest.revision", "False", "created again"),
         ("return usable[first:]", "return usable", "restored into a new database"),
         ("if other:", "if False:", "two environments"),
-    ],
-    ("_etcd/rules/backup_source.py", "_etcd/rules/test_backup_source.py", "test_source"): [
-        ("len(clusters) > 1", "len(clusters) > 2", "two etcds"),
-        ("for status in healthy})", "for status in statuses.values()})", "a former member without a quorum"),
-        ("healthy[name].is_leader, name)", "name)", "a follower"),
-        ("healthy[name].is_leader, name)", "healthy[name].is_leader)", "a follower"),
-        ("not is_listed(name), ", "", "one that only it lists"),
-        ("} | dict(problems)", "}", "no quorum"),
-    ],
-    ("_etcd/rules/backup_source.py", "_etcd/rules/test_backup_source.py", "test_space"): [
-        (">= needed", "> needed", "enough"),
-        ('copies * sizes["database"] + _RESERVE', 'copies * sizes["database"]', "one MiB too little"),
-        ('copies * sizes["database"]', 'sizes["database"]', "enough for one copy but not for two"),
     ],
 }

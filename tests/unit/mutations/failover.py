@@ -1,92 +1,10 @@
-"""Mutations of failover: see tests/unit/test_mutations.py."""
+"""Mutations of which orphans are deleted: see tests/unit/test_mutations.py."""
 
 from __future__ import annotations
 
 from helpers.mutations import Mutations
 
 MUTATIONS: Mutations = {
-    ("_failover/rules/rollout.py", "_kubeblocks/rules/test_operator.py", "test_progress"): [
-        ("!= list(marked)]", "== ['never']]", "not configured"),
-        ("    if not deployments:\n        missing.append", "    if False:\n        missing.append", "no Deployments"),
-        ('status.get("observedGeneration") == ', "True or ", "not observed"),
-        ('== status.get("replicas", 0) == replicas', "== replicas", "an old Pod exists"),
-        ('and status.get("updatedReplicas", 0) == ', "and ", "not updated"),
-        ('and status.get("readyReplicas", 0) == replicas', "", "not ready"),
-        ("if leaderless:", "if False:", "no leader"),
-        (
-            'if get_arguments({"spec": {"template": pod}}, names) == get_arguments(deployment)\n        and',
-            "if",
-            "an old Pod is the leader",
-        ),
-        ("== _get_name(deployment)]", "]", "data protection has no leader"),
-        ("and not reconcile_counts.get(name)]", "and False]", "idle controllers"),
-        ("not reconcile_counts.get(name)]", "name not in reconcile_counts]", "one idle controller"),
-    ],
-    ("_failover/rules/rollout.py", "_kubeblocks/rules/test_operator.py", "test_terminating_pod_is_no_leader"): [
-        ('and not pod["metadata"].get("deletionTimestamp")', "", None),
-    ],
-    ("_failover/rules/rollout.py", "_kubeblocks/rules/test_operator.py", "test_progress_without_metrics"): [
-        ("elif reconcile_counts is not None:", "else:", None),
-        ("frozenset(reached), reconcile_counts is not None,", "frozenset(reached), True,", None),
-        (' if rollout["databases"] else None', "", None),
-    ],
-    ("_failover/rules/stand_in_services.py", "_kubeblocks/rules/test_marks.py", "test_clusters_that_need_stand_ins"): [
-        ('service.get("serviceType") == "LoadBalancer"', "True", "ClusterIP"),
-        (" and is_unique(service)", "", "mirrored"),
-        ('if each["name"] == component]', "]", "of another component"),
-    ],
-    ("_failover/rules/stand_in_services.py", "_kubeblocks/rules/test_marks.py", "test_context_of_stand_ins"): [
-        ("if context not in marked), ", "), ", ("k8s-1",)),
-    ],
-    ("_failover/rules/stand_in_services.py", "_kubeblocks/rules/test_marks.py", "test_stand_in_service"): [
-        ('if entry["port"] == port]', "]", None),
-        ('"loadBalancerClass": ABSENT_CLASS,', "", None),
-        ("make_valid_name(context)", "make_valid_name(pod)", None),
-    ],
-    ("_failover/rules/stand_in_services.py", "_kubeblocks/rules/test_marks.py", "test_superfluous_stand_ins"): [
-        ("not in kept]", "in kept]", None),
-    ],
-    ("_failover/rules/admission_policy.py", "_failover/rules/test_admission_policy.py", "test_lists_of_names"): [
-        ("sorted({name for name in names if name})", "sorted({*names})", "empty names"),
-        ("sorted({name for name in names if name})", "[*filter(None, names)]", "unsorted"),
-        ("sorted({name for name in names if name})", "sorted(filter(None, names))", "duplicates"),
-        ('"former": former}', '"former": ()}', "one"),
-    ],
-    (
-        "_failover/rules/admission_policy.py",
-        "_failover/rules/test_admission_policy.py",
-        "test_unicode_is_not_escaped",
-    ): [
-        (", ensure_ascii=False", "", None),
-    ],
-    (
-        "_failover/rules/admission_policy.py",
-        "_failover/rules/test_admission_policy.py",
-        "test_long_lists_consist_of_several_variables",
-    ): [
-        ("_MAX_NAMES = 500", "_MAX_NAMES = 5000", None),
-        ("start : start + _MAX_NAMES", "start : start + _MAX_NAMES - 1", None),
-        ("[*lists, {", "[{", None),
-    ],
-    ("_failover/rules/admission_policy.py", "_failover/rules/test_admission_policy.py", "test_matched_resources"): [
-        ("[CREATE, UPDATE, DELETE]", "[CREATE, UPDATE]", None),
-        ("[opsrequests], operations: [CREATE]", "[opsrequests], operations: [CREATE, UPDATE]", None),
-    ],
-    ("_failover/rules/admission_policy.py", "_failover/rules/test_admission_policy.py", "test_policy_and_binding"): [
-        ("failurePolicy: Fail", "failurePolicy: Ignore", None),
-        ("[Deny]", "[Warn]", None),
-    ],
-    (
-        "_failover/rules/admission_policy.py",
-        "_failover/rules/test_admission_policy.py",
-        "test_messages_have_action_reason_and_remedy",
-    ): [
-        ("would keep the old version. Run failback first", "would keep the old version", 11),
-        ('stop" + variables.while_marked', 'stop"', 12),
-    ],
-    ("_failover/admission_policy.py", "_failover/rules/test_admission_policy.py", "test_is_supported"): [
-        ("} <= served_kinds", "} & served_kinds != set()", "no binding"),
-    ],
     ("_failover/rules/orphans.py", "_failover/rules/test_orphans.py", "test_orphans"): [
         ('PLACEMENT_ANNOTATION, "").split(",")', 'PLACEMENT_ANNOTATION, "")', "created for another context"),
         (
@@ -140,10 +58,6 @@ MUTATIONS: Mutations = {
     ("_failover/rules/orphans.py", "_failover/rules/test_orphans.py", "test_members_of_all_small_databases"): [
         ("ordinal < database.replicas", "ordinal < len(cluster.placement)", None),
         ("if context not in cluster.placement:", "if context not in cluster.placement[:1]:", None),
-    ],
-    ("_failover/rules/orphans.py", "_failover/rules/test_orphans.py", "test_order_and_names_of_orphans"): [
-        ("(order.index(orphan.kind), orphan.key)", "orphan.key", None),
-        ("(order.index(orphan.kind), orphan.key)", "order.index(orphan.kind)", None),
     ],
     ("_failover/orphans.py", "_failover/rules/test_orphans.py", "test_components_of_a_cluster"): [
         (

@@ -1,4 +1,4 @@
-"""Mutations of repair and switchover: see tests/unit/test_mutations.py."""
+"""Mutations of what repair deletes, and whom switchover chooses: see tests/unit/test_mutations.py."""
 
 from __future__ import annotations
 
@@ -20,14 +20,6 @@ MUTATIONS: Mutations = {
         ("healthy < quorum(len(facts.voters))", "False", None),
         ("member.is_healthy and broken", "broken", None),
         ("member.is_healthy and broken", "False", None),
-    ],
-    ("_kubeblocks/rules/database.py", "_kubeblocks/rules/test_database.py", "test_unique_services"): [
-        ('bool(service.get("podService")) and ', "", "not for each Pod"),
-        ("== UNIQUE", "!= 'x'", "in all contexts"),
-    ],
-    ("_kubeblocks/rules/missing_objects.py", "_kubeblocks/rules/test_missing_objects.py", "test_services_of_members"): [
-        ("has_unique_services and ", "", False),
-        (" and _is_of_member(body)", "", True),
     ],
     (_STATE, "_etcd/repair/rules/test_state.py", "test_safe_changes"): [
         ("if member.is_healthy and not member.is_damaged", "if member.is_healthy", None),
@@ -78,13 +70,6 @@ MUTATIONS: Mutations = {
     (_STEPS, "_etcd/repair/rules/test_state.py", "test_copies_are_left_alone"): [
         ("not in (UNAVAILABLE, COPIED)", "not in (UNAVAILABLE,)", None),
     ],
-    (_STEPS, "_etcd/repair/rules/test_state.py", "test_alarm_is_cleared_last"): [
-        ("if facts.is_corrupt and ", "if ", None),
-        ("and not facts.is_undecided ", "", None),
-        ("and all(describe_member(facts, each) == FINE for each in members)", "", None),
-        ("if member.obstacle != MARKED]", "if not member.obstacle]", None),
-        ("if member.obstacle != MARKED]", "]", None),
-    ],
     (_DISK, "_etcd/repair/rules/test_disk.py", "test_unknown_disks"): [
         ('"end" not in lines or ', "", "cut off"),
         ('lines.get("wal-dir") or ', "", "the log is elsewhere"),
@@ -107,12 +92,5 @@ MUTATIONS: Mutations = {
         ("if candidate.problem:", "if False:", "all others are behind"),
         ("if not candidate.is_voter:", "if False:", "a learner is requested"),
         ('"" if candidate.is_ready else "it has not caught up"', '""', "all others are behind"),
-    ],
-    ("_etcd/rules/space.py", "_etcd/rules/test_space.py", "test_leader_is_last"): [
-        (", key=lambda name: statuses[name].is_leader", "", None),
-    ],
-    ("_kubeblocks/rules/marks.py", "_kubeblocks/rules/test_marks.py", "test_new_cluster_in_place_of_a_marked_one"): [
-        ("bool(marked_uid) and ", "", None),
-        (' and (recorded or {}).get("uid") != marked_uid', "", None),
     ],
 }

@@ -98,7 +98,7 @@ def test_cilium_with_other_helm_values() -> None:
 
 
 @pytest.mark.parametrize(
-    "case",
+    ("installed", "configured", "is_problem"),
     [
         ("1.19.6", "1.19.6", False),
         ("1.19.2", "1.19.6", False),
@@ -109,14 +109,13 @@ def test_cilium_with_other_helm_values() -> None:
         ("1.18.4", "1.18.12", False),
     ],
 )
-def test_version_steps(case: tuple[str, str, bool]) -> None:
-    installed, configured, is_problem = case
+def test_version_steps(installed: str, configured: str, is_problem: bool) -> None:
     findings = find(replace(CONFIG, version=configured), cilium={**CILIUM, "version": installed})
     assert findings == (["mesh.version_step"] if is_problem else [])
 
 
 @pytest.mark.parametrize(
-    "case",
+    ("kernel", "is_problem"),
     [
         ("5.10.0", False),
         ("5.9.16", True),
@@ -125,8 +124,7 @@ def test_version_steps(case: tuple[str, str, bool]) -> None:
         ("6.1", False),
     ],
 )
-def test_kernels(case: tuple[str, bool]) -> None:
-    kernel, is_problem = case
+def test_kernels(kernel: str, is_problem: bool) -> None:
     assert find(kernels=[kernel]) == (["mesh.kernel"] if is_problem else [])
 
 

@@ -101,12 +101,11 @@ def test_one_minor_version_apart_is_a_warning() -> None:
 
 
 @pytest.mark.parametrize(
-    "case",
+    ("version", "replaces_kube_proxy", "is_problem"),
     [("1.18.12", True, True), ("1.18.12", False, False), ("1.19.6", True, False), ("1.17.18", True, True)],
 )
-def test_shared_node_port(case: tuple[str, bool, bool]) -> None:
+def test_shared_node_port(version: str, replaces_kube_proxy: bool, is_problem: bool) -> None:
     """A problem before 1.19 if one of the clusters replaces kube-proxy."""
-    version, replaces_kube_proxy, is_problem = case
     changed = {"version": version, **(KUBE_PROXY_REPLACEMENT if replaces_kube_proxy else {})}
     expected = [("mesh.node_port", "k8s-2", FAIL)] if is_problem else []
     assert find(replace(A, version=version), replace(B, **changed)) == expected

@@ -57,7 +57,7 @@ def test_only_its_own_service_network_matters() -> None:
 
 
 @pytest.mark.parametrize(
-    "case",
+    ("nodes", "networks", "mask_size", "fits"),
     [
         (256, ("10.1.0.0/16",), 24, True),
         (257, ("10.1.0.0/16",), 24, False),
@@ -66,8 +66,7 @@ def test_only_its_own_service_network_matters() -> None:
         (5, ("10.1.0.0/16",), 18, False),
     ],
 )
-def test_capacity_for_nodes(case: tuple[int, tuple[str, ...], int, bool]) -> None:
-    nodes, networks, mask_size, fits = case
+def test_capacity_for_nodes(nodes: int, networks: tuple[str, ...], mask_size: int, fits: bool) -> None:
     config = replace(A, pod_cidrs=networks, mask_size=mask_size)
     findings = check_nodes([config], change_cluster("k8s-1", nodes=nodes))
     assert [finding.id for finding in findings] == ([] if fits else ["mesh.capacity"])

@@ -234,9 +234,8 @@ CONNECTION_PROBLEMS: list[tuple[float | None, bool, str, str]] = [
 ]
 
 
-@pytest.mark.parametrize("case", CONNECTION_PROBLEMS)
-def test_reasons_of_failed_connections(case: tuple[float | None, bool, str, str]) -> None:
-    age, responds, status, expected = case
+@pytest.mark.parametrize(("age", "responds", "status", "expected"), CONNECTION_PROBLEMS)
+def test_reasons_of_failed_connections(age: float | None, responds: bool, status: str, expected: str) -> None:
     clusters = make_healthy_mesh()
     get_kvstoremesh_state(clusters["k8s-1"]).update(connected=False, status=status)
     get_agent(clusters["k8s-1"])["probes"][NODE] = age
@@ -324,7 +323,7 @@ FAILED = {"lastProbed": LATE, "status": "Connection timed out"}
 
 
 @pytest.mark.parametrize(
-    "case",
+    ("host", "endpoint", "age"),
     [
         ({"icmp": GOOD, "http": GOOD}, {"icmp": GOOD, "http": GOOD}, 10.0),
         ({"icmp": GOOD, "http": GOOD}, {"icmp": {**GOOD, "lastProbed": EARLY}}, 60.0),
@@ -337,10 +336,7 @@ FAILED = {"lastProbed": LATE, "status": "Connection timed out"}
         ({"icmp": GOOD}, {"icmp": {**GOOD, "lastProbed": "2026-01-01T11:40:00Z"}}, math.inf),
     ],
 )
-def test_probe_ages(
-    case: tuple[dict[str, Any], dict[str, Any], float | None],
-) -> None:
-    host, endpoint, age = case
+def test_probe_ages(host: dict[str, Any], endpoint: dict[str, Any], age: float | None) -> None:
     node = {
         "name": "two/b",
         "host": {"primary-address": {"ip": "192.0.2.2", **host}},

@@ -69,10 +69,9 @@ def count_survivors(replicas: int, domain_ids: list[int]) -> list[int]:
     return [sum(1 for domain in members if domain != lost) for lost in set(domain_ids)]
 
 
-@pytest.mark.parametrize("case", TABLE, ids=lambda case: f"{case[0]} over {case[1]}")
-def test_placement_table(case: tuple[int, int]) -> None:
-    replicas, contexts = case
-    spread, spare = TABLE[case]
+@pytest.mark.parametrize(("replicas", "contexts"), TABLE)
+def test_placement_table(replicas: int, contexts: int) -> None:
+    spread, spare = TABLE[replicas, contexts]
     placement = make_names(contexts)
     assert tuple(count_voters_by_domain(replicas, placement, {})[name] for name in placement) == spread
     assert survives_any_domain_loss(replicas, placement, {}) is (spare is not None)

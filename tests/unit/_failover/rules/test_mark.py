@@ -392,9 +392,9 @@ def test_message_of_a_lost_quorum() -> None:
     )
 
 
-@pytest.mark.parametrize("case", [(LOST, QUORUM_LOST), (NO_SPARE, NO_SPARE_RISK)])
-def test_one_refusal_per_database(case: tuple[str, str]) -> None:
-    databases = make_databases(case[0], C, A, B, **PENDING)
+@pytest.mark.parametrize(("verdict", "risk"), [(LOST, QUORUM_LOST), (NO_SPARE, NO_SPARE_RISK)])
+def test_one_refusal_per_database(verdict: str, risk: str) -> None:
+    databases = make_databases(verdict, C, A, B, **PENDING)
     findings = get_refusals((C, B), operator_contexts=PLANES, verdicts={C: DEAD}, databases=databases)
-    assert summarize(findings) == [(case[1], B), TOO_MANY]
-    assert findings[0].message == f"database etcd/one, with members in k8s-2 and k8s-3: it is {case[0]}"
+    assert summarize(findings) == [(risk, B), TOO_MANY]
+    assert findings[0].message == f"database etcd/one, with members in k8s-2 and k8s-3: it is {verdict}"

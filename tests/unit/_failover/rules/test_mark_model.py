@@ -238,13 +238,13 @@ def list_views(planes: Sequence[Plane]) -> tuple[bool, ...]:
     return (False, True) if is_uncertain or len(planes) < 5 else (False,)
 
 
-@pytest.mark.parametrize("case", [(size, purpose) for size in range(1, 6) for purpose in ("failure", "maintenance")])
-def test_data_planes(case: tuple[int, str]) -> None:
+@pytest.mark.parametrize("purpose", ["failure", "maintenance"])
+@pytest.mark.parametrize("size", range(1, 6))
+def test_data_planes(size: int, purpose: str) -> None:
     """D3.4, D3.5, D3.8 and D3.10 for up to 5 data planes, with every verdict, state and set of accepted risks.
 
     With 5 data planes, only one of the uncertain verdicts is used. Smaller cases show that all have the same effect.
     """
-    size, purpose = case
     verdicts = [verdict for verdict in RISKS_BY_VERDICT if size < 5 or verdict not in (None, "OBSERVER_ISOLATED")]
     kinds = itertools.product(verdicts, (UNMARKED, NEW, MARKED, REPEATED))
     for planes in itertools.combinations_with_replacement(kinds, size):

@@ -134,9 +134,8 @@ def test_verdicts_without_members() -> None:
 
 
 # Number of clusters, how many of them respond to this host, whether it is isolated.
-@pytest.mark.parametrize("case", [(3, 2, False), (3, 1, True), (4, 3, False), (4, 2, True)])
-def test_isolated_host(case: tuple[int, int, bool]) -> None:
-    count, reached, isolated = case
+@pytest.mark.parametrize(("count", "reached", "isolated"), [(3, 2, False), (3, 1, True), (4, 3, False), (4, 2, True)])
+def test_isolated_host(count: int, reached: int, isolated: bool) -> None:
     names = ALL[:count]
     view: dict[str, Reachability] = {
         name: {"api": position < reached, "data": None} for position, name in enumerate(names)
