@@ -55,6 +55,31 @@ def _parser() -> argparse.ArgumentParser:
     )
 
     command = commands.add_parser("up", help="start the clusters; safe to repeat")
+    _add_cluster_options(command)
+    _add_build_options(command)
+    command.set_defaults(run=_up)
+
+    command = commands.add_parser("down", help="stop the clusters and delete all their data")
+    command.set_defaults(run=lambda options, log: lifecycle.down(options.name, log) and 0)
+
+    command = commands.add_parser("status", help="show clusters, nodes, processes and active faults")
+    command.add_argument("--json", action="store_true", help="print JSON")
+    command.set_defaults(run=lambda options, _log: status.print_status(_lab(options), as_json=options.json))
+
+    command = commands.add_parser("fail", help="break one cluster, or disconnect the Ansible host")
+    _add_fault_options(command)
+    command.set_defaults(run=_fail)
+
+    command = commands.add_parser("heal", help="remove the faults of one context, or all faults")
+    command.add_argument("context", nargs="?", help="a context or observer (default: all)")
+    command.set_defaults(run=_heal)
+
+    command = commands.add_parser("env", help='print environment variables for this lab: eval "$(lab env)"')
+    command.set_defaults(run=_environment)
+    return parser
+
+
+def _add_cluster_options(command: argparse.ArgumentParser) -> None:
     command.add_argument("--data-planes", type=int, default=3, metavar="N", help="number of data planes (default: 3)")
     command.add_argument(
         "--profile",
@@ -74,17 +99,9 @@ def _parser() -> argparse.ArgumentParser:
     command.add_argument(
         "--shared-identity", action="store_true", help="use the same machine ID, boot ID and zone for all nodes"
     )
-    _add_build_options(command)
-    command.set_defaults(run=_up)
 
-    command = commands.add_parser("down", help="stop the clusters and delete all their data")
-    command.set_defaults(run=lambda options, log: lifecycle.down(options.name, log) and 0)
 
-    command = commands.add_parser("status", help="show clusters, nodes, processes and active faults")
-    command.add_argument("--json", action="store_true", help="print JSON")
-    command.set_defaults(run=lambda options, _log: status.print_status(_lab(options), as_json=options.json))
-
-    command = commands.add_parser("fail", help="break one cluster, or disconnect the Ansible host")
+def _add_fault_options(command: argparse.ArgumentParser) -> None:
     command.add_argument(
         "context", help="a context of the lab, or observer: disconnect the Ansible host from all clusters"
     )
@@ -95,15 +112,6 @@ def _parser() -> argparse.ArgumentParser:
         default="",
         help="for asymmetric: the direction in which packets still pass",
     )
-    command.set_defaults(run=_fail)
-
-    command = commands.add_parser("heal", help="remove the faults of one context, or all faults")
-    command.add_argument("context", nargs="?", help="a context or observer (default: all)")
-    command.set_defaults(run=_heal)
-
-    command = commands.add_parser("env", help='print environment variables for this lab: eval "$(lab env)"')
-    command.set_defaults(run=_environment)
-    return parser
 
 
 def _add_build_options(command: argparse.ArgumentParser) -> None:

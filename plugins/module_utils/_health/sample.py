@@ -120,20 +120,13 @@ class HealthSampler:
         if inside_view:
             views[control] = {context: {"api": seen, "data": None} for context, seen in inside_view.items()}
         # Members that responded in time count, even if others did not.
-        member_views = {
-            context: list(context_views["views"])
-            for context, context_views in answered.items()
-            if context_views.get("views")
-        }
-        members: dict[str, dict[str, Any]] = {database.key: {} for database in databases.supported}
-        for context, context_views in member_views.items():
-            views[context] = _merge_views([get_context_views(view, database) for database, _pod, view in context_views])
-            for database, pod, view in context_views:
-                members.setdefault(database.key, {})[pod] = view
+        results = {context: list(answer["views"]) for context, answer in answered.items() if answer.get("views")}
+        for context, of_context in results.items():
+            views[context] = _merge_views([get_context_views(view, database) for database, _pod, view in of_context])
         return {
             "at": at,
             "views": views,
-            "members": members,
+            "members": _group_by_database(databases, results),
             "databases": databases,
             "has_control_plane_view": bool(inside_view),
             "marked": answered.get(control, {}).get("marked", []),
@@ -222,6 +215,17 @@ def _explain_error(problem: Exception, answer: Mapping[str, Any] | None) -> str:
             f"its API server responds, but only {len(answer['views'])} of {answer['queried']} members responded in time"
         )
     return f"its API server responds, but its members do not: {reason}"
+
+
+def _group_by_database(
+    databases: Databases, results: Mapping[str, Sequence[MemberResult]]
+) -> dict[str, dict[str, MemberView]]:
+    """Database → member → its view, also for databases of which no member responded. ``results``: by context."""
+    members: dict[str, dict[str, MemberView]] = {database.key: {} for database in databases.supported}
+    for of_context in results.values():
+        for database, pod, view in of_context:
+            members.setdefault(database.key, {})[pod] = view
+    return members
 
 
 def _merge_views(views: Sequence[Mapping[str, Reachability]]) -> dict[str, Reachability]:

@@ -295,46 +295,12 @@ class Client:
         headers = self._headers() | {"Accept": accept, "Content-Type": content_type}
         encoded = None if body is None else json.dumps(body).encode()
         self.requests += 1
-        deadline, is_first_read = time.monotonic() + self.config.timeout, method == "GET"
-        timeout = urllib3.Timeout(connect=min(5.0, self.config.timeout), read=self.config.timeout)
         try:
-            while True:
-                began = time.time()
-                response = run_limited(
-                    lambda: read_response(
-                        self._get_connections().request(
-                            method,
-                            url,
-                            body=encoded,
-                            headers=headers,
-                            timeout=timeout,
-                            retries=False,
-                            preload_content=False,
-                        )
-                    ),
-                    self.config.timeout + _LONGEST_RESPONSE,
-                )
-                retry_after = response.headers.get("Retry-After", "")
-                pause = get_retry_pause(response.status, retry_after, is_first_read=is_first_read)
-                if pause is None or time.monotonic() + pause > deadline:
-                    break
-                is_first_read = False
-                time.sleep(pause)
+            response = self._send_with_retries(method, url, headers, encoded)
         except ResponseLimitError as problem:
             raise ApiError(self.context, verb, describe_path(path), f"{self.server}: {problem}") from problem
         except (urllib3.exceptions.HTTPError, ssl.SSLError, OSError) as problem:
-            reason = _find_innermost_reason(problem)
-            certificate_hint = suggest_certificate_fix(reason)
-            state = "has a certificate that is not accepted" if certificate_hint else "does not respond"
-            raise ApiError(
-                self.context,
-                verb,
-                describe_path(path),
-                f"{self.server} {state}: {reason}",
-                hint=certificate_hint
-                or "Check that the cluster is running and that this address is reachable from here.",
-            ) from problem
-        self._measure_clock_offset(response.headers.get("Date"), began)
+            raise self._make_connection_error(verb, path, problem) from problem
         if response.status >= 400 and not (response.status == 404 and missing_ok):
             reason = read_error_message(response.data, response.reason)
             error = CredentialError if lacks_credential(response.status, reason) else ApiError
@@ -347,6 +313,35 @@ class Client:
                 hint=suggest_fix(response.status, verb, describe_resource(path), reason),
             )
         return response
+
+    def _send_with_retries(self, method: str, url: str, headers: dict[str, str], body: bytes | None) -> Response:
+        """The first response that is not worth another try, or the last one within the timeout."""
+        deadline, is_first_read = time.monotonic() + self.config.timeout, method == "GET"
+        timeout = urllib3.Timeout(connect=min(5.0, self.config.timeout), read=self.config.timeout)
+
+        def send() -> Response:
+            stream = self._get_connections().request(
+                method, url, body=body, headers=headers, timeout=timeout, retries=False, preload_content=False
+            )
+            return read_response(stream)
+
+        while True:
+            began = time.time()
+            response = run_limited(send, self.config.timeout + _LONGEST_RESPONSE)
+            retry_after = response.headers.get("Retry-After", "")
+            pause = get_retry_pause(response.status, retry_after, is_first_read=is_first_read)
+            if pause is None or time.monotonic() + pause > deadline:
+                self._measure_clock_offset(response.headers.get("Date"), began)
+                return response
+            is_first_read = False
+            time.sleep(pause)
+
+    def _make_connection_error(self, verb: str, path: str, problem: BaseException) -> ApiError:
+        reason = _find_innermost_reason(problem)
+        certificate_hint = suggest_certificate_fix(reason)
+        state = "has a certificate that is not accepted" if certificate_hint else "does not respond"
+        hint = certificate_hint or "Check that the cluster is running and that this address is reachable from here."
+        return ApiError(self.context, verb, describe_path(path), f"{self.server} {state}: {reason}", hint=hint)
 
 
 def check_write() -> None:

@@ -15,30 +15,8 @@ def check_inventory(contexts: Sequence[Mapping[str, Any]]) -> list[Finding]:
     """``contexts``: dictionaries with ``name``, ``context``, ``plane`` (control or data) and optionally
     ``operator_name`` (the requested name), ``kubeconfig`` and ``kubeconfig_context``."""
     control = [context["name"] for context in contexts if context["plane"] == "control"]
-    findings: list[Finding] = []
-    if len(control) != 1:
-        listed = ", ".join(control) or "none"
-        findings.append(
-            FatalFinding(
-                "inventory.control_plane",
-                "inventory",
-                f"group control_plane has {len(control)} hosts ({listed})",
-                "KubeBlocks has exactly one control plane",
-                "Put exactly one host into the group control_plane",
-            )
-        )
     data = [context["name"] for context in contexts if context["plane"] == "data"]
-    findings += [
-        FatalFinding(
-            "inventory.both_planes",
-            name,
-            "this host is in both groups control_plane and data_plane",
-            "one host is one context, and it would be configured as both",
-            "Remove it from one group",
-        )
-        for name in control
-        if name in data
-    ]
+    findings = _check_control_plane(control, data)
     findings += [
         _refuse_requested_name(context)
         for context in contexts
@@ -71,6 +49,34 @@ def check_inventory(contexts: Sequence[Mapping[str, Any]]) -> list[Finding]:
                 "Add a host for each data plane to the group data_plane",
             )
         )
+    return findings
+
+
+def _check_control_plane(control: Sequence[str], data: Sequence[str]) -> list[Finding]:
+    """``control`` and ``data``: the hosts of the two groups."""
+    findings: list[Finding] = []
+    if len(control) != 1:
+        listed = ", ".join(control) or "none"
+        findings.append(
+            FatalFinding(
+                "inventory.control_plane",
+                "inventory",
+                f"group control_plane has {len(control)} hosts ({listed})",
+                "KubeBlocks has exactly one control plane",
+                "Put exactly one host into the group control_plane",
+            )
+        )
+    findings += [
+        FatalFinding(
+            "inventory.both_planes",
+            name,
+            "this host is in both groups control_plane and data_plane",
+            "one host is one context, and it would be configured as both",
+            "Remove it from one group",
+        )
+        for name in control
+        if name in data
+    ]
     return findings
 
 
