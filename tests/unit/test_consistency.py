@@ -7,6 +7,7 @@ import importlib
 import re
 import subprocess
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +28,7 @@ MAX_LINES = 500
 MAX_FUNCTION_LINES = 50
 
 
+@cache
 def read_yaml(path: Path) -> Any:
     return yaml.safe_load(path.read_text())
 

@@ -7,6 +7,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Mapping
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +19,7 @@ PLAYBOOKS = sorted((ROOT / "playbooks").rglob("*.yml"))
 LIMIT_CHECK = "common/require_hosts.yml"
 
 
+@cache
 def read_yaml(path: Path) -> Any:
     return yaml.safe_load(path.read_text())
 

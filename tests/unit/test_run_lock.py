@@ -9,7 +9,6 @@ import os
 import socket
 import subprocess
 import sys
-import time
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -37,6 +36,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock 
     find_interrupted_releases,
     get_lease_holder,
 )
+from helpers.waiting import wait_until
 
 HOST = socket.gethostname()
 NOW = datetime.datetime(2026, 1, 2, 3, 4, 5, tzinfo=datetime.UTC)
@@ -230,10 +230,7 @@ def test_without_a_playbook_every_call_has_another_run_id() -> None:
 
 def _wait_for_command_line(pid: int) -> None:
     """Right after its start a process has no command line."""
-    deadline = time.monotonic() + 60
-    while not Path(f"/proc/{pid}/cmdline").read_bytes():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
+    wait_until(Path(f"/proc/{pid}/cmdline").read_bytes, "a command line", timeout=60)
 
 
 def make_client(folder: Path, context: str, server: str) -> Client:

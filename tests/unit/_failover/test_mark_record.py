@@ -7,6 +7,7 @@ import json
 import random
 import re
 import uuid
+from functools import cache
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
@@ -35,6 +36,7 @@ MAX_BYTES = 1024 * 1024  # of all values in a ConfigMap
 DOCUMENT = Path(__file__).parents[3] / "docs" / "failover-reference.md"
 
 
+@cache
 def make_record(count: int) -> Marks:
     """The record with k8s-2 marked, while ``count`` etcds have a member in each data plane."""
     rng = random.Random(count)  # noqa: S311 - the same sizes each time

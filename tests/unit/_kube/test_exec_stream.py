@@ -87,7 +87,7 @@ def server() -> Iterator[Server]:
         running.waits = threading.Event()
         running.waits.set()
         running.responds.set()
-        threading.Thread(target=running.serve_forever, daemon=True).start()
+        threading.Thread(target=running.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()
         yield running
         running.waits.set()
         running.responds.set()
@@ -218,13 +218,16 @@ def test_message_that_never_ends(server: Server, tmp_path: Path) -> None:
     def drip() -> Iterator[bytes]:
         yield b"\x82\x7f" + struct.pack(">Q", 2**30) + bytes([STDOUT])
         for _number in range(100):
-            time.sleep(0.1)
+            if has_ended.wait(0.1):  # otherwise the server could only stop after the last byte
+                return
             yield b"x"
 
+    has_ended = threading.Event()
     server.frames = drip()
     began = time.monotonic()
     with pytest.raises(ApiError, match="it did not end in time"):
         open_stream(server, tmp_path).read_all(1)
+    has_ended.set()
     assert time.monotonic() - began < 5
 
 

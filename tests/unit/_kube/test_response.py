@@ -42,7 +42,7 @@ class Handler(BaseHTTPRequestHandler):
 def client(tmp_path: Path) -> Iterator[Client]:
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         server.daemon_threads = True
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()
         body = {
             "clusters": [{"name": "a", "cluster": {"server": f"http://127.0.0.1:{server.server_port}"}}],
             "users": [{"name": "a", "user": {}}],

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import subprocess
-import time
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +12,7 @@ import pytest
 from fault_matrix import kinds, rows, table
 from fault_matrix.outcome import Outcome, describe_outcome
 from helpers.processes import kill_tree
+from helpers.waiting import wait_until
 
 
 def make_row(**changed: Any) -> rows.Row:
@@ -139,14 +139,10 @@ def test_processes_in_other_groups_are_killed(tmp_path: Path) -> None:
     pid_file = tmp_path / "pid"
     script = f"setsid sh -c 'echo $$ > {pid_file}.part; mv {pid_file}.part {pid_file}; sleep 60; true' & sleep 60; true"
     with subprocess.Popen(["sh", "-c", script], start_new_session=True) as process:
-        while not pid_file.exists():
-            time.sleep(0.01)
+        wait_until(pid_file.exists, "the start of the other group")
         kill_tree(process.pid)
         assert process.wait(10) != 0
-    deadline = time.monotonic() + 10
-    while _is_running(int(pid_file.read_text())) and time.monotonic() < deadline:
-        time.sleep(0.01)
-    assert not _is_running(int(pid_file.read_text()))
+    wait_until(lambda: not _is_running(int(pid_file.read_text())), "the end of the other group", timeout=10)
 
 
 def _is_running(pid: int) -> bool:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from helpers.waiting import wait_until
 from lab.build import store
 from lab.build.store import build_once, build_path, content_key, reporting
 from lab.settings import LabError, cache_root
@@ -105,9 +106,7 @@ def test_long_steps_say_how_far_they_are(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(store, "_REPORT_INTERVAL", 0.01)
     messages: list[str] = []
     with reporting(messages.append, "compiling x", 30, lambda: "2 of 3 packages, "):
-        deadline = time.monotonic() + 10
-        while not messages and time.monotonic() < deadline:
-            time.sleep(0.01)
+        wait_until(lambda: messages, "a message", timeout=10)
     reported = len(messages)
     assert set(messages) == {"compiling x: 2 of 3 packages, 0 s so far, usually 30 s"}
     time.sleep(0.05)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime
 import itertools
 from collections.abc import Iterator, Sequence
+from functools import cache
 
 import pytest
 
@@ -25,6 +26,7 @@ NOW = datetime.datetime(2026, 3, 1, 12, tzinfo=datetime.UTC)
 DAMAGED = "damaged"  # complete, but without its snapshot
 
 
+@cache  # thousands of combinations consist of the same few backups
 def make_backup(days: float, cluster_id: str = "1", revision: int = 0, state: str = COMPLETE) -> Backup:
     """``days``: its age."""
     time = (NOW - datetime.timedelta(days=days)).strftime(TIME_FORMAT)

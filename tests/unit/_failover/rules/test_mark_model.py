@@ -207,11 +207,17 @@ def get_risks(refusals: Sequence[Finding]) -> set[str]:
     return {refusal.id if refusal.acceptable else REFUSED for refusal in refusals}
 
 
+@cache
+def describe_quorum(domains: tuple[Domain, ...]) -> dict[str, Any]:
+    return calculate_quorum(make_members(domains), get_lost(domains)).as_dict()
+
+
 @pytest.mark.parametrize("voters", range(1, 10))
 def test_databases(voters: int) -> None:
     """D3.6 for up to 9 voters, whose contexts are unmarked, to be marked or marked."""
     for domains in list_layouts(voters, 2 if voters < 4 else 0, (UNMARKED, NEW, MARKED), choose_size(voters)):
-        quorum = calculate_quorum(make_members(domains), get_lost(domains)).as_dict()
+        # A domain that is to be marked is as lost as a marked one, so many layouts share their quorum.
+        quorum = describe_quorum(tuple((*each[:3], MARKED if each[3] == NEW else each[3]) for each in domains))
         contexts = [f"d{index}" for index in range(len(domains))]
         for pending in (False, True):
             affected = AffectedDatabase("etcd/one", contexts, quorum, has_pending_change=pending)
