@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from functools import partial
+from functools import cache, partial
 from typing import Any
+
+import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
@@ -37,10 +39,37 @@ def make_client(lab: Lab, context: str = "control") -> Client:
     return Client(ClientConfig(context, str(lab.kubeconfig), timeout=60))
 
 
+@cache
 def load_crds() -> dict[str, dict[str, Any]]:
-    """The CRDs in CRDS, by name."""
-    crds = {body["metadata"]["name"]: body for body in KUBEBLOCKS.read()}
-    return {name: crds[name] for name in CRDS}
+    """The CRDs in CRDS, by name. Do not change them. Only these are parsed, because all would take seconds."""
+    documents = KUBEBLOCKS.file.read_text().split("\n---\n")
+    return {
+        name: yaml.load(text, Loader=yaml.CSafeLoader)
+        for name in CRDS
+        for text in documents
+        if f"\n  name: {name}\n" in text
+    }
+
+
+def make_small_crd(group: str, kind: str, version: str = "v1", scope: str = "Cluster") -> dict[str, Any]:
+    """A CRD that accepts all fields, for tests in which only its name counts."""
+    plural = f"{kind.lower()}s"
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    versions = [{"name": version, "served": True, "storage": True, "schema": schema}]
+    return {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": f"{plural}.{group}"},
+        "spec": {"group": group, "scope": scope, "names": {"kind": kind, "plural": plural}, "versions": versions},
+    }
+
+
+# With the names that the collection asks for. It needs seconds to read the real ones, and more to apply them.
+SMALL_CRDS = [
+    make_small_crd("apps.kubeblocks.io", "ComponentDefinition"),
+    *(make_small_crd("apps.kubeblocks.io", kind) for kind in ("Cluster", "Component", "ComponentVersion")),
+    make_small_crd("workloads.kubeblocks.io", "InstanceSet"),
+]
 
 
 @contextmanager
@@ -55,6 +84,13 @@ def install_crds(client: Client) -> Iterator[None]:
     for body in missing:
         client.delete(object_path(body))
     wait_until(lambda: not any(client.get(object_path(body)) for body in missing), "the CRDs are deleted")
+
+
+def await_crds(client: Client, *crds: dict[str, Any]) -> None:
+    """Wait until they are served. If a CRD is deleted before, Kubernetes needs minutes to delete it."""
+    for spec in (crd["spec"] for crd in crds):
+        versions = [version["name"] for version in spec["versions"] if version["served"]]
+        await_paths(client, [f"/apis/{spec['group']}/{version}/{spec['names']['plural']}" for version in versions])
 
 
 def await_paths(client: Client, paths: Iterable[str]) -> None:

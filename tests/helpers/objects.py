@@ -2,43 +2,81 @@
 
 from __future__ import annotations
 
-import json
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
-from helpers.kubeblocks import make_client
-from helpers.playbooks import kubectl
-from helpers.waiting import wait_until
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import APPLY_PATCH, Client
+from helpers.kubeblocks import await_crds, make_client
+from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
 
 # Kubernetes creates them again as long as their namespace exists.
 _IN_EACH_NAMESPACE = ("/serviceaccounts/default", "/configmaps/kube-root-ca.crt")
+_DISCOVERY = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"  # all groups in one response
+_RESOURCES: dict[str, list[dict[str, Any]]] = {}  # path of an API version → its resources, which rarely change
 
 
 @contextmanager
-def create_objects(lab: Lab, context: str, *bodies: dict[str, Any], verb: str = "apply") -> Iterator[None]:
-    """Create objects, and delete them when the ``with`` block ends. ``verb``: large ones need create."""
-
-    def send(items: Sequence[dict[str, Any]], *words: str) -> None:
-        if items:
-            text = json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
-            kubectl(lab, context, *words, "-f", "-", stdin=text)
-
+def create_objects(lab: Lab, context: str, *bodies: dict[str, Any]) -> Iterator[None]:
+    """Create objects, and delete them when the ``with`` block ends."""
     namespaces = [body for body in bodies if body["kind"] == "Namespace"]
-    others = [body for body in bodies if body not in namespaces]
     try:
-        send(namespaces, verb)
-        for body in namespaces:
-            await_default_account(make_client(lab, context), body["metadata"]["name"])
-        send(others, verb)
+        write_objects(lab, context, *bodies)
         yield
     finally:
-        send(others, "delete", "--ignore-not-found")
+        delete_objects(lab, context, *(body for body in bodies if body not in namespaces))
         for body in namespaces:
             delete_namespace(lab, context, body["metadata"]["name"])
+
+
+def write_objects(lab: Lab, context: str, *bodies: dict[str, Any]) -> None:
+    """Create or change objects. Not with kubectl, whose start costs as much as a hundred requests."""
+    client = make_client(lab, context)
+    query = {"fieldManager": "tests", "force": "true"}  # the collection must not take their fields for its own
+    for body in sorted(bodies, key=lambda body: body["kind"] != "Namespace"):
+        client._request_object("patch", _find_path(client, body), body=body, query=query, content_type=APPLY_PATCH)
+        if body["kind"] == "Namespace":
+            await_default_account(client, body["metadata"]["name"])
+        if body["kind"] == "CustomResourceDefinition":
+            await_crds(client, body)
+
+
+def delete_objects(lab: Lab, context: str, *bodies: dict[str, Any]) -> None:
+    """Delete those that exist, and wait until they are gone."""
+    client = make_client(lab, context)
+    delete_paths(client, *(_find_path(client, body) for body in bodies))
+
+
+def delete_paths(client: Client, *paths: str) -> None:
+    """Like ``delete_objects``."""
+    deleted = [path for path in paths if client.delete(path, propagation="Background")]
+    wait_until(lambda: not any(client.get(path) for path in deleted), f"{deleted} are gone")
+
+
+def _find_path(client: Client, body: dict[str, Any]) -> str:
+    root = f"/apis/{body['apiVersion']}" if "/" in body["apiVersion"] else "/api/v1"
+
+    def find(resources: list[dict[str, Any]]) -> list[dict[str, Any]]:
+        return [each for each in resources if each["kind"] == body["kind"] and "/" not in each["name"]]
+
+    if not find(_RESOURCES.get(root, [])):
+        _RESOURCES[root] = wait_for(lambda: _list_resources(client, root), find)
+    (resource,), metadata = find(_RESOURCES[root]), body["metadata"]
+    namespace = f"/namespaces/{metadata.get('namespace', 'default')}" if resource["namespaced"] else ""
+    return f"{root}{namespace}/{resource['name']}/{metadata['name']}"
+
+
+def _list_resources(client: Client, root: str) -> list[dict[str, Any]]:
+    return list((client.get(root) or {}).get("resources", []))
+
+
+def create_token(lab: Lab, context: str, namespace: str, account: str, seconds: int = 3600) -> str:
+    """A token of a ServiceAccount."""
+    path = f"/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token"
+    request = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": {"expirationSeconds": seconds}}
+    return str(make_client(lab, context).create(path, request)["status"]["token"])
 
 
 def await_default_account(client: Client, namespace: str) -> None:
@@ -53,19 +91,20 @@ def delete_namespace(lab: Lab, context: str, name: str) -> None:
         return
     collections = _list_collections(client, name)
 
-    def delete_objects() -> bool:
-        """Returns whether there were none."""
+    def delete_content() -> bool:
+        """Returns whether there were none. Asks again only for the kinds that it has found."""
         found = [
             f"{collection}/{body['metadata']['name']}"
             for collection in collections
             for body in client.list(collection, metadata_only=True)
         ]
         left = [each for each in found if not each.endswith(_IN_EACH_NAMESPACE)]
+        collections[:] = {each.rpartition("/")[0] for each in left}
         for each in left:
             client.delete(each, propagation="Background")
         return not left
 
-    wait_until(delete_objects)
+    wait_until(delete_content)
     # Without its finalizer, the controller leaves it alone. Otherwise it could empty the next one with this name.
     client.replace(f"{path}/finalize", {**client.get(path), "spec": {"finalizers": []}})
     wait_until(lambda: client.delete(path) is None)  # the first request only marks it
@@ -75,12 +114,14 @@ def delete_namespace(lab: Lab, context: str, name: str) -> None:
 
 def _list_collections(client: Client, namespace: str) -> list[str]:
     """The paths of all kinds of objects in a namespace."""
-    groups = [f"/apis/{group['preferredVersion']['groupVersion']}" for group in client.get("/apis")["groups"]]
     return [
-        f"{group}/namespaces/{namespace}/{resource['name']}"
-        for group in ("/api/v1", *groups)
-        for resource in (client.get(group) or {}).get("resources", [])
-        if resource["namespaced"] and {"list", "delete"} <= {*resource["verbs"]}
+        f"{root}/{group['metadata'].get('name', '')}/{version['version']}".replace("//", "/")
+        + f"/namespaces/{namespace}/{resource['resource']}"
+        for root in ("/api", "/apis")
+        for group in client._request_object("get", root, accept=_DISCOVERY)["items"]
+        for version in group["versions"][:1]  # the preferred one
+        for resource in version.get("resources", [])
+        if resource["scope"] == "Namespaced" and {"list", "delete"} <= {*resource["verbs"]}
     ]
 
 
@@ -103,6 +144,5 @@ def create_node(lab: Lab, context: str, *, labels: dict[str, str] | None = None,
     if "address" not in status:
         reported["addresses"] = []
     with create_objects(lab, context, body):
-        patch = json.dumps({"status": reported})
-        kubectl(lab, context, "patch", "node", "node", "--subresource=status", "--type=merge", "-p", patch)
+        make_client(lab, context).patch("/api/v1/nodes/node/status", {"status": reported})
         yield

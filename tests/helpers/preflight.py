@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from contextlib import ExitStack
+import json
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +13,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
 from helpers.kubeblocks import make_client
 from helpers.objects import create_objects
-from helpers.playbooks import make_contexts, make_preflight_options
+from helpers.playbooks import AuditLog, call_module, make_contexts, make_preflight_options, run_playbook
 from helpers.rbac import LAB_CHARTS, await_authorizer
 from lab.settings import Lab
 
@@ -82,3 +83,69 @@ def apply_to_data_planes(*bodies: dict[str, Any], **changed: Any) -> Setup:
         return changed
 
     return enter
+
+
+def create_operator(contexts: str, disabled: str = "", marks: str = "{}") -> Setup:
+    """A Deployment of the operator with these contexts. ``disabled``: marked ones. ``marks``: their record."""
+    words = [f"--multi-cluster-contexts={contexts}", f"--multi-cluster-contexts-disabled={disabled}"]
+    labels = {"app": "kubeblocks"}
+    metadata = {"namespace": "kb-system", "name": "kubeblocks-multicluster-marks"}
+    record = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"marks": marks}}
+    deployment = {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {
+            "namespace": "kb-system",
+            "name": "kubeblocks",
+            "labels": {"app.kubernetes.io/instance": "kubeblocks"},
+        },
+        "spec": {
+            "replicas": 0,
+            "selector": {"matchLabels": labels},
+            "template": {
+                "metadata": {"labels": labels},
+                "spec": {"containers": [{"name": "manager", "image": "lab.invalid/none:1", "args": words}]},
+            },
+        },
+    }
+
+    def enter(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
+        stack.enter_context(create_objects(lab, "control", make_namespace("kb-system"), deployment, record))
+        return {}
+
+    return enter
+
+
+@contextmanager
+def create_storage_classes(lab: Lab) -> Iterator[None]:
+    """A StorageClass on every data plane, so that preflight has no findings."""
+    body: dict[str, Any] = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "standard"}}
+    with ExitStack() as stack:
+        for context in DATA_PLANES:
+            stack.enter_context(create_objects(lab, context, {**body, "provisioner": "lab.invalid/local"}))
+        yield
+
+
+def _make_refusal(findings: list[str]) -> str:
+    noun = "finding" if len(findings) == 1 else "findings"
+    return f"preflight: {len(findings)} {noun} must be fixed before anything is written: " + " ".join(findings)
+
+
+def check_refusal(lab: Lab, expected: list[str], **changed: Any) -> None:
+    """Checks that the module fails with exactly these findings and writes nothing. ``changed``: its options."""
+    audit = AuditLog(lab)
+    defaults = {"placement": [], "storage_class": "", "accept": ["storage.default_class"]}
+    result = call_module("preflight_info", make_options(lab, **(defaults | changed)))
+    assert " ".join(result.get("msg", "").split()) == _make_refusal(expected)
+    assert result["preflight_report"]["verdict"] == "fail"  # which stops the role
+    assert audit.writes() == {node.name: [] for node in lab.nodes}
+
+
+def check_refusal_of_site(lab: Lab, expected: list[str], inventory: Path | None = None, **variables: Any) -> None:
+    """Like ``check_refusal``, with site.yml. It takes seconds, so use it only for what Ansible does itself."""
+    audit = AuditLog(lab)
+    words = ("-e", json.dumps({"kubeblocks_accept": ["storage.default_class"], **variables}))
+    result = run_playbook(lab, "playbooks/site.yml", *words, inventory=inventory)
+    assert result.code != 0
+    assert _make_refusal(expected) in result.joined_output, result.output
+    assert audit.writes() == {node.name: [] for node in lab.nodes}

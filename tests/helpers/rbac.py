@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Iterable
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -23,7 +24,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     get_control_plane_permissions,
     get_data_plane_permissions,
 )
-from helpers.playbooks import kubectl
+from helpers.objects import create_token, write_objects
 from helpers.waiting import wait_until
 from lab.build.packages import tools
 from lab.inventory import CHARTS
@@ -49,6 +50,7 @@ def await_authorizer(client: Client, namespace: str, account: str, request: dict
     wait_until(lambda: client.create(path, review)["status"]["allowed"] == allowed, what)
 
 
+@cache
 def list_control_plane_permissions() -> list[Permission]:
     """The permissions that the roles and the lab's charts need on the control plane."""
     rendered = render_charts(str(tools() / "helm"), LAB_CHARTS, "kb-system")
@@ -95,11 +97,6 @@ def _make_rule(permission: Permission) -> dict[str, Any]:
     return {**rule, "resourceNames": [permission.name]} if permission.name else rule
 
 
-def apply(lab: Lab, context: str, objects: list[dict[str, Any]]) -> None:
-    body = {"apiVersion": "v1", "kind": "List", "items": objects}
-    kubectl(lab, context, "apply", "--server-side", "--force-conflicts", "-f", "-", stdin=json.dumps(body))
-
-
 def prepare_user(lab: Lab, contexts: Iterable[str], path: Path) -> None:
     """Create the namespaces, a ServiceAccount without permissions, and a kubeconfig with its tokens."""
     kubeconfig = json.loads(lab.kubeconfig.read_text())
@@ -108,15 +105,15 @@ def prepare_user(lab: Lab, contexts: Iterable[str], path: Path) -> None:
     for context in contexts:
         namespaces = [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}} for name in NAMESPACES]
         account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": USER, "namespace": "default"}}
-        apply(lab, context, [*namespaces, account])
-        token = kubectl(lab, context, "create", "token", USER, "--duration=2h").strip()
+        write_objects(lab, context, *namespaces, account)
+        token = create_token(lab, context, "default", USER, 7200)
         users[user_of[context]]["user"] = {"token": token}
     path.write_text(json.dumps(kubeconfig))
 
 
 def grant(lab: Lab, context: str, permissions: Iterable[Permission]) -> None:
     """Give the user exactly these permissions."""
-    apply(lab, context, make_roles(list(permissions), {"name": USER, "namespace": "default"}))
+    write_objects(lab, context, *make_roles(list(permissions), {"name": USER, "namespace": "default"}))
 
 
 def main() -> None:

@@ -3,44 +3,48 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator
-from pathlib import Path
+from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
-from helpers.playbooks import AuditLog, kubectl, run_playbook
-from helpers.preflight import DATA_PLANES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.releases import (
+    RenderedCharts,
+    render_charts,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight import collect
+from helpers.kubeblocks import SMALL_CRDS
+from helpers.preflight import create_storage_classes
 from lab.settings import Lab
+
+_RENDERED: dict[str, RenderedCharts] = {}
 
 
 @pytest.fixture(scope="module")
 def stocked_lab(api_lab: Lab) -> Iterator[Lab]:
-    """A lab with a StorageClass on every data plane, so that preflight has no findings."""
-    storage_class = {
-        "apiVersion": "storage.k8s.io/v1",
-        "kind": "StorageClass",
-        "metadata": {"name": "standard"},
-        "provisioner": "lab.invalid/local",
-    }
-    for context in DATA_PLANES:
-        kubectl(api_lab, context, "apply", "-f", "-", stdin=json.dumps(storage_class))
-    yield api_lab
-    for context in DATA_PLANES:
-        kubectl(api_lab, context, "delete", "storageclass", "standard")
+    """A lab in which preflight has no findings."""
+    with create_storage_classes(api_lab):
+        yield api_lab
 
 
-@pytest.fixture
-def check_refusal(api_lab: Lab) -> Callable[..., None]:
-    """Checks that site.yml fails with exactly these findings and writes nothing."""
+@pytest.fixture(scope="session")
+def small_crds(tmp_path_factory: pytest.TempPathFactory) -> str:
+    """A file for kubeblocks_crds, for tests in which the schemas do not count."""
+    path = tmp_path_factory.mktemp("crds") / "crds.yaml"
+    path.write_text("\n---\n".join(map(json.dumps, SMALL_CRDS)))
+    return str(path)
 
-    def check(expected: list[str], *words: str, inventory: Path | None = None) -> None:
-        audit = AuditLog(api_lab)
-        accepted = '{"kubeblocks_accept": ["storage.default_class"]}'
-        result = run_playbook(api_lab, "playbooks/site.yml", "-e", accepted, *words, inventory=inventory)
-        assert result.code != 0
-        noun = "finding" if len(expected) == 1 else "findings"
-        message = f"preflight: {len(expected)} {noun} must be fixed before anything is written: " + " ".join(expected)
-        assert message in result.joined_output, result.output
-        assert audit.writes() == {node.name: [] for node in api_lab.nodes}
 
-    return check
+@pytest.fixture(scope="module", autouse=True)
+def render_charts_once() -> Iterator[None]:
+    """Preflight starts helm four times, which costs more than all its checks. Equal input gives equal output."""
+
+    def render(*arguments: Any) -> RenderedCharts:
+        key = json.dumps(arguments)
+        if key not in _RENDERED:
+            _RENDERED[key] = render_charts(*arguments)
+        return _RENDERED[key]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(collect, "render_charts", render)
+        yield

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass
@@ -23,14 +22,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
-from helpers.kubeblocks import make_client
-from helpers.objects import create_node, delete_namespace
-from helpers.playbooks import AuditLog, kubectl, make_preflight_options, run_playbook
+from helpers.kubeblocks import make_small_crd
+from helpers.objects import create_node, create_objects, delete_namespace, delete_objects, write_objects
+from helpers.playbooks import AuditLog, kubectl, make_contexts, make_preflight_options, run_playbook
 from helpers.rbac import (
     LAB_CHARTS,
     NAMESPACES,
     USER,
-    apply,
     await_authorizer,
     grant,
     list_control_plane_permissions,
@@ -39,6 +37,7 @@ from helpers.rbac import (
     make_rules,
     prepare_user,
 )
+from helpers.waiting import poll
 from lab.settings import Lab
 
 ACCOUNT = "kubeblocks-operator"
@@ -52,6 +51,8 @@ def limited_user(api_lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iter
     prepare_user(api_lab, contexts, path)
     yield api_lab, path
     for context in contexts:
+        account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": USER, "namespace": "default"}}
+        delete_objects(api_lab, context, account, *make_roles([], {}), *make_roles([], {}, ACCOUNT))
         for namespace in NAMESPACES:
             delete_namespace(api_lab, context, namespace)
 
@@ -136,7 +137,7 @@ def create_operator_account(lab: Lab, permissions: list[Permission]) -> None:
     """Create the operator's ServiceAccount on k8s-1, as a user does with data_plane_manage_access: false."""
     metadata = {"name": ACCOUNT, "namespace": "kb-system"}
     account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata}
-    apply(lab, "k8s-1", [account, *make_roles(permissions, metadata, ACCOUNT)])
+    write_objects(lab, "k8s-1", account, *make_roles(permissions, metadata, ACCOUNT))
 
 
 def make_options(kubeconfig: Path, **changed: Any) -> dict[str, Any]:
@@ -146,7 +147,9 @@ def make_options(kubeconfig: Path, **changed: Any) -> dict[str, Any]:
         for name, plane in (("control", "control"), ("k8s-1", "data"))
     ]
     accepted = ["storage.default_class", "placement.domains"]
-    return make_preflight_options(contexts, **({"charts": LAB_CHARTS, "accept": accepted} | changed))
+    return make_preflight_options(
+        changed.pop("contexts", contexts), **({"charts": LAB_CHARTS, "accept": accepted} | changed)
+    )
 
 
 def await_findings(
@@ -160,13 +163,12 @@ def await_findings(
     """The blocking findings of preflight, retried until they are as expected, because the authorizer of the API server
     may be late. ``prepare``: changes the lab during each attempt."""
     params = make_options(kubeconfig, manage_access=managed, **changed)
-    deadline = time.monotonic() + 300
-    while True:
+
+    def read() -> list[str]:
         with prepare():
-            findings = get_blocking_findings(params)
-        if findings == expected or time.monotonic() > deadline:
-            return findings
-        time.sleep(0.05)
+            return get_blocking_findings(params)
+
+    return poll(read, lambda findings: findings == expected)
 
 
 def get_blocking_findings(params: dict[str, Any]) -> list[str]:
@@ -185,24 +187,20 @@ def replace_rules(client: Client, name: str, permissions: list[Permission], chan
         client.patch(f"/apis/rbac.authorization.k8s.io/v1{collection}/{name}", {"rules": rules})
 
 
-def run_site(lab: Lab, path: Path, **variables: Any) -> tuple[int, str]:
-    """Run ``site.yml`` as the limited user. Returns its exit code, and its output on one line."""
-    defaults = {"kubeblocks_kubeconfig": str(path), "kubeblocks_accept": ["storage.default_class"]}
-    result = run_playbook(lab, "playbooks/site.yml", "-e", json.dumps(defaults | variables))
-    return result.code, " ".join(result.output.split())
+def list_contexts(lab: Lab, path: Path) -> list[dict[str, Any]]:
+    """All contexts of the lab, with the kubeconfig of the limited user."""
+    return make_contexts(lab, kubeconfigs={node.name: str(path) for node in lab.nodes})
 
 
-def test_site_reports_missing_permission_and_writes_nothing(limited_user: tuple[Lab, Path]) -> None:
+def test_missing_permission_is_reported_and_nothing_is_written(limited_user: tuple[Lab, Path]) -> None:
     lab, path = limited_user
     missing = Permission("bind", "rbac.authorization.k8s.io", "clusterroles", name="kubeblocks-cluster-pod-role")
     assert missing in list_data_plane_permissions()
     grant(lab, "control", list_control_plane_permissions())
     grant(lab, "k8s-1", [permission for permission in list_data_plane_permissions() if permission != missing])
     audit = AuditLog(lab, f"system:serviceaccount:default:{USER}")
-    code, output = run_site(lab, path)
-    assert code != 0
     finding = make_cases()["the user on a data plane"].text.format(context="k8s-1", permission=missing)
-    assert f"preflight: 1 finding must be fixed before anything is written: {finding}" in output
+    assert await_findings(path, [finding], managed=True, contexts=list_contexts(lab, path)) == [finding]
     assert audit.writes() == {node.name: [] for node in lab.nodes}
 
 
@@ -238,7 +236,8 @@ def test_facts_that_cannot_be_read(limited_user: tuple[Lab, Path]) -> None:
     assert missing in list_data_plane_permissions()
     grant(lab, "control", list_control_plane_permissions())
     grant(lab, "k8s-1", [permission for permission in list_data_plane_permissions() if permission != missing])
-    await_denial(make_client(lab, "k8s-1"), make_cases()["the user on a data plane"], missing)
+    expected = [make_cases()["the user on a data plane"].text.format(context="k8s-1", permission=missing)]
+    assert await_findings(path, expected, managed=True) == expected
     params = make_options(path, accept=["storage.default_class", "placement.domains", "access.missing"])
     report = _preflight.run(Module(params))["preflight_report"]
     messages = {(finding["id"], finding["context"]): finding["message"] for finding in report["findings"]}
@@ -247,7 +246,7 @@ def test_facts_that_cannot_be_read(limited_user: tuple[Lab, Path]) -> None:
     assert ("storage.default_class", "k8s-1") not in messages
 
 
-def test_site_checks_service_accounts_of_the_user(limited_user: tuple[Lab, Path]) -> None:
+def test_service_accounts_of_the_user_are_checked(limited_user: tuple[Lab, Path]) -> None:
     """The operator lacks a permission on one data plane, and its ServiceAccount does not exist on two others."""
     lab, path = limited_user
     missing = Permission("list", "batch", "jobs")
@@ -256,9 +255,6 @@ def test_site_checks_service_accounts_of_the_user(limited_user: tuple[Lab, Path]
     create_operator_account(
         lab, [permission for permission in expand_rules(get_operator_rules()) if permission != missing]
     )
-    audit = AuditLog(lab, f"system:serviceaccount:default:{USER}")
-    code, output = run_site(lab, path, data_plane_manage_access=False)
-    assert code != 0
     denied = make_cases()["the operator"].text.format(context="k8s-1", permission=missing)
     absent = [
         f"{context}: ServiceAccount kb-system/kubeblocks-operator does not exist. With data_plane_manage_access: false "
@@ -266,8 +262,10 @@ def test_site_checks_service_accounts_of_the_user(limited_user: tuple[Lab, Path]
         "data_plane_manage_access to true. [operator.missing]"
         for context in ("k8s-2", "k8s-3")
     ]
-    findings = " ".join([denied, *absent])
-    assert f"preflight: 3 findings must be fixed before anything is written: {findings}" in output
+    expected, contexts = [denied, *absent], list_contexts(lab, path)
+    assert await_findings(path, expected, managed=False, contexts=contexts) == expected
+    audit = AuditLog(lab, f"system:serviceaccount:default:{USER}")
+    assert get_blocking_findings(make_options(path, manage_access=False, contexts=contexts)) == expected
     request = "create /api/v1/namespaces/kb-system/serviceaccounts/kubeblocks-operator/token"  # stores nothing
     assert audit.writes() == {node.name: [] for node in lab.nodes} | {"k8s-1": [request]}
 
@@ -281,34 +279,18 @@ def test_openshift_needs_another_permission(limited_user: tuple[Lab, Path]) -> N
     assert await_findings(path, [], managed=False) == []
     (missing,) = expand_rules(get_openshift_rules())
     expected = [make_cases()["the operator"].text.format(context="k8s-1", permission=missing)]
-    apply(lab, "k8s-1", [make_openshift_crd()])
-    try:
+    with create_objects(lab, "k8s-1", make_small_crd("config.openshift.io", "StandIn")):
         assert await_findings(path, expected, managed=False) == expected
-    finally:
-        kubectl(lab, "k8s-1", "delete", "crd", make_openshift_crd()["metadata"]["name"])
-
-
-def make_openshift_crd() -> dict[str, Any]:
-    schema = {"openAPIV3Schema": {"type": "object"}}
-    return {
-        "apiVersion": "apiextensions.k8s.io/v1",
-        "kind": "CustomResourceDefinition",
-        "metadata": {"name": "standins.config.openshift.io"},
-        "spec": {
-            "group": "config.openshift.io",
-            "names": {"plural": "standins", "kind": "StandIn"},
-            "scope": "Cluster",
-            "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}],
-        },
-    }
 
 
 def test_permissions_are_sufficient_for_data_plane(limited_user: tuple[Lab, Path]) -> None:
     """The role succeeds with exactly the documented permissions. With RBAC, users can only grant permissions that they
     have."""
     lab, path = limited_user
-    kubectl(lab, "k8s-1", "delete", "clusterrolebinding,clusterrole", ACCOUNT, "--ignore-not-found")
+    delete_objects(lab, "k8s-1", *make_roles([], {}, ACCOUNT))
+    grant(lab, "control", list_control_plane_permissions())
     grant(lab, "k8s-1", list_data_plane_permissions())
+    assert await_findings(path, [], managed=True) == []
     result = run_playbook(
         lab,
         "tests/integration/role.yml",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -29,7 +28,7 @@ from helpers.kubeblocks import (
 )
 from helpers.objects import delete_namespace
 from helpers.playbooks import AuditLog, kubectl
-from helpers.waiting import wait_until
+from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
 
 NAMESPACE = "protected"
@@ -185,10 +184,28 @@ def control(api_lab: Lab) -> Iterator[Client]:
     with install_crds(client):
         delete_all(api_lab, client)
         make_clusters(client)
-        _policy.apply_steps(client, _policy.plan_policy(client, [MARKED], [f"{NAMESPACE}/in-c0"], FORMER))
-        await_policy(client, on=True)
+        apply_policy(client)
         yield client
         delete_all(api_lab, client)
+
+
+def apply_policy(client: Client) -> None:
+    _policy.apply_steps(client, _policy.plan_policy(client, [MARKED], [f"{NAMESPACE}/in-c0"], FORMER))
+    await_policy(client, on=True)
+
+
+def remove_policy(client: Client) -> None:
+    _policy.apply_steps(client, _policy.plan_policy(client, [], []))
+    await_policy(client, on=False)
+
+
+@pytest.fixture
+def unprotected(control: Client) -> Iterator[Client]:
+    """The control plane without the policy, which the other tests get back."""
+    remove_policy(control)
+    yield control
+    remove_policy(control)
+    apply_policy(control)
 
 
 def make_clusters(client: Client) -> None:
@@ -210,8 +227,7 @@ def make_clusters(client: Client) -> None:
 
 
 def delete_all(lab: Lab, client: Client) -> None:
-    _policy.apply_steps(client, _policy.plan_policy(client, [], []))
-    await_policy(client, on=False)
+    remove_policy(client)
     delete_namespace(lab, "control", NAMESPACE)
 
 
@@ -361,30 +377,34 @@ def test_plan_without_changes(control: Client, api_lab: Lab) -> None:
 def test_expressions_are_valid_for_special_characters(control: Client) -> None:
     policy = make_policy(["k8s \"2\" \\ 'b'", "ü,2"], ["a/b"])[0]
     control.apply(object_path(policy), policy, dry_run=True)
-    deadline = time.monotonic() + 300
-    while "typeChecking" not in (observed := control.get(object_path(policy))).get("status", {}):
-        assert time.monotonic() < deadline, "the API server has not checked the types of the policy"
-        time.sleep(0.1)
+    observed = wait_for(lambda: control.get(object_path(policy)), lambda body: "typeChecking" in body.get("status", {}))
     assert observed["status"]["typeChecking"] == {}
 
 
-def test_two_marked_contexts_and_removal(control: Client) -> None:
-    """Removes the policy in two steps, so the tests above cannot run after this one."""
+def test_two_marked_contexts_and_removal(unprotected: Client) -> None:
+    """Removes the policy in two steps. Has its own Clusters, because the changes succeed at the end."""
+    control = unprotected
+    for name in DENIED:
+        control.create(CLUSTERS, make_cluster(NAMESPACE, f"own-{make_case_name(DENIED, name)}", ALL, **SHARDED))
+    control.create(CLUSTERS, make_cluster(NAMESPACE, "own-other", WITHOUT_MARKED))
+    apply_policy(control)
     _policy.apply_steps(control, _policy.plan_policy(control, [MARKED, "k8s-3"], [f"{NAMESPACE}/in-c0", *MANY]))
     await_policy(control, on=True, context="k8s-3")
-    assert "k8s-2, k8s-3: cannot delete" in try_change(control, "in", "delete")
+    assert "k8s-2, k8s-3: cannot delete" in try_change(control, "own", "delete")
     assert "k8s-2, k8s-3: cannot run this OpsRequest for" in try_operation(control, "Stop", "in-c0")
-    assert ": k8s-3: cannot change" in get_denial(lambda: annotate(PLACEMENT, "k8s-1")(control, "new-other"))
+    assert ": k8s-3: cannot change" in get_denial(lambda: annotate(PLACEMENT, "k8s-1")(control, "own-other"))
     steps = _policy.plan_policy(control, [], [])
     _policy.apply_steps(control, steps[:1])
     await_policy(control, on=False)
     assert _policy.plan_policy(control, [], [])[0].result() == steps[1].result()
     _policy.apply_steps(control, steps)
     assert _policy.plan_policy(control, [], []) == []
-    assert not any(try_change(control, "in", name) for name in DENIED) and not try_operation(control, "Stop", "in-c0")
+    assert not any(try_change(control, "own", name) for name in DENIED)
+    assert not try_operation(control, "Stop", "in-c0")
 
 
-def test_policy_of_other_owner_is_not_changed(control: Client) -> None:
+def test_policy_of_other_owner_is_not_changed(unprotected: Client) -> None:
+    control = unprotected
     foreign = make_policy(["k8s-1"], [])[0]
     del foreign["metadata"]["labels"]
     foreign["spec"]["matchConstraints"]["resourceRules"][0]["resources"] = ["none"]

@@ -1,33 +1,43 @@
-"""``site.yml`` reports wrong input before anything is written. Compares the complete messages."""
+"""Preflight reports wrong input before anything is written. Compares the complete messages.
+
+tests/shards/api has more cases with ``site.yml``.
+"""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
-import pytest
-
-from helpers.kubeblocks import APPS, await_paths, make_client
-from helpers.playbooks import AuditLog, copy_inventory, kubectl, run_playbook, split_kubeconfig
+from helpers.kubeblocks import make_small_crd
+from helpers.objects import create_objects
+from helpers.playbooks import AuditLog, copy_inventory, kubectl, make_contexts, run_playbook, split_kubeconfig
+from helpers.preflight import check_refusal, check_refusal_of_site
+from helpers.rbac import LAB_CHARTS
 from lab.build.packages import HELM, tools
 from lab.inventory import CHARTS
 from lab.settings import Lab
 
 
-def test_missing_context(api_lab: Lab, tmp_path: Path, check_refusal: Callable[..., None]) -> None:
-    inventory = copy_inventory(api_lab, tmp_path, lambda hosts: hosts["data_plane"]["hosts"].update({"k8s-9": None}))
+def list_contexts(lab: Lab, kubeconfig: Path | str, *more: str) -> list[dict[str, Any]]:
+    """The lab's contexts and more data planes, all in this kubeconfig."""
+    added = [{"name": name, "context": name, "plane": "data"} for name in more]
+    return [{**entry, "kubeconfig": str(kubeconfig)} for entry in [*make_contexts(lab), *added]]
+
+
+def test_missing_context(api_lab: Lab) -> None:
     check_refusal(
+        api_lab,
         [
             f"k8s-9: cannot find context 'k8s-9' in kubeconfig {api_lab.kubeconfig}: it has control, k8s-1, k8s-2, "
             "k8s-3. Without a context this cluster cannot be reached. Add the context to the kubeconfig, or set "
             "kubeblocks_context or kubeblocks_kubeconfig for this host. [context.missing]"
         ],
-        inventory=inventory,
+        contexts=list_contexts(api_lab, api_lab.kubeconfig, "k8s-9"),
     )
 
 
-def test_users_with_the_same_name(api_lab: Lab, tmp_path: Path, check_refusal: Callable[..., None]) -> None:
+def test_users_with_the_same_name(api_lab: Lab, tmp_path: Path) -> None:
     """kubeadm calls the user in each kubeconfig kubernetes-admin."""
     joined = split_kubeconfig(api_lab, tmp_path, user_name="kubernetes-admin")
     control, *others = joined.split(":")
@@ -43,10 +53,10 @@ def test_users_with_the_same_name(api_lab: Lab, tmp_path: Path, check_refusal: C
             "in one of the files, or set kubeblocks_kubeconfig for this host to its own file. [context.mixed]",
         )
     ]
-    check_refusal(findings, "-e", f"kubeblocks_kubeconfig={joined}")
+    check_refusal(api_lab, findings, contexts=list_contexts(api_lab, joined))
 
 
-def test_two_data_planes_in_same_cluster(api_lab: Lab, tmp_path: Path, check_refusal: Callable[..., None]) -> None:
+def test_two_data_planes_in_same_cluster(api_lab: Lab, tmp_path: Path) -> None:
     uid = kubectl(api_lab, "k8s-1", "get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}")
     kubeconfig = json.loads(api_lab.kubeconfig.read_text())
     kubeconfig["contexts"].append({**kubeconfig["contexts"][1], "name": "again"})
@@ -56,14 +66,13 @@ def test_two_data_planes_in_same_cluster(api_lab: Lab, tmp_path: Path, check_ref
     folder.mkdir()
     inventory = copy_inventory(api_lab, folder, lambda hosts: hosts["data_plane"]["hosts"].update({"again": None}))
     check_refusal(
+        api_lab,
         [
             f"again: k8s-1 and again are the same cluster (kube-system has UID {uid}). Two data planes in one cluster "
             "fail together, and the operator would treat them as two. Use a different cluster for each host. "
             "[identity.duplicate]"
         ],
-        "-e",
-        f"kubeblocks_kubeconfig={path}",
-        inventory=inventory,
+        contexts=list_contexts(api_lab, path, "again"),
     )
     audit = AuditLog(api_lab)
     words = ["-e", f"kubeblocks_kubeconfig={path}", "-e", "target=control role=control_plane"]
@@ -74,102 +83,47 @@ def test_two_data_planes_in_same_cluster(api_lab: Lab, tmp_path: Path, check_ref
     assert audit.writes() == {node.name: [] for node in api_lab.nodes}
 
 
-@pytest.mark.parametrize(("hosts", "listed"), [([], "none"), (["control", "other"], "control, other")])
-def test_number_of_control_planes(
-    api_lab: Lab, tmp_path: Path, check_refusal: Callable[..., None], hosts: list[str], listed: str
-) -> None:
-    inventory = copy_inventory(
-        api_lab, tmp_path, lambda groups: groups.update({"control_plane": {"hosts": dict.fromkeys(hosts)}})
-    )
-    check_refusal(
-        [
-            f"inventory: group control_plane has {len(hosts)} hosts ({listed}). KubeBlocks has exactly one control "
-            "plane. Put exactly one host into the group control_plane. [inventory.control_plane]"
-        ],
-        inventory=inventory,
-    )
-    audit = AuditLog(api_lab)
-    role_result = run_playbook(
-        api_lab, "tests/integration/role.yml", "-e", "target=k8s-1 role=data_plane", inventory=inventory
-    )
-    assert role_result.code != 0
-    assert "[inventory.control_plane]" in role_result.output
-    assert audit.writes() == {node.name: [] for node in api_lab.nodes}
-
-
-def test_host_in_both_groups(api_lab: Lab, tmp_path: Path, check_refusal: Callable[..., None]) -> None:
-    inventory = copy_inventory(api_lab, tmp_path, lambda hosts: hosts["data_plane"]["hosts"].update({"control": None}))
-    check_refusal(
-        [
-            "control: this host is in both groups control_plane and data_plane. One host is one context, and it would "
-            "be configured as both. Remove it from one group. [inventory.both_planes]"
-        ],
-        inventory=inventory,
-    )
-
-
-def test_unreachable_api_server(api_lab: Lab, tmp_path: Path, check_refusal: Callable[..., None]) -> None:
+def test_unreachable_api_server(api_lab: Lab, tmp_path: Path) -> None:
     kubeconfig = json.loads(api_lab.kubeconfig.read_text())
     kubeconfig["clusters"][2]["cluster"]["server"] = "https://127.0.0.1:9"
     path = tmp_path / "kubeconfig"
     path.write_text(json.dumps(kubeconfig))
     check_refusal(
+        api_lab,
         [
             "k8s-2: https://127.0.0.1:9 does not respond: Connection refused. A cluster that does not respond cannot "
             "be prepared. Check that the cluster is running, that its address is reachable from here, and that the "
             "credential is valid. [api.unreachable]"
         ],
-        "-e",
-        f"kubeblocks_kubeconfig={path}",
+        contexts=list_contexts(api_lab, path),
     )
 
 
-def test_data_plane_with_crds(api_lab: Lab, check_refusal: Callable[..., None]) -> None:
-    crd = {
-        "apiVersion": "apiextensions.k8s.io/v1",
-        "kind": "CustomResourceDefinition",
-        "metadata": {"name": "clusters.apps.kubeblocks.io"},
-        "spec": {
-            "group": "apps.kubeblocks.io",
-            "names": {"kind": "Cluster", "plural": "clusters"},
-            "scope": "Namespaced",
-            "versions": [
-                {
-                    "name": "v1",
-                    "served": True,
-                    "storage": True,
-                    "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}},
-                }
-            ],
-        },
-    }
-    kubectl(api_lab, "k8s-3", "apply", "-f", "-", stdin=json.dumps(crd))
-    await_paths(make_client(api_lab, "k8s-3"), [f"{APPS}/clusters"])
-    try:
+def test_data_plane_with_crds(api_lab: Lab) -> None:
+    with create_objects(api_lab, "k8s-3", make_small_crd("apps.kubeblocks.io", "Cluster", scope="Namespaced")):
         check_refusal(
+            api_lab,
             [
                 "k8s-3: this data plane has CRDs of KubeBlocks (clusters.apps.kubeblocks.io). Its garbage collector "
                 "would delete the members' Services, Pods and volumes as orphans. Check that no other database uses "
                 "them, then delete the CRDs *.kubeblocks.io on this cluster. [crds.present]"
-            ]
+            ],
         )
-    finally:
-        kubectl(api_lab, "k8s-3", "delete", "crd", "clusters.apps.kubeblocks.io")
 
 
-def test_missing_helm(check_refusal: Callable[..., None]) -> None:
+def test_missing_helm(api_lab: Lab) -> None:
     check_refusal(
+        api_lab,
         [
             "ansible host: the program helm cannot be run (helm-none-such: command not found). The operator is "
             "installed by Helm. Install helm 3.17 or newer on this host, or set kubeblocks_helm_binary to its path. "
             "[helm.missing]"
         ],
-        "-e",
-        "kubeblocks_helm_binary=helm-none-such",
+        helm_binary="helm-none-such",
     )
 
 
-def test_unsupported_helm(check_refusal: Callable[..., None], tmp_path: Path) -> None:
+def test_unsupported_helm(api_lab: Lab, tmp_path: Path) -> None:
     """The lab's helm with a wrapper that reports the next major version."""
     version, needed = {
         3: (
@@ -186,53 +140,54 @@ def test_unsupported_helm(check_refusal: Callable[..., None], tmp_path: Path) ->
     helm.write_text(f'#!/bin/sh\n[ "$1" = version ] && exec echo {version}\nexec {tools() / "helm"} "$@"\n')
     helm.chmod(0o755)
     check_refusal(
+        api_lab,
         [
             f"ansible host: {helm} is {version}. {needed}, or set kubeblocks_helm_binary to the path of such a helm. "
             "[helm.version]"
         ],
-        "-e",
-        f"kubeblocks_helm_binary={helm}",
+        helm_binary=str(helm),
     )
 
 
-def test_missing_chart(check_refusal: Callable[..., None]) -> None:
+def test_missing_chart(api_lab: Lab) -> None:
     chart = CHARTS / "none-such"
     check_refusal(
+        api_lab,
         [
             f'ansible host: the chart {chart} cannot be found (path "{chart}" not found). Nothing can be installed '
             "without it. Check the chart's name, version and repository, and that the repository is reachable. "
             "[chart.missing]"
         ],
-        "-e",
-        f"kubeblocks_chart_ref={chart}",
+        charts=[{"release": "kubeblocks", "ref": str(chart)}, *LAB_CHARTS[1:]],
     )
 
 
-def test_unreadable_crds(check_refusal: Callable[..., None], tmp_path: Path) -> None:
+def test_unreadable_crds(api_lab: Lab, tmp_path: Path) -> None:
     check_refusal(
+        api_lab,
         [
             f"ansible host: cannot read the CRDs from {tmp_path}: it has no YAML files. The operator needs its CRDs. "
             "Set kubeblocks_crds to a file, a directory or a URL that can be read from here. [crds.unreadable]"
         ],
-        "-e",
-        f"kubeblocks_crds={tmp_path}",
+        crds=str(tmp_path),
     )
 
 
-def test_unknown_context_in_placement(check_refusal: Callable[..., None]) -> None:
+def test_unknown_context_in_placement(api_lab: Lab) -> None:
     check_refusal(
+        api_lab,
         [
             "k8s-7: the placement names 'k8s-7', which is not a data plane (data planes: k8s-1, k8s-2, k8s-3). "
             "KubeBlocks ignores unknown names, so the member would never be created. Correct etcd_placement, or add "
             "the context to the group data_plane. [placement.unknown]"
         ],
-        "-e",
-        '{"etcd_placement": ["k8s-1", "k8s-7", "k8s-3"]}',
+        placement=["k8s-1", "k8s-7", "k8s-3"],
     )
 
 
-def test_several_findings(check_refusal: Callable[..., None]) -> None:
-    check_refusal(
+def test_site_stops_with_several_findings(api_lab: Lab, small_crds: str) -> None:
+    check_refusal_of_site(
+        api_lab,
         [
             "ansible host: the program helm cannot be run (helm-none-such: command not found). The operator is "
             "installed by Helm. Install helm 3.17 or newer on this host, or set kubeblocks_helm_binary to its path. "
@@ -241,24 +196,7 @@ def test_several_findings(check_refusal: Callable[..., None]) -> None:
             "KubeBlocks ignores unknown names, so the member would never be created. Correct etcd_placement, or add "
             "the context to the group data_plane. [placement.unknown]",
         ],
-        "-e",
-        '{"etcd_placement": ["k8s-1", "k8s-7", "k8s-3"], "kubeblocks_helm_binary": "helm-none-such"}',
+        etcd_placement=["k8s-1", "k8s-7", "k8s-3"],
+        kubeblocks_helm_binary="helm-none-such",
+        kubeblocks_crds=small_crds,
     )
-
-
-def test_cluster_role_binding_with_another_role(api_lab: Lab) -> None:
-    """A ClusterRoleBinding with the operator's name but another roleRef is reported before the role writes."""
-    words = ["clusterrolebinding", "kubeblocks-operator"]
-    kubectl(api_lab, "k8s-2", "create", *words, "--clusterrole=view", "--user=other")
-    try:
-        audit = AuditLog(api_lab)
-        result = run_playbook(api_lab, "tests/integration/role.yml", "-e", "target=k8s-2 role=data_plane")
-        assert result.code != 0
-        assert (
-            "k8s-2: cannot apply ClusterRoleBinding kubeblocks-operator: its roleRef is not kubeblocks-operator, and "
-            "Kubernetes does not allow changes to a roleRef. Find out who created it, then delete it: kubectl "
-            "--context k8s-2 delete clusterrolebinding kubeblocks-operator"
-        ) in result.joined_output
-        assert audit.writes()["k8s-2"] == []
-    finally:
-        kubectl(api_lab, "k8s-2", "delete", *words)

@@ -1,17 +1,16 @@
-"""``site.yml`` stops if KubeBlocks or its Helm release in the control plane are not as expected."""
+"""Preflight fails if KubeBlocks or its Helm release in the control plane are not as expected."""
 
 from __future__ import annotations
 
-import json
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import acquire_lease
 from helpers.kubeblocks import make_client
-from helpers.objects import delete_namespace
-from helpers.playbooks import kubectl
+from helpers.objects import create_objects, write_objects
+from helpers.preflight import check_refusal, make_namespace
 from lab.settings import Lab
 
 NAMESPACE = "kb-system"
@@ -22,9 +21,8 @@ PENDING = f"control: Helm release {NAMESPACE}/kubeblocks is pending-upgrade"
 @pytest.fixture
 def namespace(api_lab: Lab) -> Iterator[None]:
     """The operator's namespace."""
-    kubectl(api_lab, "control", "create", "namespace", NAMESPACE)
-    yield
-    delete_namespace(api_lab, "control", NAMESPACE)
+    with create_objects(api_lab, "control", make_namespace(NAMESPACE)):
+        yield
 
 
 @pytest.fixture
@@ -32,29 +30,31 @@ def pending_release(api_lab: Lab, namespace: None) -> None:
     labels = {"owner": "helm", "name": "kubeblocks", "status": "pending-upgrade", "version": "3"}
     metadata = {"namespace": NAMESPACE, "name": "sh.helm.release.v1.kubeblocks.v3", "labels": labels}
     secret = {"apiVersion": "v1", "kind": "Secret", "type": "helm.sh/release.v1", "metadata": metadata}
-    kubectl(api_lab, "control", "apply", "-f", "-", stdin=json.dumps(secret))
+    write_objects(api_lab, "control", secret)
 
 
 @pytest.mark.usefixtures("pending_release")
-def test_release_that_another_helm_left_pending(check_refusal: Callable[..., None]) -> None:
+def test_release_that_another_helm_left_pending(api_lab: Lab) -> None:
     check_refusal(
+        api_lab,
         [
             f"{PENDING}, and not by an interrupted run of this collection. Helm does not change a pending release, and "
             "another Helm may still be running. Wait for the other Helm, or clear the release: helm rollback "
             "kubeblocks -n kb-system, or helm uninstall if it was never deployed. [release.pending]"
-        ]
+        ],
     )
 
 
 @pytest.mark.usefixtures("pending_release")
-def test_release_that_another_run_is_changing(api_lab: Lab, check_refusal: Callable[..., None]) -> None:
+def test_release_that_another_run_is_changing(api_lab: Lab) -> None:
     acquire_lease(make_client(api_lab), NAMESPACE, ["kubeblocks"], ANOTHER_RUN)
     check_refusal(
+        api_lab,
         [
             f"{PENDING}: run {ANOTHER_RUN} of this collection is changing it. Two runs must not change a release at "
             "the same time. Wait until that run has ended. If it was killed, its Lease expires within 20 minutes. "
             f"If you are sure that it has ended, accept this. [lease.held={ANOTHER_RUN}]"
-        ]
+        ],
     )
 
 
@@ -95,8 +95,6 @@ def make_operator(release: str, version: str) -> dict[str, Any]:
     ],
 )
 @pytest.mark.usefixtures("namespace")
-def test_installed_operator(
-    api_lab: Lab, check_refusal: Callable[..., None], release: str, version: str, finding: str
-) -> None:
-    kubectl(api_lab, "control", "apply", "-f", "-", stdin=json.dumps(make_operator(release, version)))
-    check_refusal([f"control: {finding}"])
+def test_installed_operator(api_lab: Lab, release: str, version: str, finding: str) -> None:
+    write_objects(api_lab, "control", make_operator(release, version))
+    check_refusal(api_lab, [f"control: {finding}"])

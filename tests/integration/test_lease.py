@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import subprocess
-import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -14,6 +13,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils import _ru
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import read_command_line
+from helpers.kubeblocks import make_client
 from helpers.playbooks import BIN, AuditLog, call_module, kubectl, make_contexts, make_environment
 from helpers.processes import list_children
 from helpers.waiting import wait_until
@@ -34,15 +34,16 @@ def lock(lab: Lab, run_id: str, **options: Any) -> dict[str, Any]:
 
 
 def read_lease(lab: Lab, field: str, namespace: str = NAMESPACE) -> str:
-    words = ["get", "lease", "kubeblocks-multicluster", "-n", namespace, "-o", f"jsonpath={{{field}}}"]
-    return kubectl(lab, "control", *words)
+    """A field of its spec. Empty if it is not set."""
+    path = f"/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases/kubeblocks-multicluster"
+    return str(make_client(lab).get(path)["spec"].get(field) or "")
 
 
 def test_only_one_run_holds_the_lease(api_lab: Lab) -> None:
     kubectl(api_lab, "control", "create", "namespace", NAMESPACE)
     try:
         assert "failed" not in lock(api_lab, ONE, duration=2100)
-        assert (read_lease(api_lab, ".spec.holderIdentity"), read_lease(api_lab, ".spec.leaseDurationSeconds")) == (
+        assert (read_lease(api_lab, "holderIdentity"), read_lease(api_lab, "leaseDurationSeconds")) == (
             ONE,
             "2100",
         )
@@ -50,13 +51,13 @@ def test_only_one_run_holds_the_lease(api_lab: Lab) -> None:
         assert refused["failed"] and f"run {ONE} holds it" in refused["msg"] and "within 35 minutes" in refused["msg"]
         assert "failed" not in lock(api_lab, ONE, state="held")
         assert f"is held by {ONE} now" in lock(api_lab, OTHER, state="released")["msg"]
-        assert read_lease(api_lab, ".spec.holderIdentity") == ONE  # only its holder can release it
+        assert read_lease(api_lab, "holderIdentity") == ONE  # only its holder can release it
         assert f"[lease.held={ONE}]" in refused["msg"]
         assert "failed" in lock(api_lab, OTHER, accept=["lease.held", "lease.held=host/b00t/1/11/4026531836"])
         assert "failed" not in lock(api_lab, OTHER, accept=[f"lease.held={ONE}"])
-        assert read_lease(api_lab, ".spec.holderIdentity") == OTHER
+        assert read_lease(api_lab, "holderIdentity") == OTHER
         lock(api_lab, OTHER, state="released")
-        assert read_lease(api_lab, ".spec.holderIdentity") == ""
+        assert read_lease(api_lab, "holderIdentity") == ""
         assert "was taken over" in lock(api_lab, ONE, state="held")["msg"]
         assert "failed" not in lock(api_lab, OTHER)
         control = {"context": "control", "kubeconfig": str(api_lab.kubeconfig), "operator_namespace": NAMESPACE}
@@ -125,7 +126,7 @@ def test_run_that_has_lost_its_lease_writes_nothing_more(api_lab: Lab, monkeypat
             write(0)
             assert "failed" not in lock(api_lab, OTHER, namespace=namespace, accept=[f"lease.held={ONE}"])
             write(1)
-        assert read_lease(api_lab, ".spec.holderIdentity", namespace) == OTHER
+        assert read_lease(api_lab, "holderIdentity", namespace) == OTHER
         assert client.get(path)["data"] == {"x": "0"}
     finally:
         kubectl(api_lab, "control", "delete", "namespace", namespace, "--wait=false")
@@ -138,16 +139,14 @@ def test_module_renews_the_lease_while_it_works(api_lab: Lab, monkeypatch: pytes
     kubectl(api_lab, "control", "create", "namespace", NAMESPACE_OF_MODULE)
     try:
         with _lock.hold_lock(module, module.client(), NAMESPACE_OF_MODULE, [RELEASE]):
-            acquired = read_lease(api_lab, ".spec.renewTime", NAMESPACE_OF_MODULE)
-            deadline = time.monotonic() + 60
-            while read_lease(api_lab, ".spec.renewTime", NAMESPACE_OF_MODULE) == acquired:
-                assert time.monotonic() < deadline
+            acquired = read_lease(api_lab, "renewTime", NAMESPACE_OF_MODULE)
+            wait_until(lambda: read_lease(api_lab, "renewTime", NAMESPACE_OF_MODULE) != acquired)
             with _lock.hold_lock(module, module.client(), NAMESPACE_OF_MODULE, []):
                 pass
-            assert read_lease(api_lab, ".spec.holderIdentity", NAMESPACE_OF_MODULE) == ONE
-        assert read_lease(api_lab, ".spec.holderIdentity", NAMESPACE_OF_MODULE) == ""
+            assert read_lease(api_lab, "holderIdentity", NAMESPACE_OF_MODULE) == ONE
+        assert read_lease(api_lab, "holderIdentity", NAMESPACE_OF_MODULE) == ""
         with pytest.raises(KeyError), _lock.hold_lock(module, module.client(), NAMESPACE_OF_MODULE, [RELEASE]):
             raise KeyError
-        assert read_lease(api_lab, ".spec.holderIdentity", NAMESPACE_OF_MODULE) == ""
+        assert read_lease(api_lab, "holderIdentity", NAMESPACE_OF_MODULE) == ""
     finally:
         kubectl(api_lab, "control", "delete", "namespace", NAMESPACE_OF_MODULE, "--wait=false")

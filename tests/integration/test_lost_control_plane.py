@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from contextlib import ExitStack
 from typing import Any
 
 import pytest
 
+from helpers.kubeblocks import make_client
 from helpers.objects import create_objects
 from helpers.playbooks import call_module, kubectl, make_contexts
 from helpers.waiting import wait_until
@@ -48,7 +48,7 @@ def detach(lab: Lab, uid: str = LOST, control: str = "control", **options: Any) 
 
 
 def read_annotations(lab: Lab) -> list[str | None]:
-    bodies = [json.loads(kubectl(lab, each, "get", "namespace", NAMESPACE, "-o", "json")) for each in DATA_PLANES]
+    bodies = [make_client(lab, each).get(f"/api/v1/namespaces/{NAMESPACE}") for each in DATA_PLANES]
     return [body["metadata"].get("annotations", {}).get(ANNOTATION) for body in bodies]
 
 
@@ -70,8 +70,8 @@ def test_lost_control_plane_has_no_access(lab: Lab) -> None:
     review = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": {"token": token}}
 
     def is_accepted() -> bool:
-        answer = kubectl(lab, "k8s-1", "create", "-f", "-", "-o", "json", stdin=json.dumps(review))
-        return bool(json.loads(answer)["status"].get("authenticated"))
+        answer = make_client(lab, "k8s-1").create("/apis/authentication.k8s.io/v1/tokenreviews", review)
+        return bool(answer["status"].get("authenticated"))
 
     assert is_accepted()
     assert detach(lab, check=True)["detached"] == list(DATA_PLANES)

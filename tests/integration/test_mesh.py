@@ -12,12 +12,13 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import certificates as signing
 from helpers.mesh_nodes import CA, NAMESPACE, create_mesh_nodes, make_mesh_contexts, make_node, store_ca
 from helpers.objects import create_node, create_objects
-from helpers.playbooks import AuditLog, kubectl, run_module
+from helpers.playbooks import AuditLog, call_module, kubectl, run_in_both_ways
 from lab.build.packages import tools
 from lab.inventory import CHARTS
 from lab.settings import Lab
 
 PLANES = ("control", "k8s-1", "k8s-2")
+LONG = {"request_timeout": 30.0, "deadline": 120.0}
 
 
 @pytest.fixture(scope="module")
@@ -26,15 +27,16 @@ def lab_with_nodes(api_lab: Lab) -> Iterator[Lab]:
         yield api_lab
 
 
-def plan(lab: Lab, contexts: list[dict[str, Any]], plugin: str = "direct", **options: Any) -> dict[str, Any]:
+def plan(lab: Lab, contexts: list[dict[str, Any]], **options: Any) -> dict[str, Any]:
     """The result of mesh_plan_info."""
-    defaults = {"contexts": contexts, "request_timeout": 30.0, "deadline": 120.0}
-    return run_module(lab, "mesh_plan_info", defaults | options, plugin=plugin)
+    defaults = {"contexts": contexts, **LONG}
+    return call_module("mesh_plan_info", defaults | options)
 
 
 def test_plan_of_all_clusters(lab_with_nodes: Lab) -> None:
     audit = AuditLog(lab_with_nodes)
-    results = [plan(lab_with_nodes, make_mesh_contexts(lab_with_nodes), plugin) for plugin in ("action", "module")]
+    options = {"contexts": make_mesh_contexts(lab_with_nodes), **LONG}
+    results = run_in_both_ways(lab_with_nodes, "mesh_plan_info", options)
     assert results[0]["plan"] == results[1]["plan"]
     assert audit.writes() == {node.name: [] for node in lab_with_nodes.nodes}
     assert list(results[0]["plan"]) == list(PLANES)

@@ -12,10 +12,13 @@ import pytest
 from cryptography import x509
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import certificates as signing
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import read_cluster_uid
+from helpers.kubeblocks import make_client
 from helpers.mesh_nodes import CA, NAMESPACE, create_mesh_nodes, make_mesh_contexts, store_ca
-from helpers.playbooks import AuditLog, get_control_plane_uid, kubectl, run_module
+from helpers.playbooks import AuditLog, kubectl, run_in_both_ways, run_module
 from lab.settings import Lab
 
+SECRETS = f"/api/v1/namespaces/{NAMESPACE}/secrets"
 CERTIFICATES = [f"clustermesh-apiserver-{name}-cert" for name in ("admin", "local", "remote", "server")]
 
 
@@ -25,24 +28,27 @@ def lab_with_nodes(api_lab: Lab) -> Iterator[Lab]:
         yield api_lab
 
 
-def run_certificates(
-    lab: Lab, context: str, *, check: bool = False, plugin: str = "direct", **options: Any
-) -> dict[str, Any]:
-    """The result of mesh_certificates."""
-    defaults: dict[str, Any] = {
+def make_options(lab: Lab, context: str) -> dict[str, Any]:
+    return {
         "kubeconfig": str(lab.kubeconfig),
         "context": context,
         "contexts": make_mesh_contexts(lab),
         "namespace": NAMESPACE,
-        "control_plane_uid": get_control_plane_uid(lab),
+        "control_plane_uid": read_cluster_uid(make_client(lab)),
         "cluster": context,
         "managed": True,
     }
-    return run_module(lab, "mesh_certificates", defaults | options, plugin=plugin, check=check)
+
+
+def run_certificates(
+    lab: Lab, context: str, *, check: bool = False, plugin: str = "direct", **options: Any
+) -> dict[str, Any]:
+    """The result of mesh_certificates."""
+    return run_module(lab, "mesh_certificates", make_options(lab, context) | options, plugin=plugin, check=check)
 
 
 def read_secrets(lab: Lab, context: str) -> dict[str, dict[str, bytes]]:
-    items = json.loads(kubectl(lab, context, "get", "secrets", "-n", NAMESPACE, "-o", "json"))["items"]
+    items = make_client(lab, context).list(SECRETS)
     return {
         item["metadata"]["name"]: {key: base64.b64decode(value) for key, value in item["data"].items()}
         for item in items
@@ -57,7 +63,7 @@ def read_ca(lab: Lab, context: str) -> dict[str, bytes]:
 def clean_lab(lab_with_nodes: Lab) -> Iterator[Lab]:
     yield lab_with_nodes
     for node in lab_with_nodes.nodes:
-        kubectl(lab_with_nodes, node.name, "delete", "secrets", "-n", NAMESPACE, "--all")
+        make_client(lab_with_nodes, node.name).delete(SECRETS)
 
 
 def test_shared_ca_and_certificates(clean_lab: Lab) -> None:
@@ -88,8 +94,7 @@ def test_shared_ca_and_certificates(clean_lab: Lab) -> None:
 def test_second_run_writes_nothing_and_keys_are_hidden(clean_lab: Lab) -> None:
     output = json.dumps([run_certificates(clean_lab, "k8s-1"), run_certificates(clean_lab, "k8s-1", check=True)])
     audit = AuditLog(clean_lab)
-    for plugin in ("action", "module"):
-        repeated = run_certificates(clean_lab, "k8s-1", plugin=plugin)
+    for repeated in run_in_both_ways(clean_lab, "mesh_certificates", make_options(clean_lab, "k8s-1")):
         assert not repeated["changed"]
         output += json.dumps(repeated)
     assert audit.writes() == {node.name: [] for node in clean_lab.nodes}

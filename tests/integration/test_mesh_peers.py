@@ -13,12 +13,14 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import HIDDEN
-from helpers.objects import create_objects
+from helpers.kubeblocks import make_client
+from helpers.objects import create_objects, write_objects
 from helpers.playbooks import AuditLog, kubectl, make_contexts, run_module
 from lab.settings import Lab
 
 NAMESPACE, SYSTEM = "peers", "kube-system"
 PEER_SECRETS, KEPT_SECRET = ("cilium-clustermesh", "cilium-kvstoremesh"), "kubeblocks-multicluster-peers"
+SECRETS = f"/api/v1/namespaces/{SYSTEM}/secrets"
 DEAD, ALIVE = "k8s-2", ("control", "k8s-1")
 MEMBERS = (*ALIVE, DEAD)
 _MARK = {"state": "marked", "verdict": "DEAD"}
@@ -60,7 +62,7 @@ def make_lease(holder: str) -> dict[str, Any]:
 
 
 def read_uid(lab: Lab, context: str) -> str:
-    return kubectl(lab, context, "get", "namespace", SYSTEM, "-o", "jsonpath={.metadata.uid}")
+    return str(make_client(lab, context).get(f"/api/v1/namespaces/{SYSTEM}")["metadata"]["uid"])
 
 
 def make_entries(context: str, name: str) -> dict[str, str]:
@@ -80,9 +82,7 @@ def peers_lab(api_lab: Lab) -> Iterator[Lab]:
                 make_pod("clustermesh-apiserver"),
             ]
             stack.enter_context(create_objects(api_lab, context, *bodies))
-            stack.callback(
-                kubectl, api_lab, context, "delete", "secret", "-n", SYSTEM, KEPT_SECRET, "--ignore-not-found"
-            )
+            stack.callback(make_client(api_lab, context).delete, f"{SECRETS}/{KEPT_SECRET}")
         namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}}
         stack.enter_context(create_objects(api_lab, "control", namespace))
         write_record(api_lab)
@@ -92,14 +92,14 @@ def peers_lab(api_lab: Lab) -> Iterator[Lab]:
 
 def write_marks(lab: Lab, **entry: str) -> None:
     body = make_config_map("kubeblocks-multicluster-marks", marks={DEAD: entry} if entry else {}, history=[])
-    kubectl(lab, "control", "apply", "-f", "-", stdin=json.dumps(body))
+    write_objects(lab, "control", body)
 
 
 def write_record(lab: Lab, **changed: str) -> None:
     uids = {context: changed.get(context.replace("-", "_"), read_uid(lab, context)) for context in MEMBERS}
     entries = {context: {"uid": uid, "server": "", "ca_hash": ""} for context, uid in uids.items() if uid}
     body = make_config_map("kubeblocks-multicluster-contexts", contexts=entries)
-    kubectl(lab, "control", "apply", "-f", "-", stdin=json.dumps(body))
+    write_objects(lab, "control", body)
 
 
 @pytest.fixture
@@ -140,14 +140,14 @@ def read_peers(lab: Lab, context: str) -> dict[str, dict[str, str]]:
     """The entries of each peer list."""
     entries = {}
     for name in PEER_SECRETS:
-        body = json.loads(kubectl(lab, context, "get", "secret", "-n", SYSTEM, name, "-o", "json"))
+        body = make_client(lab, context).get(f"{SECRETS}/{name}")
         entries[name] = {key: base64.b64decode(value).decode() for key, value in body.get("data", {}).items()}
     return entries
 
 
 def read_annotations(lab: Lab, context: str) -> set[str]:
     """The disconnected peers in the annotations of Cilium's Pods."""
-    pods = json.loads(kubectl(lab, context, "get", "pods", "-n", SYSTEM, "-l", "k8s-app", "-o", "json"))["items"]
+    pods = make_client(lab, context).list(f"/api/v1/namespaces/{SYSTEM}/pods", labels="k8s-app")
     return {(body["metadata"].get("annotations") or {}).get(_ANNOTATION, "") for body in pods}
 
 
@@ -156,7 +156,7 @@ def is_restored(lab: Lab) -> bool:
     return all(
         read_peers(lab, context) == {name: make_entries(context, name) for name in PEER_SECRETS}
         and read_annotations(lab, context) == {""}
-        and kubectl(lab, context, "get", "secret", "-n", SYSTEM, KEPT_SECRET, "--ignore-not-found") == ""
+        and make_client(lab, context).get(f"{SECRETS}/{KEPT_SECRET}") is None
         for context in ALIVE
     )
 
@@ -238,7 +238,7 @@ def test_killed_run_is_completed(peers_lab: Lab, unreachable: str) -> None:
     """The killed run had saved one entry and changed one list, but no Pods."""
     key = f"{PEER_SECRETS[0]}.{DEAD}"
     body = make_secret(KEPT_SECRET, {key: make_entries("k8s-1", PEER_SECRETS[0])[DEAD]})
-    kubectl(peers_lab, "k8s-1", "apply", "-f", "-", stdin=json.dumps(body))
+    write_objects(peers_lab, "k8s-1", body)
     patch = json.dumps({"data": {DEAD: None}})
     kubectl(peers_lab, "k8s-1", "patch", "secret", "-n", SYSTEM, PEER_SECRETS[0], "--type=merge", "-p", patch)
     assert update_peers(peers_lab, unreachable)["changed"]
@@ -291,7 +291,7 @@ def test_cluster_returns_if_the_old_member_has_no_pod(peers_lab: Lab, unreachabl
     with create_objects(peers_lab, "control", body), create_objects(peers_lab, DEAD, namespace, account):
         update_peers(peers_lab, unreachable)
         if phase:
-            kubectl(peers_lab, DEAD, "apply", "-f", "-", stdin=json.dumps(pod))
+            write_objects(peers_lab, DEAD, pod)
             status = json.dumps({"status": {"phase": phase}})
             kubectl(peers_lab, DEAD, "patch", "pod", "one-etcd-1", "-n", "db", "--subresource=status", "-p", status)
         assert update_peers(peers_lab)["returned"] == [DEAD]

@@ -34,6 +34,7 @@ from helpers.kubeblocks import (
 )
 from helpers.objects import await_default_account, delete_namespace
 from helpers.playbooks import AuditLog, kubectl
+from helpers.waiting import wait_for
 from lab.settings import Lab
 
 NAMESPACE, CONTEXT = "orphans", "k8s-2"
@@ -149,10 +150,7 @@ def delete_objects(setup: Setup) -> None:
             with suppress(ApiError):  # a PersistentVolumeClaim may be deleted at any moment
                 setup.data.patch(object_path(body), {"metadata": {"finalizers": None}})
             setup.data.delete(object_path(body))
-    deadline = time.monotonic() + 300
-    while setup.list_names():
-        assert time.monotonic() < deadline, f"still exist after 300 s: {setup.list_names()}"
-        time.sleep(0.1)
+    wait_for(setup.list_names, lambda names: not names)
 
 
 def add_namespace(*names: str) -> list[str]:
@@ -226,10 +224,7 @@ def test_deletion(setup: Setup) -> None:
 
 def await_deletion(setup: Setup, names: set[str]) -> None:
     """Kubernetes deletes a PersistentVolumeClaim only after it has seen that no Pod uses it."""
-    deadline = time.monotonic() + 300
-    while names & setup.list_names():
-        assert time.monotonic() < deadline, f"still exist after 300 s: {names & setup.list_names()}"
-        time.sleep(0.1)
+    wait_for(lambda: names & setup.list_names(), lambda left: not left)
 
 
 def test_claims_are_deleted_only_by_name(setup: Setup) -> None:

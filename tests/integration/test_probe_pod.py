@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import time
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import probe_pod
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.operator import (
     get_pod_settings,
     list_operator_deployments,
 )
 from helpers.kubeblocks import make_client
 from helpers.objects import create_objects
+from helpers.waiting import wait_for
 from lab.settings import Lab
 
 NAMESPACE = "probe-test"
@@ -31,14 +30,6 @@ OPERATOR: dict[str, Any] = {
 def make_object(api: str, kind: str, name: str, **fields: Any) -> dict[str, Any]:
     namespaced = {"namespace": NAMESPACE} if kind != "Namespace" else {}
     return {"apiVersion": api, "kind": kind, "metadata": {"name": name, **namespaced}, **fields}
-
-
-def await_object(client: Client, path: str, labels: str = "") -> dict[str, Any]:
-    deadline = time.monotonic() + 120
-    while not (found := client.list(path, labels=labels)):
-        assert time.monotonic() < deadline, f"nothing at {path}"
-        time.sleep(0.1)
-    return found[0]
 
 
 def test_probe_pod_is_accepted_where_the_operator_is(api_lab: Lab) -> None:
@@ -60,7 +51,7 @@ def test_probe_pod_is_accepted_where_the_operator_is(api_lab: Lab) -> None:
         probe = probe_pod.ProbePod(NAMESPACE, "image", ["true"], {}, settings)
         with probe_pod._probe_job(client, probe, 40) as name:
             path, selector = f"/api/v1/namespaces/{NAMESPACE}/pods", f"{probe_pod.PROBE_LABEL}={name}"
-            spec = await_object(client, path, selector)["spec"]
+            spec = wait_for(lambda: client.list(path, labels=selector))[0]["spec"]
     copied = ("serviceAccountName", "imagePullSecrets", "nodeSelector", "priorityClassName")
     assert {field: spec[field] for field in copied} == {field: OPERATOR[field] for field in copied}
     assert TOLERATION in spec["tolerations"]

@@ -20,7 +20,7 @@ from typing import Any
 import pytest
 import urllib3
 
-from helpers.objects import create_node, create_objects
+from helpers.objects import create_node, create_objects, create_token, write_objects
 from helpers.playbooks import AuditLog, kubectl
 from helpers.preflight import (
     DATA_PLANES,
@@ -78,8 +78,7 @@ def delete_namespace(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any
     """A namespace that cannot be deleted because of a finalizer."""
     body: dict[str, Any] = {"apiVersion": "v1", "kind": "ConfigMap"}
     body |= {"metadata": {"namespace": "etcd", "name": "held", "finalizers": ["lab.invalid/held"]}}
-    kubectl(lab, "k8s-1", "apply", "-f", "-", stdin=json.dumps(make_namespace("etcd")))
-    kubectl(lab, "k8s-1", "apply", "-f", "-", stdin=json.dumps(body))
+    write_objects(lab, "k8s-1", make_namespace("etcd"), body)
     kubectl(lab, "k8s-1", "delete", "namespace", "etcd", "--wait=false")
     patch = '{"metadata": {"finalizers": []}}'
     stack.callback(kubectl, lab, "k8s-1", "wait", "--for=delete", "namespace/etcd", "--timeout=280s")
@@ -128,7 +127,7 @@ def use_short_credential(lab: Lab, stack: ExitStack, folder: Path) -> dict[str, 
         )
     )
     await_full_access(lab, "k8s-3", {"namespace": "default", "name": "user"})
-    token = kubectl(lab, "k8s-3", "create", "token", "user", "--duration=1h").strip()
+    token = create_token(lab, "k8s-3", "default", "user")
     return {"kubeconfig": {"k8s-3": str(change_kubeconfig(lab, folder, user={"token": token}))}}
 
 

@@ -12,7 +12,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
-from helpers.kubeblocks import await_paths, make_client
+from helpers.kubeblocks import make_small_crd
 from helpers.objects import create_node, create_objects
 from helpers.playbooks import make_contexts
 from helpers.preflight import Setup, get_findings, make_options, summarize_findings
@@ -20,24 +20,7 @@ from lab.settings import Lab
 
 POOL = "192.0.2.8-192.0.2.15"
 # A minimal CRD of Cilium, because these clusters run no Cilium.
-CRD = {
-    "apiVersion": "apiextensions.k8s.io/v1",
-    "kind": "CustomResourceDefinition",
-    "metadata": {"name": "ciliumloadbalancerippools.cilium.io"},
-    "spec": {
-        "group": "cilium.io",
-        "scope": "Cluster",
-        "names": {"kind": "CiliumLoadBalancerIPPool", "plural": "ciliumloadbalancerippools"},
-        "versions": [
-            {
-                "name": "v2",
-                "served": True,
-                "storage": True,
-                "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}},
-            }
-        ],
-    },
-}
+CRD = make_small_crd("cilium.io", "CiliumLoadBalancerIPPool", "v2")
 
 
 def change_contexts(lab: Lab, **variables: dict[str, Any]) -> dict[str, Any]:
@@ -70,7 +53,6 @@ def use_service_network(lab: Lab, _stack: ExitStack, _folder: Path) -> dict[str,
 
 def create_cilium_pool(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
     stack.enter_context(create_objects(lab, "k8s-1", CRD))
-    await_paths(make_client(lab, "k8s-1"), ["/apis/cilium.io/v2/ciliumloadbalancerippools"])
     pool = {"apiVersion": "cilium.io/v2", "kind": "CiliumLoadBalancerIPPool", "metadata": {"name": "blue"}}
     stack.enter_context(create_objects(lab, "k8s-1", pool))
     return change_contexts(lab, k8s_1={"pools": [POOL]})

@@ -9,19 +9,18 @@ from typing import Any
 
 import pytest
 
-from helpers.kubeblocks import APPS, await_paths, make_client
+from helpers.kubeblocks import load_crds
 from helpers.objects import create_objects
-from helpers.playbooks import kubectl, run_playbook
 from helpers.preflight import (
     DATA_PLANES,
     Setup,
     await_full_access,
+    create_operator,
     get_findings,
     make_namespace,
     make_options,
     summarize_findings,
 )
-from lab.build import crds
 from lab.settings import Lab
 
 FAIL, WARN, INFO = "fail", "warn", "info"
@@ -87,37 +86,6 @@ def interrupt_release(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, An
     return {}
 
 
-def create_operator(contexts: str, disabled: str = "", marks: str = "{}") -> Setup:
-    """A Deployment of the operator with these contexts. ``disabled``: marked ones. ``marks``: their record."""
-    words = [f"--multi-cluster-contexts={contexts}", f"--multi-cluster-contexts-disabled={disabled}"]
-    labels = {"app": "kubeblocks"}
-    metadata = {"namespace": "kb-system", "name": "kubeblocks-multicluster-marks"}
-    record = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"marks": marks}}
-    deployment = {
-        "apiVersion": "apps/v1",
-        "kind": "Deployment",
-        "metadata": {
-            "namespace": "kb-system",
-            "name": "kubeblocks",
-            "labels": {"app.kubernetes.io/instance": "kubeblocks"},
-        },
-        "spec": {
-            "replicas": 0,
-            "selector": {"matchLabels": labels},
-            "template": {
-                "metadata": {"labels": labels},
-                "spec": {"containers": [{"name": "manager", "image": "lab.invalid/none:1", "args": words}]},
-            },
-        },
-    }
-
-    def enter(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-        stack.enter_context(create_objects(lab, "control", make_namespace("kb-system"), deployment, record))
-        return {}
-
-    return enter
-
-
 def create_invalid_record(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
     """A record of contexts that is not valid JSON."""
     metadata = {"namespace": "kb-system", "name": "kubeblocks-multicluster-contexts"}
@@ -134,16 +102,9 @@ def reorder_placement(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, An
 
 
 def _install_cluster_crd(lab: Lab, stack: ExitStack) -> dict[str, Any]:
-    """Install only the CRD of Clusters, and delete other CRDs of KubeBlocks that earlier tests have left."""
-    existing = kubectl(lab, "control", "get", "crd", "-o", "name").split()
-    others = [name for name in existing if name.endswith(".kubeblocks.io")]
-    if others:
-        kubectl(lab, "control", "delete", *others)
-    crd: dict[str, Any] = next(
-        body for body in crds.KUBEBLOCKS.read() if body["metadata"]["name"] == "clusters.apps.kubeblocks.io"
-    )
-    stack.enter_context(create_objects(lab, "control", crd, verb="create"))
-    await_paths(make_client(lab), [f"{APPS}/clusters"])
+    """Install only the CRD of Clusters."""
+    crd = load_crds()["clusters.apps.kubeblocks.io"]
+    stack.enter_context(create_objects(lab, "control", crd))
     return crd
 
 
@@ -155,8 +116,7 @@ def prepare_next_version(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str,
     other["spec"]["versions"][0]["additionalPrinterColumns"] = []
     stack.enter_context(create_objects(lab, "control", make_namespace("etcd"), CLUSTER))
     for context, body in (("k8s-1", crd), ("k8s-2", other)):
-        stack.enter_context(create_objects(lab, context, body, verb="create"))
-        await_paths(make_client(lab, context), [f"{APPS}/clusters"])
+        stack.enter_context(create_objects(lab, context, body))
     return {"kubeblocks_version": "1.1.0", "experimental": True}
 
 
@@ -260,20 +220,3 @@ def test_findings(stocked_lab: Lab, tmp_path: Path, name: str) -> None:
     with ExitStack() as stack:
         changed = prepare(stocked_lab, stack, tmp_path)
         assert summarize_findings(get_findings(make_options(stocked_lab, **changed))) == expected
-
-
-@pytest.mark.parametrize(
-    ("words", "hosts"),
-    [
-        (["--limit", "k8s-1"], ["k8s-1"]),
-        (["--limit", "control", "--tags", "control_plane"], ["control"]),
-        (["--tags", "data_plane"], ["control", *DATA_PLANES]),
-    ],
-)
-def test_parts_of_site(stocked_lab: Lab, tmp_path: Path, words: list[str], hosts: list[str]) -> None:
-    """They work once the operator uses all data planes."""
-    with ExitStack() as stack:
-        create_operator(",".join(DATA_PLANES))(stocked_lab, stack, tmp_path)
-        result = run_playbook(stocked_lab, "playbooks/site.yml", "--check", "-e", "etcd_storage_class=standard", *words)
-    assert result.code == 0, result.output
-    assert sorted(result.changed) == hosts

@@ -98,7 +98,9 @@ def assert_hidden(planted: dict[str, str], result: PlaybookResult) -> None:
         assert encoded not in output, name
 
 
-def test_successful_runs(stocked_lab: Lab, tmp_path: Path, secrets: tuple[dict[str, str], str]) -> None:
+def test_successful_runs(
+    stocked_lab: Lab, tmp_path: Path, secrets: tuple[dict[str, str], str], small_crds: str
+) -> None:
     """With several kubeconfigs, relative paths, become for all hosts, and another strategy."""
     planted, kubeconfig = secrets
     become = {"ansible_become": True, "ansible_become_exe": "/bin/false"}
@@ -106,6 +108,7 @@ def test_successful_runs(stocked_lab: Lab, tmp_path: Path, secrets: tuple[dict[s
     folder.mkdir()
     inventory = copy_inventory(stocked_lab, folder, lambda hosts: hosts.update({"all": {"vars": become}}))
     variables = {"kubeblocks_kubeconfig": "", "control_plane_values": VALUES, "etcd_storage_class": "standard"}
+    variables["kubeblocks_crds"] = small_crds
     audit = AuditLog(stocked_lab)
     for playbook, in_process in (("site", True), ("status", True), ("preflight", False)):
         result = run_playbook(
@@ -123,7 +126,7 @@ def test_successful_runs(stocked_lab: Lab, tmp_path: Path, secrets: tuple[dict[s
     assert audit.writes() == {node.name: [] for node in stocked_lab.nodes}
 
 
-def test_failing_run(stocked_lab: Lab, tmp_path: Path) -> None:
+def test_failing_run(stocked_lab: Lab, tmp_path: Path, small_crds: str) -> None:
     """Errors about credentials, charts and proxies."""
     oidc = {"client-id": "a", "client-secret": "planted-1", "refresh-token": "planted-2", "idp-issuer-url": "https://a"}
     plugin = {"apiVersion": PLUGIN, "command": "sh", "args": ["-c", 'echo "bad $0" >&2; exit 1', "--token=planted-3"]}
@@ -135,6 +138,7 @@ def test_failing_run(stocked_lab: Lab, tmp_path: Path) -> None:
     proxy = {"proxy-url": "http://me:planted-8@127.0.0.1:9"}  # the package kubernetes reads it from version 37 on
     variables = {
         "kubeblocks_kubeconfig": split_kubeconfig(stocked_lab, tmp_path, users, **proxy),
+        "kubeblocks_crds": small_crds,
         "kubeblocks_chart_ref": "kubeblocks",
         "kubeblocks_chart_repo": "http://me:planted-5@127.0.0.1:9",
         "control_plane_values": {"image": "planted-6"},

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from typing import Any
 
@@ -15,7 +14,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import ClientConfig
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import Databases
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
-from helpers.objects import delete_namespace
+from helpers.kubeblocks import make_client
+from helpers.objects import delete_namespace, delete_paths, write_objects
 from helpers.playbooks import kubectl
 from lab.settings import Lab
 
@@ -69,10 +69,11 @@ def namespace(api_lab: Lab) -> Iterator[None]:
 @pytest.fixture
 def clients(api_lab: Lab, namespace: None) -> Iterator[dict[str, Client]]:
     for number, context in enumerate(PLANES):
-        kubectl(api_lab, context, "apply", "-f", "-", stdin=json.dumps(make_peer_service(number)))
+        write_objects(api_lab, context, make_peer_service(number))
     yield {context: Client(ClientConfig(context, str(api_lab.kubeconfig))) for context in PLANES}
     for context in PLANES:
-        kubectl(api_lab, context, "delete", "services", "-n", "stand", "--all")
+        client, services = make_client(api_lab, context), "/api/v1/namespaces/stand/services"
+        delete_paths(client, *(f"{services}/{body['metadata']['name']}" for body in client.list(services)))
 
 
 def update_stand_ins(clients: dict[str, Client], *marked: str) -> _stand_ins.StandInPlan:

@@ -12,7 +12,6 @@ import hashlib
 import json
 import os
 import subprocess
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -36,9 +35,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import WARN
 from helpers.failover import delete_policy, run_helm
 from helpers.kubeblocks import make_client
+from helpers.objects import create_token, delete_paths
 from helpers.playbooks import call_module, kubectl, make_contexts, run_playbook
 from helpers.preflight import get_findings, make_options, summarize_findings
 from helpers.rbac import await_authorizer
+from helpers.waiting import wait_until
 from lab.build.packages import tools
 from lab.inventory import CHARTS
 from lab.settings import Lab
@@ -76,7 +77,7 @@ def run_role(lab: Lab, role: str, **variables: Any) -> None:
 @pytest.fixture
 def credentials(token_lab: Lab, tmp_path: Path) -> Path:
     """New tokens, and the files that the CronJob's Pod would have."""
-    kubectl(token_lab, "control", "delete", "secret", "-n", NAME, "kubeblocks-contexts", "--ignore-not-found")
+    delete_paths(make_client(token_lab), SECRET, f"/api/v1/namespaces/{NAME}/configmaps/{marks.MARKS_CONFIG_MAP}")
     assert update_secret(token_lab)["changed"]
     for name, value in read_secret(token_lab).items():
         (tmp_path / name).write_text(value)
@@ -106,10 +107,8 @@ def run_cron_job(lab: Lab, folder: Path, minutes: int = 25) -> tuple[int, str]:
     (programs / "date").write_text(f"#!/bin/sh\nexec /bin/date -d '+{minutes} minutes' \"$@\"\n")
     (programs / "date").chmod(0o755)
     kubeconfig = json.loads(lab.kubeconfig.read_text())
-    kubeconfig["users"] = [
-        {**user, "user": {"token": kubectl(lab, "control", "create", "token", "-n", NAME, account)}}
-        for user in kubeconfig["users"]
-    ]
+    token = create_token(lab, "control", NAME, account)
+    kubeconfig["users"] = [{**user, "user": {"token": token}} for user in kubeconfig["users"]]
     (programs / "kubeconfig").write_text(json.dumps(kubeconfig | {"current-context": "control"}))
     settings = {entry["name"]: entry["value"] for entry in container["env"]} | {"CREDENTIALS": str(folder)}
     path, temporary = f"{programs}:{tools()}:{os.environ['PATH']}", folder / "tmp"
@@ -197,7 +196,6 @@ def test_unavailable_context_keeps_its_token(
     client = make_client(token_lab)
     if max_text_bytes is not None:
         monkeypatch.setattr(marks, "_MAX_TEXT_BYTES", max_text_bytes)
-    kubectl(token_lab, "control", "delete", "configmap", "-n", NAME, marks.MARKS_CONFIG_MAP, "--ignore-not-found")
     marks.write_marks(client, NAME, {"k8s-2": {"state": "marked", "databases": {"k8s-1": {}}}})
     record = client.get(f"/api/v1/namespaces/{NAME}/configmaps/{marks.MARKS_CONFIG_MAP}")
     if max_text_bytes is None:
@@ -334,21 +332,21 @@ def test_pod_is_accepted_by_the_strictest_policy(token_lab: Lab) -> None:
     client = make_client(token_lab)
     template = client.get(CRON_JOB)["spec"]["jobTemplate"]["spec"]["template"]
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "x", "namespace": NAME}, "spec": template["spec"]}
-    client.apply(f"/api/v1/namespaces/{NAME}/pods/x", pod, dry_run=True)
+    try:
+        client.apply(f"/api/v1/namespaces/{NAME}/pods/x", pod, dry_run=True)
+    finally:
+        kubectl(token_lab, "control", "label", "namespace", NAME, label.replace("=restricted", "-"))
 
 
 def test_revoked_token(token_lab: Lab, credentials: Path) -> None:
     """As in docs/operator-access.md."""
     before, client = read_secret(token_lab), make_client(token_lab, "k8s-1")
     kubectl(token_lab, "k8s-1", "-n", NAME, "delete", "serviceaccount", NAME)
-    deadline = time.monotonic() + 60  # API servers remember valid tokens for 10 s
-    while is_accepted(client, before["token-k8s-1"]):
-        assert time.monotonic() < deadline
-        time.sleep(0.2)
+    wait_until(lambda: not is_accepted(client, before["token-k8s-1"]), timeout=60)  # API servers remember it for 10 s
     code, output = run_cron_job(token_lab, credentials)
     assert code == 1
     assert "Unauthorized" in output
-    run_role(token_lab, "data_plane")
+    run_role(token_lab, "data_plane", target="k8s-1")
     assert update_secret(token_lab)["changed"]
     assert is_accepted(client, read_secret(token_lab)["token-k8s-1"])
     assert not is_accepted(client, before["token-k8s-1"])

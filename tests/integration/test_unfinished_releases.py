@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from helpers.failover import run_helm
+from helpers.kubeblocks import make_client
 from helpers.objects import delete_namespace
 from helpers.playbooks import call_module, kubectl
 from helpers.waiting import wait_until
@@ -55,9 +56,7 @@ def write_values(folder: Path, values: dict[str, Any]) -> list[str]:
 
 def read_settings(lab: Lab) -> dict[str, str]:
     """Empty if there are none."""
-    words = ("configmap", "settings", "-n", NAMESPACE, "--ignore-not-found", "-o", "jsonpath={.data}")
-    settings: dict[str, str] = json.loads(kubectl(lab, "control", "get", *words) or "{}")
-    return settings
+    return dict((make_client(lab).get(f"/api/v1/namespaces/{NAMESPACE}/configmaps/settings") or {}).get("data", {}))
 
 
 def lock(lab: Lab) -> dict[str, Any]:
@@ -82,7 +81,7 @@ def run_in_vain(lab: Lab, chart: Path, word: str, *, is_killed: bool) -> None:
     command = [str(tools() / "helm"), "--kubeconfig", str(lab.kubeconfig), "--kube-context", "control", "-n", NAMESPACE]
     command += [word, RELEASE, str(chart), *write_values(chart, BROKEN), "--wait"]
     if not is_killed:
-        assert subprocess.run([*command, "--timeout", "3s"], capture_output=True, check=False).returncode
+        assert subprocess.run([*command, "--timeout", "1s"], capture_output=True, check=False).returncode
         return
     lock(lab)  # so that the release is known to belong to this collection
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as helm:
