@@ -23,7 +23,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcd
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.configuration import make_config_map
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
-from helpers.local_etcd import ProcessStream, run_command
+from helpers.local_etcd import ProcessStream
+from helpers.networks import Network, Switch
 from helpers.processes import list_children
 from helpers.waiting import wait_until
 from lab.build.programs import program
@@ -33,19 +34,6 @@ SCRIPTS = CHARTS / "etcd" / "files"
 _NAMESPACES = (("pid", "pid"), ("mount", "mnt"))
 _PAUSE = 5.0  # seconds until a container starts again; in Kubernetes up to 300
 _REPORT_SECONDS = 1.0  # until the status of a Pod shows that a container has ended
-
-
-def run_checked(*words: str) -> None:
-    done = run_command(*words)
-    assert done.returncode == 0, f"{' '.join(words)}: {done.stderr}"
-
-
-def start_network() -> subprocess.Popen[bytes]:
-    """A process with a network of its own, which exists as long as the process."""
-    process = subprocess.Popen(["unshare", "--net", "sleep", "infinity"])
-    own = Path("/proc/self/ns/net").readlink()
-    wait_until(lambda: Path(f"/proc/{process.pid}/ns/net").readlink() != own, "a network of its own")
-    return process
 
 
 class KilledRun(BaseException):
@@ -88,16 +76,15 @@ def get_uid(context: str) -> str:
 class LocalPod:
     """One member. It is also the client of its cluster, which has no other Pods."""
 
-    def __init__(self, folder: Path, name: str, context: str, address: str, module: str) -> None:
-        self.folder, self.name, self.context, self.address, self.module = folder, name, context, address, module
+    def __init__(self, folder: Path, name: str, context: str, network: Network, module: str) -> None:
+        self.folder, self.name, self.context, self.module = folder, name, context, module
+        self.network, self.address, self.enter = network, network.address, network.enter
         self.next_module = module  # with which its container starts after the Pod was deleted
         self.environment: dict[str, str] = {}
         self.settings: dict[str, str] = {}  # more variables of the addon's script
         self.pause = _PAUSE
         # Gets each command that succeeded.
         self.on_command: Callable[[str], None] = lambda _command: None
-        self.network = start_network()
-        self.enter = ["nsenter", f"--net=/proc/{self.network.pid}/ns/net"]
         self.container: subprocess.Popen[bytes] | None = None
         self.ended_at = -_REPORT_SECONDS
         self.is_stopping = threading.Event()
@@ -145,14 +132,15 @@ class LocalPod:
         return f"{program(self.module, 'etcd').parent}:{os.environ['PATH']}"
 
     def _supervise(self) -> None:
-        container = ["unshare", "--pid", "--mount-proc", "--fork", "--kill-child"]
+        # It ends with this thread, also if the tests are killed.
+        container = ["setpriv", "--pdeathsig=KILL", "unshare", "--pid", "--mount-proc", "--fork", "--kill-child"]
         command = [*self.enter, *container, "bash", str(self.folder / "start.sh")]
         while not self.is_stopping.is_set():
-            with (self.folder / "log").open("wb") as log:
+            with (self.folder / "current.log").open("wb") as log:
                 self.container = subprocess.Popen(command, stdout=log, stderr=log, env=self.environment)
                 self.container.wait()
             self.ended_at = time.monotonic()
-            shutil.copy(self.folder / "log", self.folder / "previous.log")
+            shutil.copy(self.folder / "current.log", self.folder / "previous.log")
             if not self.starts_now.wait(self.pause):
                 self.restarts += 1  # a new Pod begins with 0
             self.starts_now.clear()
@@ -164,8 +152,6 @@ class LocalPod:
             if self.container:
                 self.container.kill()
             self.supervisor.join(1)
-        self.network.kill()
-        self.network.wait(60)
 
     def lose_disk(self) -> None:
         """Delete all data and restart, as if Kubernetes had started the Pod on another node with a new volume."""
@@ -254,7 +240,7 @@ class LocalPod:
         self.template.write_text(body["data"]["etcd.conf"])
 
     def get_text(self, path: str) -> str:
-        log = self.folder / ("previous.log" if "previous=true" in path else "log")
+        log = self.folder / ("previous.log" if "previous=true" in path else "current.log")
         return log.read_text(errors="replace") if log.exists() else ""
 
     def execute(
@@ -297,7 +283,7 @@ class LocalPods:
     def __init__(self, folder: Path, members: int, module: str = "etcd", **settings: str) -> None:
         contexts = [f"k8s-{number + 1}" for number in range(members)]
         self.database = Database("db", "one", "etcd", contexts, members)
-        self.switch = start_network()
+        self.switch = Switch()
         self.pods: list[LocalPod] = []
         configuration = make_config_map("db", "one", "one")["data"]["etcd.conf"]
         # Long timeouts prevent elections on a busy machine.
@@ -308,21 +294,7 @@ class LocalPods:
         self.configuration = configuration
         for number, (name, context) in enumerate(zip(self.database.pods, contexts, strict=True)):
             (folder / name).mkdir()
-            self.pods.append(LocalPod(folder / name, name, context, f"10.99.0.{number + 1}", module))
-        self._connect()
-
-    def _connect(self) -> None:
-        enter = ["nsenter", f"--net=/proc/{self.switch.pid}/ns/net"]
-        run_checked(*enter, "ip", "link", "add", "switch", "type", "bridge")
-        run_checked(*enter, "ip", "link", "set", "switch", "up")
-        for number, pod in enumerate(self.pods):
-            port = f"port{number}"
-            peer = ["peer", "name", "eth0", "netns", str(pod.network.pid)]
-            run_checked(*enter, "ip", "link", "add", port, "type", "veth", *peer)
-            run_checked(*enter, "ip", "link", "set", port, "master", "switch", "up")
-            run_checked(*pod.enter, "ip", "address", "add", f"{pod.address}/24", "dev", "eth0")
-            for device in ("lo", "eth0"):
-                run_checked(*pod.enter, "ip", "link", "set", device, "up")
+            self.pods.append(LocalPod(folder / name, name, context, self.switch.add_network(number + 1), module))
 
     @property
     def clients(self) -> dict[str, Any]:
@@ -336,8 +308,7 @@ class LocalPods:
 
     def set_connected(self, pod: LocalPod, *, is_connected: bool) -> None:
         """Connect a member to the others, or disconnect it. It runs on."""
-        enter = ["nsenter", f"--net=/proc/{self.switch.pid}/ns/net"]
-        run_checked(*enter, "ip", "link", "set", f"port{self.pods.index(pod)}", "up" if is_connected else "down")
+        self.switch.set_connected(pod.network, is_connected=is_connected)
 
     def can_read(self, pod: LocalPod) -> bool:
         """Whether a linearizable read through a member succeeds."""
@@ -346,5 +317,4 @@ class LocalPods:
     def stop(self) -> None:
         for pod in self.pods:
             pod.stop()
-        self.switch.kill()
-        self.switch.wait(60)
+        self.switch.close()

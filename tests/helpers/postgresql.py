@@ -6,12 +6,11 @@ import json
 import re
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from itertools import pairwise, product
-from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import yaml
 
+from helpers import written_rows
 from helpers.etcd_repairs import run_in_member
 from helpers.playbooks import ROOT, call_module, kubectl, make_contexts
 from helpers.uninstall import list_everything
@@ -19,23 +18,10 @@ from helpers.waiting import wait_for, wait_until
 from lab.build.postgresql import IMAGES
 from lab.settings import Lab
 
-NAMESPACE = "postgresql"
+NAMESPACE, LOCAL, POOL = written_rows.NAMESPACE, written_rows.LOCAL, written_rows.POOL
 DATABASE = {"namespace": NAMESPACE, "name": "db"}
 VARIABLES: dict[str, Any] = {"postgresql_name": "db", "postgresql_storage": "1Gi"}
 MEMBERS = {f"k8s-{number + 1}": f"db-postgresql-{number}" for number in range(3)}
-LOCAL, POOL = "db.postgresql.svc:5432", "db.postgresql.svc:6432"
-
-
-class Row(NamedTuple):
-    """``began`` and ``ended``: seconds since the epoch. All clusters of a lab have the same clock."""
-
-    context: str
-    address: str
-    key: str
-    began: float
-    ended: float
-    timeline: str
-    server: str
 
 
 def run_in_postgresql(lab: Lab, context: str, *command: str) -> str:
@@ -125,16 +111,9 @@ def move_leader(lab: Lab, context: str, database: Mapping[str, str] = DATABASE, 
 
 
 def start_writers(lab: Lab) -> None:
-    """Each also writes directly to the member in its cluster, so that no proxy can hide a second primary."""
-    query(lab, await_leader(lab), "CREATE TABLE IF NOT EXISTS written (key text PRIMARY KEY)")
-    script = Path(__file__).with_name("postgresql_writer.py").read_text()
-    password = {"name": "PGPASSWORD", "valueFrom": {"secretKeyRef": {"name": "db-passwords", "key": "postgres"}}}
+    query(lab, await_leader(lab), written_rows.CREATE_TABLE)
     for context, pod in MEMBERS.items():
-        command = ["python3", "-uc", script, LOCAL, POOL, f"{pod}:5432"]
-        container = {"name": "writer", "image": IMAGES[0].reference, "command": command, "env": [password]}
-        spec = {"containers": [container], "restartPolicy": "Never", "terminationGracePeriodSeconds": 0}
-        body = {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": NAMESPACE, "name": "writer"}, "spec": spec}
-        kubectl(lab, context, "apply", "-f", "-", stdin=json.dumps(body))
+        kubectl(lab, context, "apply", "-f", "-", stdin=json.dumps(written_rows.make_writer(pod)))
     for context in MEMBERS:
         kubectl(lab, context, "wait", "-n", NAMESPACE, "pod/writer", "--for=condition=Ready", "--timeout=240s")
     await_writes(lab, MEMBERS)
@@ -145,28 +124,22 @@ def stop_writers(lab: Lab) -> None:
         kubectl(lab, context, "delete", "-n", NAMESPACE, "pod/writer", "--ignore-not-found")
 
 
-def read_rows(lab: Lab, contexts: Iterable[str] = MEMBERS, last: int = -1) -> list[Row]:
+def read_rows(lab: Lab, contexts: Iterable[str] = MEMBERS, last: int = -1) -> list[written_rows.Row]:
     logs = {context: kubectl(lab, context, "logs", "-n", NAMESPACE, "writer", f"--tail={last}") for context in contexts}
-    return [Row(context, *json.loads(line)) for context, log in logs.items() for line in log.splitlines()]
+    return [row for context, log in logs.items() for row in written_rows.parse_rows(context, log)]
 
 
 def await_writes(lab: Lab, contexts: Collection[str]) -> None:
     """Until both addresses of each of these clusters acknowledge a new row."""
-    since, expected = time.time(), {*product(contexts, (LOCAL, POOL))}
-    wait_until(lambda: expected <= {row[:2] for row in read_rows(lab, contexts, 30) if row.began > since})
+    since = time.time()
+    wait_until(lambda: written_rows.have_written(read_rows(lab, contexts, 30), contexts, since))
 
 
-def find_lost_rows(lab: Lab, rows: Sequence[Row]) -> set[str]:
-    return {row.key for row in rows} - {*query(lab, await_leader(lab), "SELECT key FROM written").split()}
+def find_lost_rows(lab: Lab, rows: Sequence[written_rows.Row]) -> set[str]:
+    return written_rows.find_missing_rows(rows, query(lab, await_leader(lab), written_rows.LIST_KEYS))
 
 
 def check_rows(lab: Lab) -> None:
-    """No acknowledged row is lost, and no primary has accepted one after its successor had."""
     rows = read_rows(lab)
     assert {row.context for row in rows} == {*MEMBERS}
-    assert len(find_lost_rows(lab, rows)) == 0
-    primaries = sorted({(row.timeline, row.server) for row in rows})
-    assert len(dict(primaries)) == len(primaries), primaries
-    for earlier, later in pairwise(dict(primaries)):
-        last = max(row.began for row in rows if row.timeline == earlier)
-        assert last < min(row.ended for row in rows if row.timeline == later), primaries
+    written_rows.check_written(rows, query(lab, await_leader(lab), written_rows.LIST_KEYS))

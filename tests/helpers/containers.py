@@ -1,0 +1,236 @@
+"""Runs the spec of a Pod as plain processes, with the files of the lab's images.
+
+Like a kubelet, it sets variables, users and volumes, and starts a container again when it ends. It runs no probes, and
+sets no limits for processors or memory.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tarfile
+import threading
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from functools import cache, partial
+from pathlib import Path
+from typing import IO, Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from helpers.networks import Network
+from helpers.processes import list_children
+from helpers.waiting import wait_until
+from lab.build.debian import PYTHON
+from lab.build.oci import build_image
+from lab.build.postgresql import IMAGES
+from lab.build.store import build_once, content_key
+from lab.system import run
+
+Body = Mapping[str, Any]
+DOMAIN = "svc.cluster.local"
+_SCRIPT = Path(__file__).with_name("container.sh")
+_PAUSE = 1.0  # seconds until a container starts again; in Kubernetes up to 300
+
+
+@cache
+def unpack_image(reference: str) -> Path:
+    """A folder in the lab's cache with the image's files in ``root``, and its configuration in ``config.json``."""
+    (image,) = (each for each in IMAGES if each.reference == reference)
+    archive = build_image(image, print)
+    return build_once("roots", image.file_name, content_key([archive.parent.name]), partial(_unpack, archive), print)
+
+
+def _unpack(archive: Path, folder: Path) -> None:
+    with tarfile.open(archive) as content:
+
+        def open_blob(descriptor: Body) -> IO[bytes]:
+            blob = content.extractfile(f"blobs/{descriptor['digest'].replace(':', '/')}")
+            assert blob
+            return blob
+
+        index = content.extractfile("index.json")
+        assert index
+        manifest = json.load(open_blob(json.load(index)["manifests"][0]))
+        (folder / "config.json").write_bytes(open_blob(manifest["config"]).read())
+        for descriptor in manifest["layers"]:
+            with tarfile.open(fileobj=open_blob(descriptor)) as layer:
+                layer.extraction_filter = lambda entry, _path: entry  # images have absolute links
+                layer.extractall(folder / "root")  # noqa: S202 - the lab has built it
+    # Otherwise Python would compile its modules at each start, which takes seconds.
+    libraries = [str(path) for path in folder.glob("root/usr/lib/python3*")]
+    if libraries:
+        command = [str(PYTHON), "-m", "compileall", "-q", "-s", str(folder / "root"), "-p", "/", *libraries]
+        run(command, what="compile the modules of Python")
+
+
+def expand(text: str, variables: Mapping[str, str]) -> str:
+    """As Kubernetes does: ``$$`` becomes ``$``, and ``$(NAME)`` the value, if there is such a variable."""
+    return re.sub(r"\$\$|\$\(([^)]*)\)", lambda found: variables.get(found[1], found[0]) if found[1] else "$", text)
+
+
+def _find_program(name: str) -> str:
+    """On this machine, for commands that have the PATH of a container."""
+    path = shutil.which(name)
+    assert path, f"{name} is not installed"
+    return path
+
+
+class Container:
+    """``log`` has the output of all its starts."""
+
+    def __init__(self, pod: Pod, spec: Body) -> None:
+        self.log: Path = pod.folder / f"{spec['name']}.log"
+        self.log.touch()
+        self.restarts = 0
+        image, scratch = unpack_image(spec["image"]), pod.folder / spec["name"]
+        scratch.mkdir()
+        security = {**pod.body["spec"].get("securityContext", {}), **spec.get("securityContext", {})}
+        self._user = [f"--setuid={security.get('runAsUser', 0)}", f"--setgid={security.get('runAsGroup', 0)}"]
+        own: dict[str, str] = {}
+        for variable in spec.get("env", []):
+            is_text = "value" in variable
+            own[variable["name"]] = expand(variable["value"], own) if is_text else pod.look_up(variable["valueFrom"])
+        of_image = json.loads((image / "config.json").read_text())["config"]["Env"]
+        self._variables = dict(each.split("=", 1) for each in of_image) | {"HOSTNAME": pod.name} | own
+        mounts = [f"{pod.volumes[each['name']]}:{each['mountPath']}" for each in spec.get("volumeMounts", [])]
+        self._command = [
+            *(*pod.network.enter_all, "unshare", "--mount", "--ipc", "--propagation=slave"),
+            *("bash", str(_SCRIPT), str(scratch), str(image / "root"), str(pod.folder / "etc"), *mounts, "--"),
+            *(["setpriv", "--no-new-privs"] if security.get("allowPrivilegeEscalation") is False else []),
+            *("env", "-i", *(f"{name}={value}" for name, value in self._variables.items())),
+            *(_find_program("unshare"), "--pid", "--fork", "--mount-proc", f"--root={scratch}/root", *self._user),
+            *(expand(word, own) for word in [*spec["command"], *spec.get("args", [])]),
+        ]
+        self._process: subprocess.Popen[bytes] | None = None
+        self._first: dict[subprocess.Popen[bytes], int] = {}
+        self._is_stopping = threading.Event()
+        self._supervisor = threading.Thread()
+
+    def start(self) -> None:
+        self._is_stopping.clear()
+        self._supervisor = threading.Thread(target=self._supervise, daemon=True)
+        self._supervisor.start()
+
+    def _supervise(self) -> None:
+        while True:
+            with self.log.open("ab") as log:
+                self._process = subprocess.Popen(self._command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self._process.wait()
+            if self._is_stopping.wait(_PAUSE):
+                return
+            self.restarts += 1
+
+    def end_restarts(self) -> None:
+        self._is_stopping.set()
+
+    def stop(self) -> None:
+        """At once, as if its node had lost power."""
+        self.end_restarts()
+
+        def kill() -> bool:
+            if first := self._find_first():
+                with suppress(ProcessLookupError):
+                    os.kill(first, signal.SIGKILL)
+            return not self._supervisor.is_alive()
+
+        wait_until(kill, f"the end of {self.log.stem}")
+
+    def _find_first(self) -> int:
+        """Its process 1, below nsenter and unshare. 0 unless that has entered the container."""
+        process = self._process
+        if process is None or process.returncode is not None:
+            return 0
+        if process not in self._first:
+            for pid in (each for child in list_children(process.pid) for each in list_children(child)):
+                with suppress(OSError):
+                    root = Path(f"/proc/{pid}/root")
+                    if not root.samefile("/") and (root / "proc/1").exists():
+                        self._first[process] = pid
+        return self._first.get(process, 0)
+
+    def execute(self, command: Sequence[str], timeout: float, stdin: str) -> tuple[int, str] | None:
+        """The exit code and the output. None if the container does not run, or the time is over."""
+        if not (first := self._find_first()):
+            return None
+        enter = [_find_program("nsenter"), f"--target={first}", "--net", "--mount", "--ipc", "--pid", "--root", "--wd"]
+        words = [*enter, *self._user, "--", *command]
+        try:
+            done = subprocess.run(
+                words, input=stdin, env=self._variables, timeout=timeout, capture_output=True, text=True, check=False
+            )
+        except subprocess.TimeoutExpired:
+            return None
+        return done.returncode, done.stdout + done.stderr
+
+
+class Pod:
+    """It is also the client of its cluster, for commands in its containers.
+
+    ``objects``: the Secrets and PersistentVolumeClaims of its namespace. Volumes are in memory.
+    """
+
+    def __init__(self, folder: Path, context: str, network: Network, body: Body, objects: Sequence[Body]) -> None:
+        self.context, self.network, self.body = context, network, body
+        self.name: str = body["metadata"]["name"]
+        self.folder = folder / self.name
+        self._objects = {(each["kind"], each["metadata"]["name"]): each for each in objects}
+        (self.folder / "etc").mkdir(parents=True)
+        self.volumes = {each["name"]: self._mount(each) for each in body["spec"].get("volumes", [])}
+        self.containers = {each["name"]: Container(self, each) for each in body["spec"]["containers"]}
+
+    def _mount(self, volume: Body) -> Path:
+        options = f"mode=2777,gid={self.body['spec'].get('securityContext', {}).get('fsGroup', 0)}"
+        if "emptyDir" not in volume:
+            claim = self._objects["PersistentVolumeClaim", volume["persistentVolumeClaim"]["claimName"]]
+            options += f",size={claim['spec']['resources']['requests']['storage'].removesuffix('i')}"
+        path: Path = self.folder / "volumes" / volume["name"]
+        path.mkdir(parents=True)
+        self.network.run("mount", "-t", "tmpfs", "-o", options, "volume", str(path))
+        return path
+
+    def find_volume(self, name: str) -> Path:
+        """Its files, as this process can reach them."""
+        return Path(f"/proc/{self.network.pid}/root{self.volumes[name]}")
+
+    def look_up(self, source: Body) -> str:
+        """The value of a ``valueFrom``."""
+        if reference := source.get("secretKeyRef"):
+            return base64.b64decode(self._objects["Secret", reference["name"]]["data"][reference["key"]]).decode()
+        section, key = source["fieldRef"]["fieldPath"].split(".")
+        return str(self.body[section][key])
+
+    def set_services(self, addresses: Mapping[tuple[str, str], str]) -> None:
+        """Name and namespace → address. A file takes the place of the cluster's DNS."""
+        own, lines = self.body["metadata"]["namespace"], ["127.0.0.1 localhost"]
+        for (name, namespace), address in addresses.items():
+            short = [name] if namespace == own else []
+            lines.append(" ".join([address, f"{name}.{namespace}.{DOMAIN}", f"{name}.{namespace}.svc", *short]))
+        (self.folder / "etc/hosts").write_text("\n".join([*lines, ""]))
+        (self.folder / "etc/resolv.conf").write_text(f"search {own}.{DOMAIN} {DOMAIN}\nnameserver 127.0.0.1\n")
+
+    def start(self) -> None:
+        for container in self.containers.values():
+            container.start()
+
+    def stop(self) -> None:
+        for container in self.containers.values():
+            container.stop()
+
+    def delete(self) -> None:
+        """Also its network and its volumes."""
+        for container in self.containers.values():
+            container.end_restarts()
+        self.network.close()
+
+    def execute(
+        self, _namespace: str, _pod: str, container: str, command: Sequence[str], timeout: float, stdin: str = ""
+    ) -> tuple[int, str]:
+        result = self.containers[container].execute(command, timeout, stdin)
+        if result is None:
+            raise ApiError(self.context, "execute in", self.name, f"no answer of container {container}")
+        return result

@@ -1,0 +1,72 @@
+"""Clients of a PostgreSQL that record every acknowledged row, and what their records prove."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Sequence
+from itertools import combinations, product
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from lab.build.postgresql import IMAGES
+
+NAMESPACE = "postgresql"
+LOCAL, POOL = "db.postgresql.svc:5432", "db.postgresql.svc:6432"
+CREATE_TABLE = "CREATE TABLE IF NOT EXISTS written (key text PRIMARY KEY)"
+LIST_KEYS = "SELECT key FROM written"
+
+
+class Row(NamedTuple):
+    """``began`` and ``ended``: seconds since the epoch. All clusters have the same clock."""
+
+    context: str
+    address: str
+    key: str
+    began: float
+    ended: float
+    timeline: str
+    server: str
+
+
+def make_writer(member: str) -> dict[str, Any]:
+    """A Pod. It also writes directly to the member in its cluster, so that no proxy can hide a second primary."""
+    script = Path(__file__).with_name("postgresql_writer.py").read_text()
+    password = {"name": "PGPASSWORD", "valueFrom": {"secretKeyRef": {"name": "db-passwords", "key": "postgres"}}}
+    command = ["python3", "-uc", script, LOCAL, POOL, f"{member}:5432"]
+    container = {"name": "writer", "image": IMAGES[0].reference, "command": command, "env": [password]}
+    spec = {"containers": [container], "restartPolicy": "Never", "terminationGracePeriodSeconds": 0}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": NAMESPACE, "name": "writer"}, "spec": spec}
+
+
+def parse_rows(context: str, log: str) -> list[Row]:
+    return [Row(context, *json.loads(line)) for line in log.splitlines()]
+
+
+def have_written(rows: Sequence[Row], contexts: Collection[str], since: float) -> bool:
+    """Whether both proxies of each of these clusters have acknowledged a row that was sent after this time."""
+    return {*product(contexts, (LOCAL, POOL))} <= {row[:2] for row in rows if row.began > since}
+
+
+def find_missing_rows(rows: Sequence[Row], keys: str) -> set[str]:
+    """``keys``: the primary's answer to LIST_KEYS, after the rows were read."""
+    return {row.key for row in rows} - {*keys.split()}
+
+
+def find_two_primaries(rows: Sequence[Row]) -> list[str]:
+    """Servers that wrote on the same timeline, or accepted a row after a successor had acknowledged one."""
+    primaries: dict[tuple[str, str], list[Row]] = {}
+    for row in rows:
+        primaries.setdefault((row.timeline, row.server), []).append(row)
+    return [
+        f"{earlier} and {later}"
+        for earlier, later in combinations(sorted(primaries), 2)
+        if earlier[0] == later[0]
+        or max(row.began for row in primaries[earlier]) >= min(row.ended for row in primaries[later])
+    ]
+
+
+def check_written(rows: Sequence[Row], keys: str) -> None:
+    lost, doubles = len(find_missing_rows(rows, keys)), find_two_primaries(rows)
+    problems = [f"{lost} of {len(rows)} acknowledged rows are lost"] if lost else []
+    problems += [f"two primaries: {each}" for each in doubles]
+    assert not problems, "; ".join(problems)

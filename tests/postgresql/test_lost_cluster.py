@@ -1,0 +1,39 @@
+"""The cluster of the primary is lost."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from helpers.local_faults import cut_off, frozen
+from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
+from helpers.waiting import wait_until
+
+
+def test_writes_go_on_and_no_row_is_lost(database: LocalPostgreSQL) -> None:
+    old, *others = database.await_healthy()
+    with cut_off(database, old):
+        database.await_writes(*others)
+    primary = database.await_healthy()[0]
+    assert primary in others
+    assert old.query("SELECT pg_is_in_recovery()") == "t"
+    database.await_writes()
+    database.check_rows(primary)
+    assert len({row.server for row in database.read_rows()}) == 2
+
+
+def test_unsafe_database_fails_the_check(tmp_path: Path) -> None:
+    """Shows that the other tests can fail: this primary commits alone, and its Patroni cannot stop it."""
+    with make_postgresql(tmp_path, parameters={"synchronous_commit": "local"}) as database:
+        database.start()
+        old, *others = database.await_healthy()
+        with frozen(old.member, "patroni"), cut_off(database, old):
+            database.await_writes(*others)
+            successors = database.read_rows(others)[-1].ended
+            wait_until(
+                lambda: any(row.began > successors for row in database.read_rows([old], 30)), "the old one writes"
+            )
+            (primary,) = (each for each in others if each.query("SELECT pg_is_in_recovery()") == "f")
+            with pytest.raises(AssertionError, match=r"\d+ acknowledged rows are lost; two primaries"):
+                database.check_rows(primary)
