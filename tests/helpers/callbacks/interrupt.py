@@ -10,6 +10,7 @@ import os
 import re
 import signal
 import subprocess
+import threading
 from functools import wraps
 from pathlib import Path
 from typing import Any
@@ -42,6 +43,7 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
         self.main_process = os.getpid()
+        self.lock = threading.Lock()
         self.record = Path(os.environ["INTERRUPT_RECORD"])
         self.parts = json.loads(os.environ["INTERRUPT_PARTS"])
         self.command = json.loads(os.environ.get("INTERRUPT_COMMAND") or "[]")
@@ -75,10 +77,14 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
         Client._request, Client.execute = request_and_interrupt, execute_and_interrupt
 
     def _interrupt(self, change: str) -> None:
-        known = self.record.read_text().splitlines() if self.record.exists() else []
-        if change in known or (known and self.command):
-            return
-        self.record.write_text("\n".join([*known, change, ""]))
+        """Modules write in several threads, and on several hosts. So the record is only appended to: a kill in the
+        middle of writing it again would lose earlier changes."""
+        with self.lock:
+            known = self.record.read_text().splitlines() if self.record.exists() else []
+            if change in known or (known and self.command):
+                return
+            with self.record.open("a") as record:
+                record.write(f"{change}\n")
         if self.command:
             subprocess.run(self.command, check=True, stdout=subprocess.DEVNULL)
             return
