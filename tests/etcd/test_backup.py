@@ -34,7 +34,8 @@ def etcd(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[IsolatedEtc
     """An etcd whose data is where the addon keeps it."""
     folder = tmp_path / "member"
     folder.mkdir()
-    started = IsolatedEtcd(folder, 1, request.param)
+    # With the default cost, a busy machine checks a password for longer than etcdctl waits for a connection.
+    started = IsolatedEtcd(folder, 1, request.param, "http", "--bcrypt-cost=4")
     (folder / "default.etcd").symlink_to("data-0")
     with started.running():
         yield started

@@ -33,6 +33,7 @@ from lab.build.programs import S3, build
 
 SECRET, BUCKET, DATABASE, TIME = "only for this test", "backups", "db_one_etcd", "20260102T030405Z"
 SIZE = 20 * 1024 * 1024  # boto3 uploads files of this size in several parts
+pytestmark = pytest.mark.timeout(1500)  # on a new machine, the first one compiles the store
 
 
 @pytest.fixture

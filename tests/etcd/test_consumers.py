@@ -193,7 +193,7 @@ def test_full_database_through_haproxy_with_tls(start_etcd: Callable[..., Proxie
     def has_alarm(port: int) -> bool:
         return "NOSPACE" in etcd.etcdctl(port, "alarm", "list").stdout
 
-    wait_until(lambda: not etcd.put("large", "x" * 100_000) and has_alarm(etcd.clients[0]), "an alarm")
+    wait_until(lambda: not etcd.put("large", "x" * 100_000) and has_alarm(etcd.clients[0]), "an alarm", pause=0.01)
     time.sleep(5)  # several checks
     wait_until(lambda: has_alarm(etcd.port), "the alarm is visible through HAProxy")
     assert not etcd.put("small")

@@ -247,7 +247,7 @@ def test_member_whose_data_cannot_be_read(start: Start) -> None:
     etcd.pods[0].etcdctl("put", "key", VALUE.decode())
     wait_until(lambda: "key" in broken.etcdctl("get", "key", "--consistency=s"), "it has the key")
     change_data(broken, "member/wal/*.wal")
-    wait_until(lambda: "crc mismatch" in (broken.folder / "log").read_text(), "it fails")
+    wait_until(lambda: "crc mismatch" in (broken.folder / "current.log").read_text(), "it fails")
     done, problems = repair(etcd)
     assert (done[0], problems) == (f"{broken.name}: {DESCRIPTIONS[REMOVE]}", [])
     assert have_all_data(etcd, "key")
@@ -282,7 +282,7 @@ def test_full_database(start: Start) -> None:
     def is_full() -> bool:
         return "database space exceeded" in etcd.pods[0].try_etcdctl("put", "x", value)
 
-    wait_until(is_full, "it is full")
+    wait_until(is_full, "it is full", pause=0.01)
     control: Any = LocalControlPlane(etcd.clients)
     running = RunningEtcd(Module({}, output=print), control, etcd.clients, etcd.database)
     assert [line.partition(" is active")[0] for line in find_alarms(running.read_samples()[0])] == ["alarm NOSPACE"]

@@ -107,7 +107,7 @@ def read_all(pod: LocalPod, *options: str) -> list[str]:
     return pod.etcdctl(*options, "get", "", "--prefix", "--keys-only", "--consistency=s").split()
 
 
-@pytest.mark.parametrize("module", [pytest.param("etcd35", marks=pytest.mark.longer), "etcd"])
+@pytest.mark.parametrize("module", ["etcd35", "etcd"])
 def test_two_of_three_members_are_lost_and_return(start: Start, module: str) -> None:
     etcd = start(3, module)
     survivor, *lost = etcd.pods

@@ -320,7 +320,7 @@ def test_full_database(started: Callable[..., LocalEtcd]) -> None:
     def is_full() -> bool:
         return "exceeded" in etcd.etcdctl(etcd.clients[0], "put", "large", "x" * 100_000).stderr
 
-    wait_until(is_full, "an alarm")
+    wait_until(is_full, "an alarm", pause=0.01)
     result = run_check("action", endpoints=endpoints(etcd), seconds=5, **LONG_TIMEOUT)
     figures = result["figures"]
     assert (result["failed"], result["changed"], result["cleaned"]) == (True, False, True)

@@ -8,12 +8,18 @@ import socket
 import subprocess
 import tempfile
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager, suppress
+from itertools import cycle, islice
 from pathlib import Path
 from typing import Any, Self
 
 from helpers.waiting import TIMEOUT, wait_until
 from lab.build.programs import program
+
+# Each worker of pytest has its own ports, below those that Linux gives to outgoing connections. So nobody takes one
+# before its server has started, or while it restarts.
+_FIRST_PORT = 20000 + 1000 * int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+_PORTS = cycle(range(_FIRST_PORT, _FIRST_PORT + 1000))
 
 
 def run_command(*command: str | Path, timeout: float = 120) -> subprocess.CompletedProcess[str]:
@@ -21,11 +27,14 @@ def run_command(*command: str | Path, timeout: float = 120) -> subprocess.Comple
 
 
 def find_free_ports(count: int) -> list[int]:
-    with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for each in sockets:
-            each.bind(("127.0.0.1", 0))
-        return [each.getsockname()[1] for each in sockets]
+    return list(islice(filter(_is_free, _PORTS), count))
+
+
+def _is_free(port: int) -> bool:
+    with socket.socket() as probe, suppress(OSError):
+        probe.bind(("127.0.0.1", port))
+        return True
+    return False
 
 
 class LocalEtcd:
