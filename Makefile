@@ -1,6 +1,7 @@
 #: make demo    start four clusters, and create an etcd across three of them; make down stops them
-#: make test    run all tests of CI; parts: lint unit sanity newest build lab-tests etcd-tests mesh module-tests molecule postgresql
-#: make longer  run tests that take too long for CI
+#: make test    run the linters and the tests of each change; single stages: lint unit sanity api etcd postgresql life roles
+#: make longer  run all other tests, which takes hours; SHARD=mesh runs one folder of tests/shards
+#: make build   build the programs and images of the lab
 #: make cold    run make test in a new clone with empty caches
 #: make killed  kill site at each step, on a new lab each time;   make soak  start ten labs, create thirty databases
 #: make bench bench-preflight bench-endpoints bench-lab bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move    measure, on an idle machine
@@ -16,11 +17,13 @@ ROOT := $(CURDIR)
 VENV := $(ROOT)/.venv
 BIN := $(VENV)/bin
 PYTHON ?= python3
+STAGES := lint unit sanity api etcd postgresql life roles
+SHARD ?= all
 # Ansible only finds collections in ansible_collections/NAMESPACE/NAME.
 TREE := $(ROOT)/.cache/tree
 COLLECTION := $(TREE)/ansible_collections/kubeblocks/multicluster
 # Benchmarks use the helpers of the tests.
-BENCH = PYTHONPATH=$(TREE):$(ROOT)/tests:$(ROOT)/bench $(BIN)/python
+RUN = PYTHONPATH=$(TREE):$(ROOT)/tests:$(ROOT)/bench $(BIN)/python
 # Empty until the virtual environment exists.
 SITE_PACKAGES = $(shell $(BIN)/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))' 2>/dev/null)
 
@@ -32,7 +35,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 
-.PHONY: help setup demo test longer lint unit newest build lab-tests etcd-tests mesh module-tests sanity molecule e2e killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move postgresql versions faults chaos down cold clean
+.PHONY: help setup demo test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move versions faults chaos down cold clean
 
 help:
 	@sed -n 's/^#: //p' Makefile
@@ -50,58 +53,61 @@ demo:
 	@MAKE="$(MAKE)" bash lab/demo.sh
 
 test: setup
-	@bash tests/run.sh
+	@$(RUN) -m stages
 
-longer lint unit newest lab-tests etcd-tests mesh module-tests sanity molecule postgresql e2e: setup
-	@bash tests/run.sh $@
+$(STAGES): setup
+	@$(RUN) -m stages --stages $@
+
+longer: setup
+	@$(RUN) -m stages --shards $(SHARD)
 
 build: setup
 	@lab build
 
 killed: setup
-	@bash tests/run.sh killed
+	@$(RUN) -m pytest -q -s --timeout=10800 tests/soak/test_killed.py
 
 soak: setup
-	@bash tests/run.sh soak
+	@$(RUN) -m pytest -q -s --timeout=10800 tests/soak/test_soak.py
 
 bench: setup
-	@$(BENCH) bench/second_run.py
+	@$(RUN) bench/second_run.py
 
 bench-preflight: setup
-	@$(BENCH) bench/preflight.py
+	@$(RUN) bench/preflight.py
 
 bench-endpoints: setup
-	@$(BENCH) bench/endpoints.py
+	@$(RUN) bench/endpoints.py
 
 bench-lab: setup
-	@$(BENCH) bench/lab_up.py
+	@$(RUN) bench/lab_up.py
 
 bench-failover: setup
-	@$(BENCH) bench/failover.py
+	@$(RUN) bench/failover.py
 
 bench-repair: setup
-	@$(BENCH) bench/repair.py
+	@$(RUN) bench/repair.py
 
 bench-mesh-dead: setup
-	@$(BENCH) bench/mesh_dead.py
+	@$(RUN) bench/mesh_dead.py
 
 bench-mesh: setup
-	@$(BENCH) bench/mesh.py
+	@$(RUN) bench/mesh.py
 
 bench-postgresql: setup
-	@$(BENCH) bench/postgresql.py
+	@$(RUN) bench/postgresql.py
 
 bench-move: setup
-	@$(BENCH) bench/move.py
+	@$(RUN) bench/move.py
 
 versions: setup
-	@$(BENCH) -m versions
+	@$(RUN) -m versions
 
 faults: setup
-	@$(BENCH) -m fault_matrix $(MORE)
+	@$(RUN) -m fault_matrix $(MORE)
 
 chaos: setup
-	@$(BENCH) -m chaos $(MORE)
+	@$(RUN) -m chaos $(MORE)
 
 down:
 	@lab down

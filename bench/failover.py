@@ -57,7 +57,7 @@ def change_continuously() -> Iterator[list[tuple[float, float]]]:
 
 def measure_failover(inventory: Path, method: str) -> tuple[float, float, float]:
     """Seconds from the decision until the new leader, and until it has observed and served its first change."""
-    testbed.inject_faults((VICTIM, "partition", ""))
+    testbed.fail((VICTIM, "partition", ""))
     with change_continuously() as changes:
         outcome = testbed.run_playbook("failover", inventory, failover_window=SHORT, failover_method=method)
         if outcome.code or outcome.result.get("method") != method:
@@ -76,7 +76,7 @@ def measure_failover(inventory: Path, method: str) -> tuple[float, float, float]
 
 def compare_restarted_operator(inventory: Path, method: str) -> str:
     """What a restarted operator does while the dead context is not marked, and with the mark."""
-    testbed.inject_faults((VICTIM, "partition", ""))
+    testbed.fail((VICTIM, "partition", ""))
     delete_operator_pods(testbed.LAB)
     time.sleep(5)  # until the old Pods have ended
     without_mark = testbed.change_canary(_WITHOUT_MARK)

@@ -14,8 +14,7 @@ from itertools import pairwise
 
 from figures import RUNS, format_median, machine, warn_if_busy
 from helpers.etcd_repairs import SITE, run
-from helpers.failover import inject_faults
-from helpers.labs import running
+from helpers.labs import inject_faults, running
 from helpers.load_balancers import ETCD
 from helpers.postgresql import (
     LOCAL,

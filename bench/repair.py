@@ -118,7 +118,7 @@ def measure_restore(inventory: Path, _number: int) -> Figures:
     # It continues with one of them, and the other one joins it later.
     addresses = ",".join(targets[name] for name in (SURVIVOR, SECOND_SURVIVOR))
     with Writer(addresses, "bench/") as writer:
-        testbed.inject_faults(*((context, "partition", "") for context in LOST))
+        testbed.fail(*((context, "partition", "") for context in LOST))
         run("failover", inventory, failover_window=SHORT, failover_names=list(LOST), failover_accept=RISKS)
         before, lost = len(writer.acknowledged), list(LOST.values())
         seconds = run_until(lambda: len(writer.acknowledged) > before, "restore", inventory, restore_give_up=lost)

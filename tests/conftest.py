@@ -1,70 +1,54 @@
-"""Fixtures that start a lab for a whole session, and stop it at the end."""
+"""Fixtures that start labs, and the logs of failed tests."""
 
 from __future__ import annotations
 
 import os
+import re
+import shutil
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Generator, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
 ROOT = Path(__file__).parent.parent
-TREE = ROOT / ".cache" / "tree"
-sys.path.insert(0, str(TREE))
+sys.path.insert(0, str(ROOT / ".cache" / "tree"))
 sys.path.insert(0, str(Path(__file__).parent))
 os.environ.setdefault("ANSIBLE_CONFIG", str(ROOT / "ansible.cfg"))
+
+from helpers.labs import copy_logs, running, save_logs  # noqa: E402 - needs the paths above
+from lab.settings import Lab, cache_root  # noqa: E402
 
 
 def _log(text: str) -> None:
     sys.stderr.write(f"{text}\n")
 
 
-def _running(lab: object) -> Iterator[object]:
-    """A new lab. With KUBEBLOCKS_LAB_KEEP, an existing one is used and kept."""
-    from helpers.labs import running
-    from lab.settings import Lab
-
-    assert isinstance(lab, Lab)
-    with running(lab, _log, keep=bool(os.environ.get("KUBEBLOCKS_LAB_KEEP"))):
-        yield lab
+@pytest.fixture(scope="session")
+def start_lab() -> Iterator[Callable[[Lab], Lab]]:
+    """Starts a new lab that runs until pytest ends. With KUBEBLOCKS_LAB_KEEP, an existing one is used and kept."""
+    keep = bool(os.environ.get("KUBEBLOCKS_LAB_KEEP"))
+    with ExitStack() as stack:
+        yield lambda lab: stack.enter_context(running(lab, _log, keep=keep))
 
 
 @pytest.fixture(scope="session")
-def api_lab() -> Iterator[object]:
+def api_lab(start_lab: Callable[[Lab], Lab]) -> Lab:
     """Four clusters of API server, store and controllers."""
-    from lab.settings import Lab
-
-    yield from _running(Lab("tapi", range=3, profile="api"))
+    return start_lab(Lab("tapi", range=3, profile="api"))
 
 
-@pytest.fixture(scope="session")
-def pods_lab() -> Iterator[object]:
-    """Four clusters with a node each."""
-    from lab.settings import Lab
-
-    yield from _running(Lab("tpods", range=2, profile="pods"))
-
-
-@pytest.fixture(scope="session")
-def balanced_lab() -> Iterator[object]:
-    """Four clusters with a node each, for load balancers."""
-    from lab.settings import OLDEST_KUBERNETES, Lab
-
-    yield from _running(Lab("tcli", range=4, profile="pods", kubernetes=OLDEST_KUBERNETES))
-
-
-@pytest.fixture(scope="session")
-def mesh_lab() -> Iterator[object]:
-    """Four clusters without a network, for Cilium."""
-    from lab.settings import CILIUM, Lab
-
-    yield from _running(Lab("tmesh", range=6, network=CILIUM))
-
-
-@pytest.fixture(scope="session")
-def etcd_lab() -> Iterator[object]:
-    """Four clusters with a network between all Pods, for repairs."""
-    from lab.settings import OLDEST_KUBERNETES, Lab
-
-    yield from _running(Lab("trepair", range=1, kubernetes=OLDEST_KUBERNETES))
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Keep the logs of a failed test: those of its lab, and those of the processes in its temporary folder."""
+    report = yield
+    if report.failed:
+        folder = cache_root() / "reports" / "logs" / re.sub(r"[^\w.]+", "-", item.nodeid)[:200]
+        shutil.rmtree(folder, ignore_errors=True)
+        save_logs(folder)
+        if temporary := getattr(item, "funcargs", {}).get("tmp_path"):
+            copy_logs(temporary, folder)
+        if folder.exists():
+            report.sections.append(("Logs of Pods and processes", str(folder)))
+    return report

@@ -121,7 +121,7 @@ def wipe(run: FaultRun) -> None:
 def _return_changed(run: FaultRun, how: str, expected: set[str], name: str) -> None:
     """The cluster returns, but not as it was. The mark must not be removed, and the message must have this name."""
     testbed.heal()
-    testbed.inject_faults((VICTIM, how, ""))
+    testbed.fail((VICTIM, how, ""))
     outcome = poll(
         lambda: testbed.run_playbook("failback", run.inventory, failover_window=run.window),
         lambda outcome: not outcome.code or expected & set(outcome.refusals),

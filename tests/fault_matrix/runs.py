@@ -60,7 +60,7 @@ def measure_fault(name: str, window: float, inventory: Path) -> Row:
     prefix = f"fault/{time.time_ns()}/"
     with Writer(endpoint, prefix) as writer:
         poll(lambda: len(writer.acknowledged) > 10, timeout=30)
-        testbed.inject_faults(*kind.faults)
+        testbed.fail(*kind.faults)
         try:
             PROCEDURES[kind.procedure](run)
         finally:
@@ -113,7 +113,7 @@ def measure_verdicts(name: str, number: int) -> Row:
     """The verdicts during an outage in which no cluster is dead. The contexts take turns."""
     contexts = ("k8s-2", VICTIM, SECOND_VICTIM)
     context = OBSERVER if name == OBSERVER else contexts[number % len(contexts)]
-    testbed.inject_faults((context, name, ""))
+    testbed.fail((context, name, ""))
     try:
         verdicts = testbed.get_verdicts(SHORT)
     finally:

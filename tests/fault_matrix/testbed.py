@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -24,6 +23,7 @@ from fault_matrix.kinds import INTACT
 from fault_matrix.outcome import Outcome, parse_output
 from helpers import failover
 from helpers.etcd_clients import etcdctl
+from helpers.labs import make_lab
 from helpers.load_balancers import ETCD, LOAD_BALANCER_VARIABLES, client_targets, get_endpoints_info
 from helpers.playbooks import (
     call_module,
@@ -42,10 +42,10 @@ from lab.build.unpacked import image_command
 from lab.cluster import machine
 from lab.cluster.api import Api
 from lab.cluster.processes import containerd_socket
-from lab.settings import Lab, LabError, load
+from lab.settings import LabError, load
 from lab.system import run
 
-LAB = Lab(os.environ.get("FAULTS_LAB", "tfau"), range=int(os.environ.get("FAULTS_RANGE", "5")), data_planes=4)
+LAB = make_lab(data_planes=4)
 REPLICAS = 5
 SITE = {**LOAD_BALANCER_VARIABLES, "etcd_version": ETCD_VERSION, "etcd_replicas": REPLICAS, "failover_samples": 5}
 TOOLS_IMAGE = f"{REGISTRY}/apecloud/kubeblocks-tools:1.0.2"
@@ -239,7 +239,7 @@ def change_canary(timeout: float) -> ChangeTimes:
 # Faults and repair
 
 
-def inject_faults(*context_faults: tuple[str, str, str]) -> None:
+def fail(*context_faults: tuple[str, str, str]) -> None:
     for context, how, direction in context_faults:
         faults.fail(LAB, faults.Fault(context, how, direction), log)
 

@@ -27,3 +27,20 @@ def lose_disk(lab: Lab, context: str, pod: str) -> None:
     """Delete all data of a member, and its Pod."""
     run_in_member(lab, context, pod, "rm", "-rf", "/var/run/etcd/default.etcd", container="kbagent")
     kubectl(lab, context, "delete", "pod", "-n", ETCD["namespace"], pod)
+
+
+def is_crashing(lab: Lab, context: str, pod: str) -> bool:
+    """Whether etcd has ended in this Pod, and its other containers run. In a Pod that is just being created, nobody can
+    read the disk yet."""
+    pods = json.loads(kubectl(lab, context, "get", "pods", "-n", ETCD["namespace"], "-o", "json"))["items"]
+    statuses = {
+        status["name"]: status
+        for each in pods
+        if each["metadata"]["name"] == pod
+        for status in each["status"].get("containerStatuses", [])
+    }
+    if not {"etcd", "kbagent"} <= statuses.keys():
+        return False
+    etcd, agent = statuses["etcd"], statuses["kbagent"]
+    has_ended = "running" not in etcd["state"] and "terminated" in etcd["state"] | etcd["lastState"]
+    return has_ended and "running" in agent["state"]

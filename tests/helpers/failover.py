@@ -6,8 +6,7 @@ import json
 import re
 import subprocess
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -22,7 +21,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 from helpers.load_balancers import DATA_PLANES, LOAD_BALANCER_VARIABLES
 from helpers.playbooks import PlaybookResult, call_module, kubectl, make_contexts, run_playbook
 from helpers.waiting import poll, wait_for, wait_until
-from lab import faults
 from lab.build.packages import tools
 from lab.cluster.api import Api
 from lab.inventory import CHARTS
@@ -224,15 +222,3 @@ def retry_until_unmarked(failback: Callable[[], PlaybookResult]) -> None:
     """Run failback until it succeeds."""
     result = poll(failback, lambda result: result.code == 0 or not is_too_early(result))
     assert result.code == 0, result.output
-
-
-@contextmanager
-def inject_faults(lab: Lab, *injected: faults.Fault) -> Iterator[None]:
-    """Faults that last until the ``with`` block ends. A cluster that was replaced before stays the new one."""
-    rebuilt = [fault for fault in faults.active_faults(lab) if fault.how == "rebuild"]
-    for fault in injected:
-        faults.fail(lab, fault, print)
-    try:
-        yield
-    finally:
-        faults.heal(lab, None, print, rebuilt)

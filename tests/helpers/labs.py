@@ -1,17 +1,31 @@
-"""Starts and stops labs for tests."""
+"""Starts, breaks and stops labs for tests."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+import os
+import shutil
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
 
-from lab import lifecycle
+from lab import faults, lifecycle
 from lab.build.store import Log
 from lab.settings import Lab
+
+RANGE_VARIABLE = "KUBEBLOCKS_TEST_RANGE"
+StartLab = Callable[[Lab], Lab]  # the fixture start_lab
+_RUNNING: list[Lab] = []
 
 
 def _discard(_text: str) -> None:
     """The default: the lab's messages are not shown."""
+
+
+def make_lab(**settings: Any) -> Lab:
+    """The settings of a lab for one story. Stories that run at the same time get different address ranges."""
+    number = int(os.environ.get(RANGE_VARIABLE, "2"))
+    return Lab(f"test{number}", range=number, **settings)
 
 
 @contextmanager
@@ -19,9 +33,40 @@ def running(lab: Lab, log: Log = _discard, *, keep: bool = False) -> Iterator[La
     """A new lab that is deleted at the end. With ``keep``, an existing lab is used and not deleted."""
     if not keep:
         lifecycle.down(lab.name, log)
-    lifecycle.up(lab, log)
+    _RUNNING.append(lab)
     try:
+        lifecycle.up(lab, log)
         yield lab
     finally:
+        _RUNNING.remove(lab)
         if not keep:
             lifecycle.down(lab.name, log)
+
+
+def save_logs(folder: Path) -> None:
+    """Copy the logs of Pods and nodes of the labs that this process runs. That needs no API server."""
+    for node in (node for lab in _RUNNING for node in lab.nodes):
+        copy_logs(node.folder / "logs", folder / node.lab / node.name)
+
+
+def copy_logs(source: Path, target: Path) -> None:
+    """Copy the files ``*.log`` below a folder."""
+    for parent, _folders, names in os.walk(source):
+        for path in (Path(parent, name) for name in names if name.endswith(".log")):
+            copy = target / path.relative_to(source)
+            with suppress(FileNotFoundError):  # its Pod was just deleted
+                if not path.is_symlink():
+                    copy.parent.mkdir(parents=True, exist_ok=True)
+                    shutil.copyfile(path, copy)
+
+
+@contextmanager
+def inject_faults(lab: Lab, *injected: faults.Fault) -> Iterator[None]:
+    """Faults that last until the ``with`` block ends. A cluster that was replaced before stays the new one."""
+    rebuilt = [fault for fault in faults.active_faults(lab) if fault.how == "rebuild"]
+    for fault in injected:
+        faults.fail(lab, fault, print)
+    try:
+        yield
+    finally:
+        faults.heal(lab, None, print, rebuilt)

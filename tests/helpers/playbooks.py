@@ -27,7 +27,7 @@ BIN = Path(sys.executable).parent
 _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 USER = "lab-admin"
 # For a machine that runs several labs at once, where responses may be slow.
-LONG_TIMEOUTS = {"preflight_deadline": 180, "endpoints_deadline": 20, "kubeblocks_wait_timeout": 900}
+LONG_TIMEOUTS = {"preflight_deadline": 180, "endpoints_deadline": 20, "kubeblocks_wait_timeout": 420}
 
 
 def make_environment(**extra: str) -> dict[str, str]:
@@ -78,7 +78,7 @@ def run_playbook(
     *words: str,
     inventory: Path | None = None,
     long_timeouts: bool = True,
-    timeout: float = 3600,
+    timeout: float = 1800,
     **extra: str,
 ) -> PlaybookResult:
     """Run ansible-playbook and return its result, also if it failed."""
@@ -106,11 +106,17 @@ def run_module(lab: Lab, name: str, arguments: dict[str, Any], *, plugin: str, c
 
 
 def run_modules(
-    lab: Lab, calls: Sequence[tuple[str, dict[str, Any]]], *, plugin: str, check: bool = False
+    lab: Lab, calls: Sequence[tuple[str, dict[str, Any]]], *, plugin: str | Sequence[str], check: bool = False
 ) -> list[dict[str, Any]]:
-    """The results of a playbook with one task for each module and its arguments, also if tasks fail."""
-    tasks = [{f"kubeblocks.multicluster.{name}": arguments, "ignore_errors": True} for name, arguments in calls]
-    variables = {"ansible_python_interpreter": sys.executable, "kubeblocks_in_process": plugin == "action"}
+    """The results of a playbook with one task for each module and its arguments, also if tasks fail. ``plugin``: one
+    for all tasks, or one for each."""
+    plugins = [plugin] * len(calls) if isinstance(plugin, str) else plugin
+    tasks = [
+        {f"kubeblocks.multicluster.{name}": arguments, "ignore_errors": True}
+        | {"vars": {"kubeblocks_in_process": each == "action"}}
+        for (name, arguments), each in zip(calls, plugins, strict=True)
+    ]
+    variables = {"ansible_python_interpreter": sys.executable}
     play = {"hosts": "localhost", "connection": "local", "gather_facts": False, "vars": variables, "tasks": tasks}
     done = subprocess.run(
         [str(BIN / "ansible-playbook"), "-i", "localhost,", "--diff", *(["--check"] if check else []), "/dev/stdin"],
@@ -129,6 +135,11 @@ def run_modules(
     except ValueError as problem:
         raise AssertionError(f"no result: {done.stdout}\n{done.stderr}") from problem
     return [task["hosts"]["localhost"] for task in printed["plays"][0]["tasks"]]
+
+
+def run_in_both_ways(lab: Lab, name: str, arguments: dict[str, Any]) -> list[dict[str, Any]]:
+    """The results of a module as action plugin and as module, with one start of Ansible."""
+    return run_modules(lab, [(name, arguments)] * 2, plugin=("action", "module"))
 
 
 def call_module(name: str, options: dict[str, Any], *, check: bool = False, log: Log = print) -> dict[str, Any]:
@@ -179,7 +190,11 @@ class AuditLog:
     @staticmethod
     def _size(path: Path) -> int:
         """Size of the complete lines. The last line may still be incomplete."""
-        return path.read_bytes().rfind(b"\n") + 1 if path.exists() else 0
+        if not path.exists():
+            return 0
+        with path.open("rb") as log:
+            start = log.seek(max(0, path.stat().st_size - 100_000))  # longer than any line; the log has many megabytes
+            return start + log.read().rfind(b"\n") + 1
 
     def events(self, context: str) -> list[dict[str, Any]]:
         path = audit_log(self.lab.node(context))

@@ -8,6 +8,7 @@ from helpers.playbooks import kubectl
 from helpers.waiting import wait_for
 from lab.settings import Lab
 
+UNINSTALL = "playbooks/uninstall.yml"
 _LEFT_OUT = ("events", "events.events.k8s.io", "leases.coordination.k8s.io")
 _IN_EACH_NAMESPACE = ("{} ServiceAccount {}/default", "{} ConfigMap {}/kube-root-ca.crt")
 _LINES = 'jsonpath={range .items[*]}{.kind} {.metadata.namespace}/{.metadata.name}{"\\n"}{end}'

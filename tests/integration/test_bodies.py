@@ -50,7 +50,7 @@ def make_options(lab: Lab, crds: str = "", ports: Sequence[int] = ()) -> dict[st
             **LONG,
         },
         "context_health_info": {"contexts": make_contexts(lab), "databases": [CLUSTER], **SHORT},
-        # Writes nothing, because no context is dead. tests/e2e/failover/test_2_failover.py tests it with an operator.
+        # Writes nothing, because no context is dead. tests/shards/failover tests it with an operator.
         "context_mark": {
             **control,
             "contexts": make_contexts(lab),
@@ -106,12 +106,12 @@ WRITERS = (
 )
 # Other tests compare what these write: they need MetalLB or Pods, or write other keys in each run.
 TESTED_ELSEWHERE = {
-    "metallb_configuration": "tests/e2e/load_balancers/test_clients.py",
+    "metallb_configuration": "tests/shards/balancers/test_2_metallb.py",
     "etcd_write_check": "tests/etcd/test_write_check.py",
     "mesh_certificates": "tests/integration/test_mesh_certificates.py",
-    "mesh_connectivity": "tests/e2e/mesh/test_mesh_connectivity.py",
+    "mesh_connectivity": "tests/shards/mesh/test_2_connectivity.py",
 }
-# Modules that need members in Pods. tests/e2e/repair runs them with an operator.
+# Modules that need members in Pods. tests/shards/repair runs them with an operator.
 REPAIRS: dict[str, dict[str, Any]] = {
     "database_backup": {"folder": "none-such"},
     "database_leader": {"avoid": ["k8s-1"]},

@@ -40,7 +40,7 @@ def test_documents_list_all_findings() -> None:
 
 def test_findings_are_tested_in_the_lab() -> None:
     """Except those about versions of Kubernetes that the lab cannot run. They have unit tests."""
-    folders = [ROOT / "tests" / name for name in ("etcd", "integration", "e2e", "helpers")]
+    folders = [ROOT / "tests" / name for name in ("etcd", "integration", "e2e", "shards", "helpers")]
     texts = "\n".join(path.read_text() for folder in folders for path in folder.rglob("*.py"))
     untested = {finding for finding in find_ids_in_code() if finding not in texts}
     assert untested == {"version.old", "version.skew"}

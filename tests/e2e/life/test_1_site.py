@@ -1,0 +1,123 @@
+"""``site.yml`` on empty clusters."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import decode_secret
+from helpers.etcd_repairs import SITE, run
+from helpers.failover import (
+    OPERATOR_NAMESPACE,
+    get_object,
+)
+from helpers.labs import running
+from helpers.playbooks import (
+    AuditLog,
+    PlaybookResult,
+    kubectl,
+    run_playbook,
+)
+from helpers.postgresql import (
+    LOCAL,
+    MEMBERS,
+    NAMESPACE,
+    await_leader,
+    query,
+    run_in_postgresql,
+)
+from lab.demo import write_and_read
+from lab.settings import Lab
+
+
+@pytest.fixture(scope="module")
+def site(lab: Lab) -> PlaybookResult:
+    """The first run of ``site.yml``. As in AWX, the environment has the address and the token of an administrator of
+    another cluster, which kubernetes.core would use instead of the kubeconfig."""
+    with running(Lab("tfifth", range=7, data_planes=1, profile="servers")) as other:
+        account = ("serviceaccount", "other", "--namespace", "default")
+        kubectl(other, "control", "create", *account)
+        binding = ("clusterrolebinding", "other", "--clusterrole=cluster-admin", "--serviceaccount=default:other")
+        kubectl(other, "control", "create", *binding)
+        credential: dict[str, Any] = {
+            "K8S_AUTH_HOST": f"https://{other.nodes[0].address}:6443",
+            "K8S_AUTH_API_KEY": kubectl(other, "control", "create", "token", "other"),
+            "K8S_AUTH_VERIFY_SSL": "False",
+        }
+        audit = AuditLog(other, "system:serviceaccount:default:other")
+        interpreter = f"ansible_python_interpreter={sys.executable}"
+        result = run_playbook(lab, SITE, "-vvv", "--diff", "-e", interpreter, **credential)
+        assert audit.events("control") == []
+        return result
+
+
+def test_check_mode_shows_all_changes_and_writes_nothing(lab: Lab) -> None:
+    audit = AuditLog(lab)
+    result = run_playbook(lab, SITE, "--check", "--diff")
+    assert result.code == 0, result.output
+    assert audit.writes() == {node.name: [] for node in lab.nodes}
+    assert all(count > 0 for count in result.changed.values()), result.changed
+    for text in (
+        "kind: ServiceAccount",
+        "clusters.apps.kubeblocks.io",
+        "Secret kubeblocks-contexts",
+        "Releases | Install kubeblocks",
+        "Cluster etcd",
+        "apps.kubeblocks.io/multi-cluster-placement: k8s-1,k8s-2,k8s-3",
+    ):
+        assert text in result.output
+
+
+def test_site_creates_one_etcd(lab: Lab, site: PlaybookResult) -> None:
+    assert site.code == 0, site.output
+    assert "is read through the member in k8s-3" in write_and_read(lab)
+
+
+def test_output_has_no_secrets(lab: Lab, site: PlaybookResult) -> None:
+    credentials = get_object(lab, "secrets", "kubeblocks-contexts", OPERATOR_NAMESPACE)
+    assert set(credentials["data"]) == {"kubeconfig", "token-k8s-1", "token-k8s-2", "token-k8s-3"}
+    assert "eyJ" not in site.output  # how each token begins
+    for secret in (credentials, get_object(lab, "secrets", "db-passwords", NAMESPACE)):
+        values = [*secret["data"].values(), *decode_secret(secret).values()]
+        assert [value for value in values if value in site.output] == []
+
+
+def test_second_site_changes_nothing(lab: Lab) -> None:
+    audit, site = AuditLog(lab), run(lab, SITE)
+    assert site.code == 0 and {*site.changed.values()} == {0}, site.output
+    assert [line for lines in audit.writes().values() for line in lines if "/leases/" not in line] == []
+
+
+def test_operator_has_all_permissions(lab: Lab) -> None:
+    for deployment in ("kubeblocks", "kubeblocks-dataprotection"):
+        log = kubectl(lab, "control", "logs", "-n", "kb-system", f"deployment/{deployment}", "--all-containers")
+        assert "forbidden" not in log.lower()
+    account = "system:serviceaccount:kb-system:kubeblocks-operator"
+    for node in lab.nodes[1:]:
+        audit = AuditLog(lab, account)
+        audit._start[node.name] = 0
+        events = audit.events(node.name)
+        assert events, "the operator has not used its token here"
+        assert [event["requestURI"] for event in events if event["responseStatus"].get("code") == 403] == []
+
+
+def test_connection_strings(lab: Lab, tmp_path: Path) -> None:
+    """With a user whom PgBouncer has to look up."""
+    shown = run(lab, "playbooks/endpoints.yml", endpoints_render=["env", "haproxy"], endpoints_directory=str(tmp_path))
+    assert shown.code == 0 and f"POSTGRESQL_URL=postgresql://postgres@{LOCAL}/postgres" in shown.output, shown.output
+    assert {path.name for path in tmp_path.iterdir()} == {"etcd.env", "haproxy.cfg", "postgresql.env"}
+    primary = await_leader(lab)
+    query(lab, primary, "CREATE USER app PASSWORD 'of-app'")
+    replica, answers = min(MEMBERS.keys() - {primary}), {}
+    for name, url in (line.split("=", 1) for line in shlex.split((tmp_path / "postgresql.env").read_text())):
+        answers[name] = run_in_postgresql(
+            lab, replica, "psql", url.replace("postgres@", "app:of-app@"), "-XAtc", "SELECT pg_is_in_recovery()"
+        )
+    assert answers == {
+        f"POSTGRESQL_{kind}URL": "t\n" if kind == "READ_" else "f\n"
+        for kind in ("", "READ_", "POOL_", "MEMBERS_", "EXTERNAL_")
+    }

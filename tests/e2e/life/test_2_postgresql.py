@@ -1,0 +1,102 @@
+"""PostgreSQL loses a cluster and the control plane, while clients in each cluster write."""
+
+from __future__ import annotations
+
+import json
+import re
+import socket
+from typing import Any
+
+from helpers.etcd_repairs import MESH, run
+from helpers.failover import (
+    get_marks,
+    get_object,
+    have_marks,
+    retry_until_unmarked,
+    retry_while_uncertain,
+    run_with_short_window,
+)
+from helpers.labs import inject_faults
+from helpers.playbooks import get_control_plane_uid
+from helpers.postgresql import (
+    MEMBERS,
+    NAMESPACE,
+    await_leader,
+    await_writes,
+    check_rows,
+    move_leader,
+    query,
+    read_status,
+    run_in_postgresql,
+    start_writers,
+)
+from helpers.waiting import wait_for, wait_until
+from lab import faults
+from lab.settings import Lab
+
+STATUS = "playbooks/status.yml"
+
+
+def test_clients_write_in_each_cluster(lab: Lab) -> None:
+    settings = "SELECT current_setting('data_checksums'), current_setting('synchronous_standby_names'), version()"
+    assert re.match(r"on\|ANY 1 \(.*\)\|PostgreSQL 18\.", query(lab, await_leader(lab), settings))
+    start_writers(lab)
+
+
+def test_cluster_of_the_primary_is_lost_and_returns(lab: Lab) -> None:
+    lost = await_leader(lab)
+    others = sorted(MEMBERS.keys() - {lost})
+    with inject_faults(lab, faults.Fault(lost, "partition"), faults.Fault("control", "partition")):
+        await_writes(lab, others)
+        faults.heal(lab, "control", print)
+        wait_for(
+            lambda: read_status(lab), lambda report: report["summary"][0] == f"{lost} does not respond. Run failover"
+        )
+        marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", failover_reason="fire", **MESH))
+        assert marked.code == 0 and have_marks(lab, lost), marked.output
+        sentence = (
+            f"2 of 3 members are healthy, and 2 of 3 of etcd/etcd: if {' or '.join(others)} fails too, writes stop"
+        )
+        assert sentence in marked.output
+        status = run(lab, STATUS)
+        assert status.code == 0 and f" on {socket.gethostname()} for failure (fire)" in status.output, status.output
+        assert get_marks(lab)[lost]["run"] not in status.output
+    await_writes(lab, MEMBERS)
+    wait_until(lambda: "streaming" in run_in_postgresql(lab, lost, "curl", "-s", "localhost:8008/patroni"))
+    retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
+    assert await_leader(lab) != lost
+    check_rows(lab)
+
+
+def test_switchover(lab: Lab) -> None:
+    before = await_leader(lab)
+    moved = run(lab, "playbooks/switchover.yml", kubeblocks_database="postgresql/db", switchover_avoid=[before])
+    assert moved.code == 0 and await_leader(lab) != before, moved.output
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
+
+
+def test_new_control_plane(lab: Lab) -> None:
+    """The operator updates the variables of members in the first cluster, so the container there is ended."""
+    move_leader(lab, "k8s-2")
+    lost, passwords = get_control_plane_uid(lab), get_object(lab, "secrets", "db-passwords", NAMESPACE)["data"]
+    scope = run_in_postgresql(lab, "k8s-1", "sh", "-c", "echo $PATRONI_SCOPE").strip()
+    faults.fail(lab, faults.Fault("control", "rebuild"), print)
+    replaced = run(lab, "playbooks/replace_control_plane.yml", control_plane_lost=lost)
+    assert replaced.code == 0, replaced.output
+    assert get_object(lab, "secrets", "db-passwords", NAMESPACE)["data"] == passwords
+    assert scope in json.dumps(
+        get_object(lab, "workloads.kubeblocks.io/v1/instancesets", "db-postgresql", NAMESPACE)["spec"]
+    )
+
+    def count_restarts() -> Any:
+        return get_object(lab, "pods", MEMBERS["k8s-1"], NAMESPACE, "k8s-1")["status"]["containerStatuses"][0][
+            "restartCount"
+        ]
+
+    restarts = count_restarts()
+    run_in_postgresql(lab, "k8s-1", "sh", "-c", "kill 1")
+    wait_until(lambda: count_restarts() > restarts)
+    assert await_leader(lab) != "k8s-1"
+    await_writes(lab, MEMBERS)
+    check_rows(lab)

@@ -1,0 +1,91 @@
+"""The labs of the shards. Each folder here is one story, and uses one of them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from fault_matrix import testbed
+from helpers.etcd_clients import Writer
+from helpers.failover import create_canary, create_plain_etcd
+from helpers.labs import StartLab, make_lab
+from helpers.load_balancers import SITE, inventory_with_pools, run_site
+from helpers.mesh import get_node_readiness
+from helpers.playbooks import PlaybookResult, run_playbook
+from lab.settings import CILIUM, OLDEST_KUBERNETES, Lab
+
+
+@pytest.fixture(scope="session")
+def empty_lab(start_lab: StartLab) -> Lab:
+    """Four clusters with a network between all Pods."""
+    return start_lab(make_lab())
+
+
+@pytest.fixture(scope="session")
+def lab(empty_lab: Lab) -> Lab:
+    """The same with an etcd over three clusters."""
+    site = run_playbook(empty_lab, SITE)
+    assert site.code == 0, site.output
+    return empty_lab
+
+
+@pytest.fixture(scope="session")
+def balanced_lab(start_lab: StartLab) -> Lab:
+    """Four clusters for an etcd whose members use load balancers."""
+    return start_lab(make_lab(kubernetes=OLDEST_KUBERNETES))
+
+
+@pytest.fixture(scope="session")
+def balanced_inventory(balanced_lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return inventory_with_pools(balanced_lab, tmp_path_factory.mktemp("balanced"))
+
+
+@pytest.fixture(scope="session")
+def balanced_site(balanced_lab: Lab, balanced_inventory: Path) -> PlaybookResult:
+    return run_site(balanced_lab, balanced_inventory)
+
+
+@pytest.fixture(scope="session")
+def failover_lab(balanced_lab: Lab, balanced_site: PlaybookResult) -> Lab:
+    """With a second etcd without load balancers, and a canary that shows whether the operator works."""
+    create_plain_etcd(balanced_lab)
+    create_canary(balanced_lab)
+    return balanced_lab
+
+
+@pytest.fixture(scope="session")
+def mesh_lab(start_lab: StartLab) -> Lab:
+    """Four clusters without a network, for Cilium."""
+    return start_lab(make_lab(network=CILIUM))
+
+
+@pytest.fixture(scope="session")
+def mesh_site(mesh_lab: Lab) -> PlaybookResult:
+    """The first run, with its full output. Without a network no node is Ready before it."""
+    ready = {node.name: get_node_readiness(mesh_lab, node.name) for node in mesh_lab.nodes}
+    assert ready == dict.fromkeys(ready, "False") or os.environ.get("KUBEBLOCKS_LAB_KEEP")
+    result = run_playbook(mesh_lab, SITE, "-vvv", "--diff")
+    assert result.code == 0, result.output
+    return result
+
+
+@pytest.fixture(scope="session")
+def matrix_inventory(start_lab: StartLab) -> Path:
+    """Of the lab of the fault matrix: five members in four clusters, two of them in k8s-1."""
+    start_lab(testbed.LAB)
+    return testbed.prepare_lab()
+
+
+@pytest.fixture
+def matrix_writer(matrix_inventory: Path) -> Iterator[Writer]:
+    """Writes through a member that is never lost. In the end the database must be healthy and have all its writes."""
+    address = testbed.get_intact_address()
+    with Writer(address, "interrupted/") as writing:
+        yield writing
+    testbed.heal()
+    assert testbed.wait_until_healthy() == []
+    assert writing.acknowledged
+    assert writing.find_lost(address) == []

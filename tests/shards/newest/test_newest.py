@@ -1,0 +1,32 @@
+"""The unit and sanity tests again, with the newest supported Ansible."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+
+import pytest
+from versions.pythons import create_environment
+
+from helpers.playbooks import ROOT, TREE
+
+PYTHON = "3.13"  # the oldest version with the newest Ansible
+# These only compare our own rules, so no version of Ansible can change their results. They take most of the time.
+OWN_RULES = ["tests/unit/test_mutations.py", "tests/unit/_failover/rules/test_mark_model.py"]
+COMMANDS = {
+    "unit": ["pytest", "-q", "tests/unit", *(f"--ignore={path}" for path in OWN_RULES)],
+    "sanity": ["bash", "tests/sanity.sh"],
+}
+
+
+@pytest.mark.timeout(1200)
+@pytest.mark.parametrize("name", COMMANDS)
+def test_with_the_newest_ansible(name: str) -> None:
+    environment = create_environment(PYTHON, print)
+    variables = {
+        **os.environ,
+        "PATH": f"{environment.folder / 'bin'}:{os.environ['PATH']}",
+        "PYTHONPATH": f"{TREE}:{ROOT}",
+        "ANSIBLE_COLLECTIONS_PATH": f"{TREE}:{environment.library}",
+    }
+    assert subprocess.run(COMMANDS[name], cwd=ROOT, env=variables, check=False).returncode == 0

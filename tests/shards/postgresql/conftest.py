@@ -1,0 +1,14 @@
+"""A lab whose inventory names a PostgreSQL."""
+
+from __future__ import annotations
+
+import pytest
+
+from helpers.postgresql import add_postgresql
+from lab.settings import Lab
+
+
+@pytest.fixture(scope="session")
+def lab(empty_lab: Lab) -> Lab:
+    add_postgresql(empty_lab)
+    return empty_lab

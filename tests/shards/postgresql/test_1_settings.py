@@ -1,0 +1,87 @@
+"""What a living PostgreSQL shows, refuses and lets change, while clients in each cluster write."""
+
+from __future__ import annotations
+
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from helpers.etcd_repairs import SITE, run
+from helpers.playbooks import AuditLog, call_module, make_contexts
+from helpers.postgresql import (
+    DATABASE,
+    MEMBERS,
+    apply_postgresql,
+    call_for,
+    query,
+    read_status,
+    run_in_postgresql,
+    start_writers,
+)
+from helpers.waiting import wait_for, wait_until
+from lab.settings import Lab
+
+
+def test_created(lab: Lab) -> None:
+    refused = run(lab, SITE, postgresql_placement=["k8s-1", "k8s-2"], preflight_in_cluster="never")
+    assert refused.code != 0 and refused.output.count("[postgresql.domains]") == 1, refused.output
+    site = run(lab, SITE)
+    assert site.code == 0, site.output
+    start_writers(lab)
+
+
+def test_first_command_of_the_page_for_the_person_on_call(lab: Lab) -> None:
+    lines = (lab.inventory / "on-call.md").read_text().splitlines()
+    commands = [line for line in lines if line.startswith("ansible-playbook")]
+    script = "\n".join([*(line for line in lines if line.startswith("export ")), commands[0]])
+    assert len(commands) == 6
+    sentence = "postgresql/db: 3 of 3 members are healthy, and 3 of 3 of etcd/etcd: any one more cluster may fail"
+    shell = ["env", "-i", "PATH=/usr/bin:/bin", "LANG=C.UTF-8", "sh", "-c", script]
+    output = wait_for(
+        lambda: subprocess.run(shell, capture_output=True, text=True, check=True).stdout, lambda text: sentence in text
+    )
+    assert (output.count("primary, timeline"), output.count("streams, lag"), output.count("  leader  ")) == (1, 2, 1), (
+        output
+    )
+
+
+@pytest.mark.parametrize("call", ["PATCH config", "POST restart", "POST switchover", "POST reinitialize"])
+def test_patroni_needs_a_password(lab: Lab, call: str) -> None:
+    method, path = call.split()
+    curl = (
+        "curl",
+        "-so",
+        "/dev/null",
+        "-w",
+        "%{http_code}",
+        "-X",
+        method,
+        "-d",
+        '{"ttl": 99}',
+        f"db-postgresql-1:8008/{path}",
+    )
+    assert [run_in_postgresql(lab, "k8s-1", *curl, *user) for user in ((), ("-u", "patroni:wrong"))] == ["401", "401"]
+
+
+def test_refusals(lab: Lab, tmp_path: Path) -> None:
+    audit = AuditLog(lab)
+    changed = apply_postgresql(lab, version=14, resources={}, parameters={"fsync": False})["msg"]
+    assert (changed.count("[postgresql.changed]"), changed.count("[postgresql.option]")) == (2, 1), changed
+    assert "[postgresql.etcd]" in apply_postgresql(lab, name="other", etcd="etcd/none")["msg"]
+    backup = call_module("database_backup", {"contexts": make_contexts(lab), **DATABASE, "folder": str(tmp_path)})
+    for result in (backup, call_for(lab, "database_repair"), call_for(lab, "database_restore")):
+        assert "does not do that for postgresql" in result["msg"]
+    assert not any(audit.writes().values())
+    image = apply_postgresql(lab, name="other", image="lab.invalid/lab/busybox:1")["msg"]
+    assert "Patroni 4.0.7 or newer" in image and "[postgresql.image]" in image, image
+
+
+def test_parameters_and_unsafe_settings(lab: Lab) -> None:
+    assert apply_postgresql(lab, parameters={"work_mem": "7MB"})["changed"]
+    wait_until(lambda: {query(lab, context, "SHOW work_mem") for context in MEMBERS} == {"7MB"})
+    run_in_postgresql(lab, "k8s-1", "patronictl", "edit-config", "--force", "--quiet", "-s", "check_timeline=false")
+    wait_for(lambda: read_status(lab), lambda report: "has changed check_timeline" in str(report["problems"]))
+    assert apply_postgresql(lab)["changed"]
+    wait_until(lambda: query(lab, "k8s-2", "SHOW work_mem") == "4MB")
+    wait_for(lambda: read_status(lab), lambda report: report["problems"] == [])

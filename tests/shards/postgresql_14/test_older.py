@@ -1,0 +1,199 @@
+"""PostgreSQL 14 with etcd 3.5 and a fourth data plane, through the rarer days to its removal."""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any
+
+import pytest
+import yaml
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from helpers.etcd_repairs import MESH, RISKS, SITE, run
+from helpers.failover import retry_until_unmarked, run_with_short_window
+from helpers.killed_runs import kill_run
+from helpers.kubeblocks import make_cluster
+from helpers.labs import StartLab, inject_faults, make_lab
+from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.postgresql import (
+    MEMBERS,
+    NAMESPACE,
+    add_postgresql,
+    await_leader,
+    await_no_postgresql,
+    await_writes,
+    check_rows,
+    enable_authentication,
+    move_leader,
+    query,
+    read_status,
+    run_in_postgresql,
+    signal_member,
+    start_writers,
+    stop_writers,
+)
+from helpers.uninstall import await_same_objects, list_before_site
+from helpers.waiting import wait_for
+from lab import faults
+from lab.build.packages import tools
+from lab.build.programs import OLDER_ETCD_VERSION
+from lab.settings import Lab
+
+OLDER: dict[str, Any] = {
+    **MESH,
+    "etcd_version": OLDER_ETCD_VERSION,
+    "postgresql_version": 14,
+    "etcd_placement": [*MEMBERS],
+}
+
+
+@pytest.fixture(scope="module")
+def lab(start_lab: StartLab) -> Lab:
+    new_lab = start_lab(make_lab(data_planes=4))
+    add_postgresql(new_lab, **OLDER)
+    return new_lab
+
+
+@pytest.fixture(scope="module", autouse=True)
+def before(lab: Lab) -> set[str]:
+    return list_before_site(lab)
+
+
+def succeed(lab: Lab, playbook: str, *words: str, **variables: Any) -> str:
+    result = run(lab, f"playbooks/{playbook}.yml", *words, **variables)
+    assert result.code == 0, result.output
+    return result.joined_output
+
+
+def test_created_although_site_is_killed(lab: Lab) -> None:
+    succeed(lab, "site", "--check")
+    kill_run(lab, "Create or update the PostgreSQL, and wait until it works", "9")
+    succeed(lab, "site")
+    assert query(lab, await_leader(lab), "SHOW server_version").startswith("14.")
+    start_writers(lab)
+
+
+def test_data_plane_without_a_member(lab: Lab) -> None:
+    """It has the address, but no password."""
+    address = kubectl(lab, "k8s-4", "get", "pods", "-n", NAMESPACE, "-o", "jsonpath={.items[0].status.podIP}")
+    script = f"PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD psql -h {address} -XAtc 'SELECT pg_is_in_recovery()'"
+    assert run_in_postgresql(lab, "k8s-1", "sh", "-c", script) == "f\n"
+    assert kubectl(lab, "k8s-4", "get", "secrets", "-n", NAMESPACE, "-o", "name") == ""
+
+
+def test_data_plane_is_removed(lab: Lab, before: set[str]) -> None:
+    hosts = yaml.safe_load((lab.inventory / "hosts.yml").read_text())
+    hosts["removed_data_plane"] = {"hosts": {"k8s-4": hosts["data_plane"]["hosts"].pop("k8s-4")}}
+    (lab.inventory / "hosts.yml").write_text(yaml.safe_dump(hosts))
+    succeed(lab, "site", kubeblocks_accept=["inventory.context_dropped"])
+    await_same_objects(lab, before, ["k8s-4"])
+
+
+def test_member_starts_while_the_first_cluster_is_lost(lab: Lab) -> None:
+    move_leader(lab, "k8s-1")
+    with inject_faults(lab, faults.Fault("k8s-1", "partition")):
+        await_writes(lab, ["k8s-2", "k8s-3"])
+        (replica,) = (each for each in ("k8s-2", "k8s-3") if query(lab, each, "SELECT pg_is_in_recovery()") == "t")
+        signal_member(lab, replica, "STOP")
+        wait_for(lambda: read_status(lab), lambda report: "writes wait for a replica" in report["summary"][0])
+        run_in_postgresql(lab, replica, "bash", "-c", "(sleep 1; kill -9 -1) >/dev/null 2>&1 &")
+        await_writes(lab, ["k8s-2", "k8s-3"])
+    check_rows(lab)
+
+
+def test_two_clusters_are_lost_and_return(lab: Lab) -> None:
+    lost = ["k8s-2", "k8s-3"]
+    with inject_faults(lab, *(faults.Fault(context, "partition") for context in lost)):
+        marked = run_with_short_window(lab, "failover", failover_names=lost, failover_accept=RISKS, **MESH)
+        assert marked.code == 0, marked.output
+        assert "1 of 3 members respond" in succeed(lab, "restore", restore_give_up=["etcd-etcd-1", "etcd-etcd-2"])
+    wait_for(lambda: run_with_short_window(lab, "failback", **MESH), lambda result: "repair_marked" in result.output)
+    succeed(lab, "repair", repair_marked=lost)
+    retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
+
+
+def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
+    kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "etcd")
+    accept = re.findall(r"cluster\.name_taken=\w+", run(lab, SITE, "--tags", "etcd").output)
+    assert "has the latest commits, and becomes the primary" in succeed(lab, "site", kubeblocks_accept=accept)
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
+
+
+def test_replica_gets_a_new_volume(lab: Lab) -> None:
+    """As docs/postgresql.md says. Like a new cluster, its cluster also lacks what the operator creates only once."""
+    context = max(MEMBERS.keys() - {await_leader(lab)})
+    kubectl(
+        lab,
+        context,
+        "patch",
+        "-n",
+        NAMESPACE,
+        "configmap/db-postgresql-env",
+        "-p",
+        '{"metadata": {"finalizers": null}}',
+    )
+    kubectl(
+        lab,
+        context,
+        "delete",
+        "-n",
+        NAMESPACE,
+        "configmap/db-postgresql-env",
+        f"pvc/data-{MEMBERS[context]}",
+        f"pod/{MEMBERS[context]}",
+    )
+    succeed(lab, "site", "--tags", "postgresql")
+    move_leader(lab, context)
+    check_rows(lab)
+
+
+def test_cluster_is_deleted_with_kubectl(lab: Lab) -> None:
+    stop_writers(lab)
+    enable_authentication(lab)
+    kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", NAMESPACE, "db")
+    refused = run(lab, SITE, "--tags", "postgresql")
+    assert refused.code != 0 and "cluster.name_taken=" in refused.output, refused.output
+    succeed(lab, "site", "--tags", "etcd", "-e", "kubeblocks_credentials_secret=root", postgresql_name="")
+    await_no_postgresql(lab)
+    succeed(lab, "site", "--tags", "postgresql", "-e", "kubeblocks_credentials_secret=root")
+    kubectl(lab, "control", "delete", "secret", "-n", "etcd", "root")
+
+
+def test_interrupted_uninstall(lab: Lab, before: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each run ends after a few new writes. At first, somebody else's Cluster keeps the CRDs."""
+    request, writes, earlier = Client._request, set[str](), set[str]()
+
+    def request_until_killed(client: Client, verb: str, path: str, **options: Any) -> Any:
+        if len(writes - earlier) >= 4:
+            raise ModuleError("killed")
+        if verb in ("patch", "delete"):
+            writes.add(f"{client.context} {verb} {path}")
+        return request(client, verb, path, **options)
+
+    def uninstall() -> dict[str, Any]:
+        earlier.update(writes)
+        options = {
+            "record": str(lab.inventory / ".uninstall-hosts.yml.json"),
+            "helm_binary": str(tools() / "helm"),
+            "run_id": "test",
+        }
+        return call_module(
+            "uninstall", {"contexts": make_contexts(lab)[:4], "databases": ["etcd/etcd", "postgresql/db"], **options}
+        )
+
+    monkeypatch.setattr(Client, "_request", request_until_killed)
+    other = make_cluster("default", "other", componentSpecs=[{"name": "x", "componentDef": "unknown", "replicas": 1}])
+    kubectl(lab, "control", "apply", "-f", "-", stdin=json.dumps(other))
+    for is_kept in (True, False):
+        result = next(each for _run in range(300) if "killed" not in (each := uninstall()).get("msg", ""))
+        assert not result.get("failed"), result
+        if is_kept:
+            words = ("clusters.apps.kubeblocks.io", "other")
+            kubectl(lab, "control", "patch", *words, "--type=merge", "-p", '{"metadata": {"finalizers": null}}')
+            kubectl(lab, "control", "delete", *words)
+    await_same_objects(lab, before)

@@ -1,0 +1,20 @@
+"""The first run of ``site.yml``, whose output these tests read."""
+
+from __future__ import annotations
+
+import pytest
+
+from helpers.load_balancers import SITE
+from helpers.playbooks import PlaybookResult, run_playbook
+from lab.settings import Lab
+
+
+@pytest.fixture(scope="session")
+def site(empty_lab: Lab) -> PlaybookResult:
+    return run_playbook(empty_lab, SITE)
+
+
+@pytest.fixture(scope="session")
+def lab(empty_lab: Lab, site: PlaybookResult) -> Lab:
+    assert site.code == 0, site.output
+    return empty_lab

@@ -1,0 +1,177 @@
+"""``site.yml`` on empty clusters creates one etcd across three of them."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from typing import Any
+
+from helpers.load_balancers import check_status_report
+from helpers.playbooks import AuditLog, PlaybookResult, copy_inventory, kubectl, run_playbook
+from lab.demo import write_and_read
+from lab.settings import Lab
+
+SITE = "playbooks/site.yml"
+RENEWAL = "kubeblocks-token-renewal"
+CREDENTIALS = ("secret", "-n", "kb-system", "kubeblocks-contexts")
+
+
+def test_site_creates_one_etcd_in_three_contexts(lab: Lab, site: PlaybookResult) -> None:
+    check_status_report(lab, site, is_one_etcd)
+
+
+def is_one_etcd(report: str) -> bool:
+    rows = re.findall(r"(k8s-\d) +in use +(etcd-etcd-\d) +(leader|follower) +[\d.]+ MiB +[\d.]+ GiB", report)
+    expected = [("k8s-1", "etcd-etcd-0"), ("k8s-2", "etcd-etcd-1"), ("k8s-3", "etcd-etcd-2")]
+    return (
+        [(context, pod) for context, pod, _ in rows] == expected
+        and [role for _, _, role in rows].count("leader") == 1
+        and "etcd/etcd: 3 of 3 members vote: any one more cluster may fail\nCONTEXT" in report
+        and "control ready - Cluster Running" in " ".join(report.split())
+    )
+
+
+def test_progress_is_shown_while_waiting(site: PlaybookResult) -> None:
+    """What is missing, and for how long. The numbers depend on the machine."""
+    assert re.search(r"etcd etcd/etcd: .*\b[0-2] of 3 Pods exist.*, \d+ s", site.output)
+
+
+def test_key_is_readable_in_another_cluster(lab: Lab) -> None:
+    assert "is read through the member in k8s-3" in write_and_read(lab)
+
+
+def test_second_run_changes_nothing(lab: Lab) -> None:
+    """It also sends few requests to each data plane: each module verifies its identity, the members are queried twice,
+    and three requests look for what deleted databases have left and what somebody else has created. There are more if a
+    member responds late or an election is in progress."""
+    for _try in range(3):
+        audit = AuditLog(lab)
+        repeated = run_playbook(lab, SITE)
+        assert repeated.code == 0, repeated.output
+        assert repeated.changed == {"control": 0, "k8s-1": 0, "k8s-2": 0, "k8s-3": 0}
+        writes = [line for lines in audit.writes().values() for line in lines]
+        assert all("/leases/kubeblocks-multicluster" in line for line in writes), writes
+        requests = {node.name: audit.count(node.name).total() for node in lab.nodes[1:]}
+        if max(requests.values()) <= 49:
+            return
+    raise AssertionError(requests)
+
+
+def test_names_of_an_older_installation_are_kept(lab: Lab, tmp_path: Path) -> None:
+    """Older versions used the names in the kubeconfig, as this lab does. Hosts with other names do not change that."""
+
+    def rename_hosts(inventory: Any) -> None:
+        hosts = inventory["data_plane"]["hosts"]
+        inventory["data_plane"]["hosts"] = {
+            f"host-{name}": {**(variables or {}), "kubeblocks_context": name} for name, variables in hosts.items()
+        }
+
+    inventory = copy_inventory(lab, tmp_path, rename_hosts)
+    complete = run_playbook(lab, SITE, inventory=inventory)
+    assert complete.code == 0, complete.output
+    assert complete.changed == {"control": 0, "host-k8s-1": 0, "host-k8s-2": 0, "host-k8s-3": 0}
+    part = run_playbook(lab, SITE, "--limit", "host-k8s-2", "--tags", "data_plane", inventory=inventory)
+    assert part.code == 0, part.output
+    assert part.changed == {"host-k8s-2": 0}
+
+
+def test_role_on_one_host_at_a_time(lab: Lab) -> None:
+    one_by_one = run_playbook(lab, "tests/integration/role.yml", "-e", "target=data_plane role=data_plane batch=1")
+    assert one_by_one.code == 0, one_by_one.output
+    assert one_by_one.changed == {"k8s-1": 0, "k8s-2": 0, "k8s-3": 0}
+
+
+def test_site_reverts_manual_changes(lab: Lab) -> None:
+    """A role without rules, a changed CRD, and a deleted binding."""
+    pod_role = ("clusterrole", "kubeblocks-cluster-pod-role")
+    kubectl(lab, "k8s-2", "patch", *pod_role, "--type=merge", "-p", '{"rules": []}')
+    kubectl(lab, "k8s-3", "delete", "clusterrolebinding", "kubeblocks-operator")
+    crd = "clusters.apps.kubeblocks.io"
+    patch = '{"spec": {"names": {"categories": ["other"]}}}'
+    kubectl(lab, "control", "patch", "crd", crd, "--type=merge", "-p", patch)
+    repeated = run_playbook(lab, SITE)
+    assert repeated.code == 0, repeated.output
+    assert repeated.changed == {"control": 1, "k8s-1": 0, "k8s-2": 1, "k8s-3": 1}
+    assert "missing rule: create, get, update events (core)" in repeated.output
+    categories = kubectl(lab, "control", "get", "crd", crd, "-o", "jsonpath={.spec.names.categories}")
+    assert "kubeblocks" in categories
+    assert "other" not in categories
+
+
+def test_changed_placement_is_refused(lab: Lab) -> None:
+    """By preflight before the operator is changed, and by the role etcd if it runs alone."""
+    changed = json.dumps({"etcd_placement": ["k8s-2", "k8s-1", "k8s-3"]})
+    audit = AuditLog(lab)
+    refused = run_playbook(lab, SITE, "-e", changed)
+    assert refused.code != 0
+    expected = (
+        "preflight: 1 finding must be fixed before anything is written: placement: the members are placed on "
+        "k8s-1,k8s-2,k8s-3, but k8s-2,k8s-1,k8s-3 was requested. Another placement would start duplicate members. Set "
+        "etcd_placement to the current value. [placement.changed]"
+    )
+    assert expected in " ".join(refused.output.split())
+    role = run_playbook(lab, "tests/integration/role.yml", "-e", "target=control role=etcd", "-e", changed)
+    assert role.code != 0
+    expected = (
+        "control: cannot change Cluster etcd/etcd: its members are placed on k8s-1,k8s-2,k8s-3, but "
+        "k8s-2,k8s-1,k8s-3 was requested. Another placement would start duplicate members. Set etcd_placement to the "
+        "current value."
+    )
+    assert expected in " ".join(role.output.split())
+    assert audit.writes() == {node.name: [] for node in lab.nodes}
+
+
+def test_removing_a_context_must_be_accepted(lab: Lab, tmp_path: Path) -> None:
+    inventory = copy_inventory(lab, tmp_path, lambda hosts: hosts["data_plane"]["hosts"].pop("k8s-3"))
+    audit = AuditLog(lab)
+    refused = run_playbook(lab, SITE, inventory=inventory)
+    assert refused.code != 0
+    assert "[inventory.context_dropped]" in refused.output
+    assert "[placement.unknown]" in refused.output
+    writes = [line for lines in audit.writes().values() for line in lines]
+    # The operator's kubeconfig would change, so preflight creates Pods.
+    assert [line for line in writes if "/jobs" not in line] == []
+
+
+def test_missing_token_is_created_without_a_restart(lab: Lab) -> None:
+    """Ten minutes is the shortest lifetime that the API server grants. The other tokens are kept."""
+
+    def get_operator_pods() -> str:
+        selector = ("-n", "kb-system", "-l", "app.kubernetes.io/instance=kubeblocks")
+        return kubectl(lab, "control", "get", "pods", *selector, "-o", "jsonpath={.items[*].metadata.uid}")
+
+    pods = get_operator_pods()
+    delete = ("patch", *CREDENTIALS, "--type=json", "-p", '[{"op": "remove", "path": "/data/token-k8s-1"}]')
+    kubectl(lab, "control", *delete)
+    renewed = run_playbook(lab, SITE, "-e", "control_plane_token_seconds=600")
+    assert renewed.code == 0, renewed.output
+    assert read_credentials(lab)["token-k8s-1"]
+    assert renewed.output.count("renewed: true") == 1
+    assert "granted_seconds: 600" in renewed.output
+    check_cron_job(lab)
+    assert pods == get_operator_pods()
+    # The next tests on this lab need a token that is valid for longer.
+    kubectl(lab, "control", *delete)
+    restored = run_playbook(lab, SITE)
+    assert restored.code == 0, restored.output
+    assert "granted_seconds: 3600" in restored.output  # the API servers limit it
+
+
+def check_cron_job(lab: Lab) -> None:
+    """Run the CronJob once. It replaces tokens that would not last for two of its runs."""
+    before, job = read_credentials(lab), ("-n", "kb-system", "job/renewal-test")
+    kubectl(lab, "control", "create", "job", "-n", "kb-system", "renewal-test", f"--from=cronjob/{RENEWAL}")
+    try:
+        kubectl(lab, "control", "wait", *job, "--for=condition=complete", "--timeout=120s")
+        log = kubectl(lab, "control", "logs", *job)
+    finally:
+        kubectl(lab, "control", "delete", *job)
+    assert "k8s-1: the operator has a new token" in log
+    assert "eyJ" not in log
+    assert read_credentials(lab)["token-k8s-1"] != before["token-k8s-1"]
+
+
+def read_credentials(lab: Lab) -> dict[str, str]:
+    data: dict[str, str] = json.loads(kubectl(lab, "control", "get", *CREDENTIALS, "-o", "json"))["data"]
+    return data
