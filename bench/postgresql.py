@@ -77,7 +77,7 @@ def main() -> None:
         site = run(LAB, SITE, **VARIABLES)
         if site.code:
             sys.exit(f"bench: site failed:\n{site.output}")
-        start_writers(LAB)
+        start_writers(LAB, pause=0.1)
         direct, pooled = zip(*(switch_over() for _run in range(RUNS)), strict=True)
         print(format_median("switchover, longest gap", direct, f", target {SWITCHOVER_TARGET} s"))
         print(format_median("the same through PgBouncer", pooled), flush=True)

@@ -29,6 +29,9 @@ REPORTS = cache_root() / "reports"  # outlives this checkout
 SHARDS = sorted({path.parent.name for path in ROOT.glob("tests/shards/*/test_*.py")})
 # Of the labs of stories. The others are those of the demo, of molecule, and of the tests with API servers.
 RANGES = (1, 2, 4, 6)
+# Linux shares the processors between sessions, and each worker of Ansible has its own. Without this, a playbook or
+# dozens of members would get as much as one worker or a linter, and miss their deadlines.
+TESTS_NICE = -7
 _SESSIONS = set[int]()
 _INTERRUPTED = threading.Event()
 
@@ -58,11 +61,10 @@ class Result:
     failures: list[str] = field(default_factory=list)
 
 
-def make_tests(name: str, folder: str, *options: str, nice: int = 0) -> Stage:
+def make_tests(name: str, folder: str, *options: str) -> Stage:
     """The report says how long each test took."""
-    return Stage(
-        name, [Command(["pytest", "-q", f"--junitxml={REPORTS / name}.xml", f"tests/{folder}", *options])], nice
-    )
+    words = ["pytest", "-q", f"--junitxml={REPORTS / name}.xml", f"tests/{folder}", *options]
+    return Stage(name, [Command(words)], TESTS_NICE)
 
 
 def make_story(name: str, folder: str) -> Stage:
@@ -92,22 +94,20 @@ def make_lint() -> Stage:
     return Stage("lint", commands)
 
 
-# The longest first. With more than three at once, clusters respond late, and playbooks repeat their checks.
+# With more at once, clusters respond late, and playbooks repeat their checks.
 AT_ONCE = 3
-# Linux shares the processors between sessions, and each worker of Ansible has its own. Without this, dozens of members
-# would together get as much as one worker, and miss their heartbeats.
-MEMBERS_NICE = -8
+# A lab uses processor time as long as it runs. So the stories begin, beside stages that can wait for their turn.
 STAGES = {
     stage.name: stage
     for stage in (
         make_story("life", "e2e/life"),
         make_story("roles", "e2e/roles"),
-        make_tests("etcd", "etcd", "--random-order", "--numprocesses=3", nice=MEMBERS_NICE),
-        make_tests("api", "integration", "--random-order"),
-        make_tests("postgresql", "postgresql", "--random-order", "--numprocesses=2", nice=MEMBERS_NICE),
-        make_tests("unit", "unit", "--random-order"),
         make_lint(),
         Stage("sanity", [Command(["bash", "tests/sanity.sh"])]),
+        make_tests("api", "integration", "--random-order"),
+        make_tests("etcd", "etcd", "--random-order", "--numprocesses=4"),
+        make_tests("postgresql", "postgresql", "--random-order", "--numprocesses=2"),
+        make_tests("unit", "unit", "--random-order"),
     )
 }
 

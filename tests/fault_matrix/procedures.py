@@ -141,7 +141,9 @@ def kill_failover(run: FaultRun) -> None:
     try:
         poll(lambda: _holds_lease(process.pid) or process.poll() is not None, timeout=420, pause=0.05)
         is_reached = poll(
-            lambda: stepper.stops_at(lambda: _is_reached(step, old_leaders)) or process.poll() is not None, 420, 0
+            lambda: stepper.stops_at(lambda: _is_reached(step, old_leaders)) or process.poll() is not None,
+            timeout=420,
+            pause=0.001,
         )
         steps = [name for name in _STEP_CHECKS if _is_reached(name, old_leaders)]
     finally:

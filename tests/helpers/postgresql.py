@@ -110,10 +110,11 @@ def move_leader(lab: Lab, context: str, database: Mapping[str, str] = DATABASE, 
     await_leader(lab, database)
 
 
-def start_writers(lab: Lab) -> None:
+def start_writers(lab: Lab, pause: float = 0.5) -> None:
+    """``pause``: seconds between two rows of each. A short one takes processor time from the clusters."""
     query(lab, await_leader(lab), written_rows.CREATE_TABLE)
     for context, pod in MEMBERS.items():
-        kubectl(lab, context, "apply", "-f", "-", stdin=json.dumps(written_rows.make_writer(pod)))
+        kubectl(lab, context, "apply", "-f", "-", stdin=json.dumps(written_rows.make_writer(pod, pause)))
     for context in MEMBERS:
         kubectl(lab, context, "wait", "-n", NAMESPACE, "pod/writer", "--for=condition=Ready", "--timeout=240s")
     await_writes(lab, MEMBERS)

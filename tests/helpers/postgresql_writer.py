@@ -1,4 +1,7 @@
-"""Runs in a Pod: inserts rows through each of the given addresses, and prints those that were acknowledged."""
+"""Runs in a Pod: inserts rows through each of the given addresses, and prints those that were acknowledged.
+
+Arguments: the seconds between two rows, and the addresses.
+"""
 
 from __future__ import annotations
 
@@ -10,12 +13,12 @@ import uuid
 
 import psycopg2  # type: ignore[import-untyped]
 
-SECONDS, PAUSE = 3600, 0.1
+SECONDS = 3600
 INSERT = """INSERT INTO written VALUES (%s)
 RETURNING left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), host(inet_server_addr())"""
 
 
-def write(address: str) -> None:
+def write(address: str, pause: float) -> None:
     end, connection = time.time() + SECONDS, None
     while time.time() < end:
         key, began = uuid.uuid4().hex, time.time()
@@ -32,9 +35,9 @@ def write(address: str) -> None:
                 time.sleep(1)
         except psycopg2.Error:
             connection = None
-        time.sleep(PAUSE)
+        time.sleep(pause)
 
 
 if __name__ == "__main__":
-    for each in sys.argv[1:]:
-        threading.Thread(target=write, args=[each]).start()
+    for each in sys.argv[2:]:
+        threading.Thread(target=write, args=[each, float(sys.argv[1])]).start()

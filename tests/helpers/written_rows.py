@@ -28,11 +28,11 @@ class Row(NamedTuple):
     server: str
 
 
-def make_writer(member: str) -> dict[str, Any]:
+def make_writer(member: str, pause: float = 0.1) -> dict[str, Any]:
     """A Pod. It also writes directly to the member in its cluster, so that no proxy can hide a second primary."""
     script = Path(__file__).with_name("postgresql_writer.py").read_text()
     password = {"name": "PGPASSWORD", "valueFrom": {"secretKeyRef": {"name": "db-passwords", "key": "postgres"}}}
-    command = ["python3", "-uc", script, LOCAL, POOL, f"{member}:5432"]
+    command = ["python3", "-uc", script, str(pause), LOCAL, POOL, f"{member}:5432"]
     container = {"name": "writer", "image": IMAGES[0].reference, "command": command, "env": [password]}
     spec = {"containers": [container], "restartPolicy": "Never", "terminationGracePeriodSeconds": 0}
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": NAMESPACE, "name": "writer"}, "spec": spec}

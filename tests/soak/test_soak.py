@@ -5,17 +5,14 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
 
+from helpers.lab_resources import find_new_resources, list_all_resources
 from helpers.playbooks import kubectl, run_playbook
 from helpers.waiting import wait_for
 from lab import lifecycle
 from lab.settings import Lab
-
-sys.path.insert(0, str(Path(__file__).parent.parent / "lab"))
-from resources import find_new_resources, list_all_resources
 
 LABS, DATABASES, PARALLEL = 10, 30, 3
 

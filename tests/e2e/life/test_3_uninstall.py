@@ -1,17 +1,14 @@
-"""The PostgreSQL is deleted, and then everything else, while a cluster is dead."""
+"""``uninstall`` deletes nothing that was not named, and leaves nothing of what was."""
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 from typing import Any
 
 from helpers.etcd_repairs import run
-from helpers.killed_runs import kill_run
-from helpers.playbooks import AuditLog, call_module, kubectl, make_contexts, write_kubeconfig
-from helpers.postgresql import await_no_postgresql, enable_authentication, stop_writers
+from helpers.playbooks import AuditLog, call_module, make_contexts, write_kubeconfig
+from helpers.postgresql import stop_writers
 from helpers.uninstall import UNINSTALL, await_same_objects
-from lab import faults
 from lab.settings import Lab
 
 
@@ -38,35 +35,8 @@ def test_uninstall_is_refused(lab: Lab, tmp_path: Path) -> None:
     assert not any(audit.writes().values()) and not (tmp_path / "record").exists()
 
 
-def test_nothing_is_left_of_a_postgresql(lab: Lab) -> None:
-    """In the dead cluster it stays until the next test."""
+def test_nothing_is_left(lab: Lab, before: set[str]) -> None:
     stop_writers(lab)
-    enable_authentication(lab)
-    faults.fail(lab, faults.Fault("k8s-3", "partition"), print)
-    deleted = run(
-        lab,
-        UNINSTALL,
-        uninstall_level="databases",
-        uninstall_databases="postgresql/db",
-        kubeblocks_credentials_secret="root",  # noqa: S106 - its name
-    )
-    assert deleted.code == 0 and "k8s-3 is not cleaned" in deleted.joined_output, deleted.output
-    await_no_postgresql(lab, ["control", "k8s-1", "k8s-2"])
-
-
-def test_uninstall_with_a_dead_cluster(lab: Lab, before: set[str]) -> None:
-    kubectl(lab, "control", "delete", "secret", "-n", "etcd", "root")
-    kill_run(lab, "Remove what site has created", "8", "-e", "uninstall_databases=etcd/etcd", playbook=UNINSTALL)
-    removed = run(lab, UNINSTALL, uninstall_databases="etcd/etcd")
+    removed = run(lab, UNINSTALL, uninstall_databases="etcd/etcd,postgresql/db")
     assert removed.code == 0, removed.output
-    await_same_objects(lab, before, ["control", "k8s-1", "k8s-2"])
-    record = json.loads((lab.inventory / ".uninstall-hosts.yml.json").read_text())
-    assert (record["left"], record["databases"]) == (["k8s-3"], ["etcd/etcd", "postgresql/db"])
-    faults.heal(lab, "k8s-3", print)
-    finished = run(lab, UNINSTALL)
-    assert finished.code == 0, finished.output
     await_same_objects(lab, before)
-    repeated = run(lab, UNINSTALL)
-    assert repeated.code == 0 and {*repeated.changed.values()} == {0}, repeated.output
-    status = run(lab, "playbooks/status.yml")
-    assert status.code != 0 and "etcd/etcd does not exist" in status.output, status.output

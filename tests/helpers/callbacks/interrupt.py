@@ -74,7 +74,7 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
                 if part and is_done:
                     self._interrupt(f"{client.context}: {part!r} in {pod}")
 
-        Client._request, Client.execute = request_and_interrupt, execute_and_interrupt
+        Client._request, Client.execute = request_and_interrupt, execute_and_interrupt  # type: ignore[method-assign, assignment]
 
     def _interrupt(self, change: str) -> None:
         """Modules write in several threads, and on several hosts. So the record is only appended to: a kill in the
