@@ -26,21 +26,26 @@
       vars:
         arguments: "{{ verify_deployments.resources | map(attribute='spec.template.spec.containers') | flatten | map(attribute='args') | flatten }}"
 
-    - name: Read the CRDs
-      kubernetes.core.k8s_info:
-        api_version: apiextensions.k8s.io/v1
-        kind: CustomResourceDefinition
+    # They have 10 MB, for which Ansible would need a minute.
+    - name: Read the names of the established CRDs
+      ansible.builtin.command:
+        argv:
+          - "{{ kubeblocks_helm_binary | dirname }}/kubectl"
+          - --kubeconfig={{ kubeblocks_kubeconfig }}
+          - --context={{ inventory_hostname }}
+          - get
+          - customresourcedefinitions
+          - --output=jsonpath={range .items[*]}{.metadata.name}={.status.conditions[?(@.type=="Established")].status} {end}
       register: verify_crds
+      changed_when: false
 
     - name: Check that every CRD of the bundle is established
       ansible.builtin.assert:
         that:
-          - expected_crds | length > 0
-          - established | intersect(expected_crds) | sort == expected_crds | sort
+          - expected_crds | length > 20
+          - expected_crds | map("regex_replace", "$", "=True") | difference(verify_crds.stdout.split()) == []
       vars:
-        expected_crds: "{{ lookup('ansible.builtin.file', kubeblocks_crds) | from_yaml_all | select | map(attribute='metadata.name') }}"
-        conditions: "{{ verify_crds.resources | subelements('status.conditions') }}"
-        established: "{{ conditions | selectattr('1.type', 'eq', 'Established') | selectattr('1.status', 'eq', 'True') | map(attribute='0.metadata.name') }}"
+        expected_crds: "{{ lookup('ansible.builtin.file', kubeblocks_crds) | regex_findall('\\n  name: (.+)') }}"
 
     - name: Read the role of database Pods
       kubernetes.core.k8s_info:

@@ -34,6 +34,8 @@ REFUSED = (
 
 
 def test_playbooks_beside_a_hostile_data_plane(lab: Lab, tmp_path: Path) -> None:
+    site = run_playbook(lab, "playbooks/site.yml")  # the scenarios had other variables
+    assert site.code == 0, site.output
     leading = run_playbook(lab, "playbooks/switchover.yml", "-e", f"switchover_member={MEMBER}")
     assert leading.code == 0, leading.output
     attack(lab)
