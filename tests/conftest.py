@@ -20,6 +20,8 @@ os.environ.setdefault("ANSIBLE_CONFIG", str(ROOT / "ansible.cfg"))
 from helpers.labs import copy_logs, running, save_logs  # noqa: E402 - needs the paths above
 from lab.settings import Lab, cache_root  # noqa: E402
 
+pytest_plugins = ["helpers.api_fixtures"]
+
 
 def _log(text: str) -> None:
     sys.stderr.write(f"{text}\n")

@@ -27,6 +27,7 @@ from lab.settings import cache_root
 COLLECTION = TREE / "ansible_collections" / "kubeblocks" / "multicluster"
 REPORTS = cache_root() / "reports"  # outlives this checkout
 SHARDS = sorted({path.parent.name for path in ROOT.glob("tests/shards/*/test_*.py")})
+INDEPENDENT_SHARDS = ("api", "etcd", "newest")  # all others are stories
 # Of the labs of stories. The others are those of the demo, of molecule, and of the tests with API servers.
 RANGES = (1, 2, 4, 6)
 # Linux shares the processors between sessions, and each worker of Ansible has its own. Without this, a playbook or
@@ -73,8 +74,9 @@ def make_story(name: str, folder: str) -> Stage:
 
 
 def make_shard(name: str) -> Stage:
-    is_story = name not in ("api", "newest")
-    return (make_story if is_story else make_tests)(f"shard-{name}", f"shards/{name}")
+    if name in INDEPENDENT_SHARDS:
+        return make_tests(f"shard-{name}", f"shards/{name}", "--random-order")
+    return make_story(f"shard-{name}", f"shards/{name}")
 
 
 def make_lint() -> Stage:

@@ -1,4 +1,4 @@
-"""Fixtures of the integration tests."""
+"""Fixtures of the tests with API servers, for make test and for their shard."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _RENDERED: dict[str, RenderedCharts] = {}
 
 
 @pytest.fixture(scope="module")
-def stocked_lab(api_lab: Lab) -> Iterator[Lab]:
+def stocked_lab(api_lab: Lab, render_charts_once: None) -> Iterator[Lab]:
     """A lab in which preflight has no findings."""
     with create_storage_classes(api_lab):
         yield api_lab
@@ -35,7 +35,7 @@ def small_crds(tmp_path_factory: pytest.TempPathFactory) -> str:
     return str(path)
 
 
-@pytest.fixture(scope="module", autouse=True)
+@pytest.fixture(scope="module")
 def render_charts_once() -> Iterator[None]:
     """Preflight starts helm four times, which costs more than all its checks. Equal input gives equal output."""
 

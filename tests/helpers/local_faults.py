@@ -20,7 +20,7 @@ Pods = Collection[Pod | LocalPod]
 
 @contextmanager
 def dropped(sources: Pods, targets: Pods, port: int = 0) -> Iterator[None]:
-    """Packets in this direction get lost, and nobody is told. ``port``: only those to this port."""
+    """Packets in this direction get lost, without an error. ``port``: only those to this port."""
     addresses = ",".join(each.network.address for each in sources)
     rule = ["INPUT", "--source", addresses, *(["-p", "tcp", "--dport", str(port)] if port else []), "-j", "DROP"]
     with ExitStack() as stack:

@@ -107,7 +107,7 @@ WRITERS = (
 # Other tests compare what these write: they need MetalLB or Pods, or write other keys in each run.
 TESTED_ELSEWHERE = {
     "metallb_configuration": "tests/shards/balancers/test_2_metallb.py",
-    "etcd_write_check": "tests/etcd/test_write_check.py",
+    "etcd_write_check": "tests/shards/etcd/test_write_check.py",
     "mesh_certificates": "tests/integration/test_mesh_certificates.py",
     "mesh_connectivity": "tests/shards/mesh/test_2_connectivity.py",
 }

@@ -14,7 +14,8 @@ from helpers.playbooks import ROOT
 def test_each_file_of_tests_belongs_to_a_stage_or_a_shard() -> None:
     """Except those of make killed and make soak."""
     every_stage = [*STAGES.values(), *map(make_shard, SHARDS)]
-    folders = {ROOT / word for stage in every_stage for command in stage.commands for word in command.words}
+    commands = [command.words for stage in every_stage for command in stage.commands]
+    folders = {ROOT / word for words in commands if words[0] == "pytest" for word in words}
     left_out = [path for path in ROOT.glob("tests/**/test_*.py") if not folders & {*path.parents}]
     assert {path.parent.name for path in left_out} == {"soak"}
 

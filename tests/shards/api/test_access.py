@@ -40,6 +40,7 @@ from helpers.rbac import (
 from helpers.waiting import poll
 from lab.settings import Lab
 
+pytestmark = pytest.mark.usefixtures("render_charts_once")
 ACCOUNT = "kubeblocks-operator"
 
 

@@ -3,22 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
 from helpers.playbooks import AuditLog, copy_inventory, kubectl, run_playbook
-from helpers.preflight import DATA_PLANES, check_refusal_of_site, create_operator, create_storage_classes
+from helpers.preflight import DATA_PLANES, check_refusal_of_site, create_operator
 from lab.build.packages import HELM, tools
 from lab.settings import Lab
-
-
-@pytest.fixture
-def stocked_lab(api_lab: Lab) -> Iterator[Lab]:
-    with create_storage_classes(api_lab):
-        yield api_lab
 
 
 @pytest.mark.parametrize(("hosts", "listed"), [([], "none"), (["control", "other"], "control, other")])
