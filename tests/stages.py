@@ -30,9 +30,11 @@ SHARDS = sorted({path.parent.name for path in ROOT.glob("tests/shards/*/test_*.p
 INDEPENDENT_SHARDS = ("api", "etcd", "newest")  # all others are stories
 # Of the labs of stories. The others are those of the demo, of molecule, and of the tests with API servers.
 RANGES = (1, 2, 4, 6)
-# Linux shares the processors between sessions, and each worker of Ansible has its own. Without this, a playbook or
-# dozens of members would get as much as one worker or a linter, and miss their deadlines.
-TESTS_NICE = -7
+# With more on 2 cores, API servers miss their deadlines, and the whole is not faster.
+AT_ONCE = 2
+# Linux shares the processors between sessions, and each worker of Ansible has its own. Dozens of members in one session
+# need a larger part for their heartbeats. Linters have no deadlines, and take what the others leave.
+MEMBERS_NICE, TESTS_NICE, BACKGROUND_NICE = -7, -2, 10
 _SESSIONS = set[int]()
 _INTERRUPTED = threading.Event()
 
@@ -62,10 +64,10 @@ class Result:
     failures: list[str] = field(default_factory=list)
 
 
-def make_tests(name: str, folder: str, *options: str) -> Stage:
+def make_tests(name: str, folder: str, *options: str, nice: int = TESTS_NICE) -> Stage:
     """The report says how long each test took."""
     words = ["pytest", "-q", f"--junitxml={REPORTS / name}.xml", f"tests/{folder}", *options]
-    return Stage(name, [Command(words)], TESTS_NICE)
+    return Stage(name, [Command(words)], nice)
 
 
 def make_story(name: str, folder: str) -> Stage:
@@ -93,23 +95,20 @@ def make_lint() -> Stage:
         Command(["antsibull-changelog", "lint"]),
         Command(["antsibull-docs", "lint-collection-docs", "--plugin-docs", "--skip-rstcheck", str(COLLECTION)]),
     ]
-    return Stage("lint", commands)
+    return Stage("lint", commands, BACKGROUND_NICE)
 
 
-# With more at once, clusters respond late, and playbooks repeat their checks.
-AT_ONCE = 3
-# A lab uses processor time as long as it runs. So the stories begin, beside stages that can wait for their turn.
 STAGES = {
     stage.name: stage
     for stage in (
         make_story("life", "e2e/life"),
         make_story("roles", "e2e/roles"),
-        make_lint(),
-        Stage("sanity", [Command(["bash", "tests/sanity.sh"])]),
+        make_tests("etcd", "etcd", "--random-order", "--numprocesses=4", nice=MEMBERS_NICE),
         make_tests("api", "integration", "--random-order"),
-        make_tests("etcd", "etcd", "--random-order", "--numprocesses=4"),
-        make_tests("postgresql", "postgresql", "--random-order", "--numprocesses=2"),
+        make_tests("postgresql", "postgresql", "--random-order", "--numprocesses=2", nice=MEMBERS_NICE),
         make_tests("unit", "unit", "--random-order"),
+        make_lint(),
+        Stage("sanity", [Command(["bash", "tests/sanity.sh"])], BACKGROUND_NICE),
     )
 }
 
@@ -162,6 +161,7 @@ def list_failed_tests(output: str) -> list[str]:
 
 
 def run_stages(stages: Sequence[Stage], at_once: int) -> list[Result]:
+    """In their order. Those in the background all begin at once, beside the others."""
     free_ranges = Queue[int]()
     for number in RANGES:
         free_ranges.put(number)
@@ -173,8 +173,12 @@ def run_stages(stages: Sequence[Stage], at_once: int) -> list[Result]:
         finally:
             free_ranges.put(number)
 
-    with ThreadPoolExecutor(at_once) as pool:
-        return list(pool.map(run, stages))
+    with ThreadPoolExecutor(at_once) as pool, ThreadPoolExecutor() as background:
+        futures = [
+            background.submit(run_stage, stage, 0) if stage.nice == BACKGROUND_NICE else pool.submit(run, stage)
+            for stage in stages
+        ]
+    return [future.result() for future in futures]
 
 
 def build(*options: str) -> list[Result]:
@@ -222,17 +226,17 @@ def main() -> int:
     choice = parser.add_mutually_exclusive_group()
     choice.add_argument("--stages", nargs="+", choices=[*STAGES], default=[*STAGES])
     choice.add_argument("--shards", nargs="+", choices=[*SHARDS, "all", "next"], help="next: the one whose turn it is")
-    parser.add_argument("--at-once", type=int, choices=range(1, len(RANGES) + 1), help="stages that run side by side")
+    parser.add_argument("--at-once", type=int, choices=range(1, len(RANGES) + 1), default=AT_ONCE)
     options, began = parser.parse_args(), time.monotonic()
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, interrupt)
     REPORTS.mkdir(parents=True, exist_ok=True)
     if options.shards:
         names = [find_next_shard() if name == "next" else name for name in options.shards]
-        results = run_shards(SHARDS if "all" in names else names, options.at_once or 2)
+        results = run_shards(SHARDS if "all" in names else names, options.at_once)
     else:
         results = [] if {*options.stages} <= {"unit", "lint", "sanity"} else build()
-        results += run_stages([STAGES[name] for name in options.stages], options.at_once or AT_ONCE)
+        results += run_stages([STAGES[name] for name in options.stages], options.at_once)
     print(summarize(results, time.monotonic() - began))
     return int(any(result.failures for result in results))
 

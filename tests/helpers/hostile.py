@@ -3,18 +3,29 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.record import BACKUPS_CONFIG_MAP
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from helpers.load_balancers import ETCD
-from helpers.playbooks import kubectl
+from helpers.playbooks import kubectl, run_playbook
 from lab.settings import Lab
 
 HOSTILE, MEMBER = "k8s-1", "etcd-etcd-0"
 OTHERS = ("control", "k8s-2", "k8s-3")
 IMPOSTOR, SERVICE, FOREIGN, COMMAND = "aaa", "debug", "dev-team-7", "touch /tmp/attacked"
 MARK = "of-somebody-else"  # in everything that must not reach other clusters
+PASSWORD = "not-for-everybody"  # noqa: S105 - only for this test
+REFUSED = (
+    f"{HOSTILE} {IMPOSTOR}: this Pod has the labels of a member",
+    f"{HOSTILE} etcd-etcd-1: this Pod has the labels of a member",
+    f"{HOSTILE} Service {SERVICE}: it has the labels of this database",
+    f"{HOSTILE} ConfigMap dev-team-7/etcd-cluster-copy: it looks like the copy of a Cluster",
+    f"{HOSTILE} ConfigMap etcd/etcd-cluster-copy: this copy differs from the Cluster",
+    "etcd-etcd-0: the member list has something else than URLs for it",
+)
 _NAMESPACE = ETCD["namespace"]
 _COPY_LABELS = {
     "app.kubernetes.io/managed-by": "kubeblocks.multicluster",
@@ -28,7 +39,9 @@ PATH=${PATH#/hostile:} exec etcdctl "$@"
 
 
 def attack(lab: Lab) -> None:
-    """Create everything at once. The member itself keeps working."""
+    """Create everything at once. The member itself keeps working, and leads."""
+    leading = run_playbook(lab, "playbooks/switchover.yml", "-e", f"switchover_member={MEMBER}")
+    assert leading.code == 0, leading.output
     namespace: dict[str, Any] = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": FOREIGN}}
     items = [namespace, *_make_copies(lab), *_make_services(lab), *_make_impostor(lab), _make_unscheduled_pod(lab)]
     kubectl(lab, HOSTILE, "apply", "--server-side", "--force-conflicts", "-f", "-", stdin=_make_list(items))
@@ -37,6 +50,32 @@ def attack(lab: Lab) -> None:
     kubectl(lab, HOSTILE, *words, json.dumps({"status": status}))
     kubectl(lab, HOSTILE, "wait", "pod", IMPOSTOR, "-n", _NAMESPACE, "--for=condition=Ready", "--timeout=120s")
     _change_peer_urls(lab)
+
+
+def check_playbooks(lab: Lab, playbooks: Sequence[str], folder: Path) -> None:
+    """After the attack, status names it, and these playbooks work. They change nothing in the other clusters, and give
+    no password away. ``folder``: gets ``backups`` and ``endpoints``."""
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": "etcd", "name": "user"}}
+    body = {**secret, "stringData": {"username": "root", "password": PASSWORD}}
+    kubectl(lab, "control", "apply", "-f", "-", stdin=json.dumps(body))
+    before = read_objects(lab, OTHERS)
+    status = run_playbook(lab, "playbooks/status.yml")
+    assert [line for line in REFUSED if line not in status.output] == [], status.output
+    variables = {
+        "kubeblocks_credentials_secret": "user",
+        "backup_folder": str(folder / "backups"),
+        "endpoints_render": ["env", "haproxy"],
+        "endpoints_directory": str(folder / "endpoints"),
+        "switchover_avoid": [HOSTILE],
+        "failover_window": 10,
+        "failover_samples": 3,
+    }
+    for name in playbooks:
+        assumed = {"failover_names": ["k8s-2"]} if name == "drill" else {}
+        result = run_playbook(lab, f"playbooks/{name}.yml", "-e", json.dumps(variables | assumed))
+        assert result.code == 0, f"{name}: {result.output}"
+    assert read_objects(lab, OTHERS).items() ^ before.items() == set()
+    assert PASSWORD not in read_stolen(lab)
 
 
 def read_stolen(lab: Lab) -> str:

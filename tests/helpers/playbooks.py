@@ -28,6 +28,8 @@ _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 USER = "lab-admin"
 # For a machine that runs several labs at once, where responses may be slow.
 LONG_TIMEOUTS = {"preflight_deadline": 180, "endpoints_deadline": 20, "kubeblocks_wait_timeout": 420}
+# While all clusters respond. One that deletes many Pods on a busy machine needs more than the default for a request.
+PATIENT: dict[str, Any] = {"kubeblocks_request_timeout": 60}
 
 
 def make_environment(**extra: str) -> dict[str, str]:
@@ -145,7 +147,7 @@ def run_in_both_ways(lab: Lab, name: str, arguments: dict[str, Any]) -> list[dic
 def call_module(name: str, options: dict[str, Any], *, check: bool = False, log: Log = print) -> dict[str, Any]:
     """The result of a module that runs in this process. ``log``: receives its messages.
 
-    tests/integration/test_bodies.py runs all modules with Ansible, and compares the results.
+    tests/shards/api/test_bodies.py runs all modules with Ansible, and compares the results.
     """
     # Imported here because the lab's own tests run without the collection.
     from ansible.module_utils.common.arg_spec import ArgumentSpecValidator

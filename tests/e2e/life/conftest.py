@@ -1,4 +1,4 @@
-"""The life of an installation with etcd, MetalLB and PostgreSQL, from empty clusters to empty clusters."""
+"""The life of an installation with etcd and PostgreSQL, from empty clusters to empty clusters."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from lab.settings import Lab
 def lab(start_lab: StartLab) -> Lab:
     """Its inventory names a PostgreSQL."""
     new_lab = start_lab(make_lab())
-    add_postgresql(new_lab)
+    add_postgresql(new_lab, load_balancer_addresses=[], postgresql_client_exposure="none")
     return new_lab
 
 

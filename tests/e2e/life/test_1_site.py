@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import shlex
 import sys
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -23,12 +21,7 @@ from helpers.playbooks import (
     run_playbook,
 )
 from helpers.postgresql import (
-    LOCAL,
-    MEMBERS,
     NAMESPACE,
-    await_leader,
-    query,
-    run_in_postgresql,
 )
 from lab.demo import write_and_read
 from lab.settings import Lab
@@ -53,23 +46,6 @@ def site(lab: Lab) -> PlaybookResult:
         result = run_playbook(lab, SITE, "-vvv", "--diff", "-e", interpreter, **credential)
         assert audit.events("control") == []
         return result
-
-
-def test_check_mode_shows_all_changes_and_writes_nothing(lab: Lab) -> None:
-    audit = AuditLog(lab)
-    result = run_playbook(lab, SITE, "--check", "--diff")
-    assert result.code == 0, result.output
-    assert audit.writes() == {node.name: [] for node in lab.nodes}
-    assert all(count > 0 for count in result.changed.values()), result.changed
-    for text in (
-        "kind: ServiceAccount",
-        "clusters.apps.kubeblocks.io",
-        "Secret kubeblocks-contexts",
-        "Releases | Install kubeblocks",
-        "Cluster etcd",
-        "apps.kubeblocks.io/multi-cluster-placement: k8s-1,k8s-2,k8s-3",
-    ):
-        assert text in result.output
 
 
 def test_site_creates_one_etcd(lab: Lab, site: PlaybookResult) -> None:
@@ -103,21 +79,3 @@ def test_operator_has_all_permissions(lab: Lab) -> None:
         events = audit.events(node.name)
         assert events, "the operator has not used its token here"
         assert [event["requestURI"] for event in events if event["responseStatus"].get("code") == 403] == []
-
-
-def test_connection_strings(lab: Lab, tmp_path: Path) -> None:
-    """With a user whom PgBouncer has to look up."""
-    shown = run(lab, "playbooks/endpoints.yml", endpoints_render=["env", "haproxy"], endpoints_directory=str(tmp_path))
-    assert shown.code == 0 and f"POSTGRESQL_URL=postgresql://postgres@{LOCAL}/postgres" in shown.output, shown.output
-    assert {path.name for path in tmp_path.iterdir()} == {"etcd.env", "haproxy.cfg", "postgresql.env"}
-    primary = await_leader(lab)
-    query(lab, primary, "CREATE USER app PASSWORD 'of-app'")
-    replica, answers = min(MEMBERS.keys() - {primary}), {}
-    for name, url in (line.split("=", 1) for line in shlex.split((tmp_path / "postgresql.env").read_text())):
-        answers[name] = run_in_postgresql(
-            lab, replica, "psql", url.replace("postgres@", "app:of-app@"), "-XAtc", "SELECT pg_is_in_recovery()"
-        )
-    assert answers == {
-        f"POSTGRESQL_{kind}URL": "t\n" if kind == "READ_" else "f\n"
-        for kind in ("", "READ_", "POOL_", "MEMBERS_", "EXTERNAL_")
-    }

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from helpers.etcd_repairs import run
-from helpers.playbooks import AuditLog, call_module, make_contexts, write_kubeconfig
+from helpers.playbooks import PATIENT, AuditLog, call_module, make_contexts, write_kubeconfig
 from helpers.postgresql import stop_writers
 from helpers.uninstall import UNINSTALL, await_same_objects
 from lab.settings import Lab
@@ -37,6 +37,6 @@ def test_uninstall_is_refused(lab: Lab, tmp_path: Path) -> None:
 
 def test_nothing_is_left(lab: Lab, before: set[str]) -> None:
     stop_writers(lab)
-    removed = run(lab, UNINSTALL, uninstall_databases="etcd/etcd,postgresql/db")
+    removed = run(lab, UNINSTALL, uninstall_databases="etcd/etcd,postgresql/db", **PATIENT)
     assert removed.code == 0, removed.output
     await_same_objects(lab, before)

@@ -12,11 +12,12 @@ from lab.settings import Lab
 # In this order, each role finds clusters on which it has not run yet. A new scenario comes last.
 FIRST = ("preflight", "data_plane", "data_plane_denied", "control_plane", "load_balancer", "etcd")
 SCENARIOS = [*FIRST, *sorted({path.parent.name for path in ROOT.glob("molecule/*/molecule.yml")} - {*FIRST})]
+# All that these would prepare is the lab, and the roles of the scenarios before them.
+PREPARED = ("preflight", "data_plane", "load_balancer", "etcd", "endpoints", "failover", "report")
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS)
 def test_scenario(lab: Lab, scenario: str) -> None:
-    environment = make_environment(KUBEBLOCKS_LAB_KEEP="1")
-    assert (
-        subprocess.run(["bash", "tests/molecule.sh", scenario], cwd=ROOT, env=environment, check=False).returncode == 0
-    )
+    command = ["bash", "tests/molecule.sh", *(["--prepared"] if scenario in PREPARED else []), scenario]
+    done = subprocess.run(command, cwd=ROOT, env=make_environment(KUBEBLOCKS_LAB_KEEP="1"), check=False)
+    assert done.returncode == 0

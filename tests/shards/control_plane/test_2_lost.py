@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from helpers.hostile import IMPOSTOR, MARK, attack
+from helpers.hostile import IMPOSTOR, MARK, attack, check_playbooks
 from helpers.killed_runs import kill_run
 from helpers.load_balancers import ETCD
 from helpers.playbooks import get_control_plane_uid, kubectl, run_playbook
@@ -34,11 +34,15 @@ def list_containers(lab: Lab) -> list[str]:
 def lost(lab: Lab) -> str:
     """The UID of the lost control plane. Its databases go on, and an empty cluster has its name and address. One data
     plane is hostile."""
-    await_leader(lab, ETCD)  # the tests before have restarted clusters
-    attack(lab)
     uid = get_control_plane_uid(lab)
     faults.fail(lab, faults.Fault("control", "rebuild"), print)
     return uid
+
+
+def test_playbooks_beside_a_hostile_data_plane(lab: Lab, tmp_path: Path) -> None:
+    await_leader(lab, ETCD)  # the tests before have restarted clusters
+    attack(lab)
+    check_playbooks(lab, ("preflight", "failover", "failback", "drill"), tmp_path)
 
 
 def test_backup_and_endpoints_do_not_need_it(lab: Lab, lost: str, tmp_path: Path) -> None:

@@ -2,17 +2,24 @@
 
 from __future__ import annotations
 
+import shlex
 import subprocess
 from pathlib import Path
 
 import pytest
 
 from helpers.etcd_repairs import SITE, run
-from helpers.playbooks import AuditLog, call_module, make_contexts
+from helpers.playbooks import (
+    AuditLog,
+    call_module,
+    make_contexts,
+)
 from helpers.postgresql import (
     DATABASE,
+    LOCAL,
     MEMBERS,
     apply_postgresql,
+    await_leader,
     call_for,
     query,
     read_status,
@@ -44,6 +51,24 @@ def test_first_command_of_the_page_for_the_person_on_call(lab: Lab) -> None:
     assert (output.count("primary, timeline"), output.count("streams, lag"), output.count("  leader  ")) == (1, 2, 1), (
         output
     )
+
+
+def test_connection_strings(lab: Lab, tmp_path: Path) -> None:
+    """With a user whom PgBouncer has to look up."""
+    shown = run(lab, "playbooks/endpoints.yml", endpoints_render=["env", "haproxy"], endpoints_directory=str(tmp_path))
+    assert shown.code == 0 and f"POSTGRESQL_URL=postgresql://postgres@{LOCAL}/postgres" in shown.output, shown.output
+    assert {path.name for path in tmp_path.iterdir()} == {"etcd.env", "haproxy.cfg", "postgresql.env"}
+    primary = await_leader(lab)
+    query(lab, primary, "CREATE USER app PASSWORD 'of-app'")
+    replica, answers = min(MEMBERS.keys() - {primary}), {}
+    for name, url in (line.split("=", 1) for line in shlex.split((tmp_path / "postgresql.env").read_text())):
+        answers[name] = run_in_postgresql(
+            lab, replica, "psql", url.replace("postgres@", "app:of-app@"), "-XAtc", "SELECT pg_is_in_recovery()"
+        )
+    assert answers == {
+        f"POSTGRESQL_{kind}URL": "t\n" if kind == "READ_" else "f\n"
+        for kind in ("", "READ_", "POOL_", "MEMBERS_", "EXTERNAL_")
+    }
 
 
 @pytest.mark.parametrize("call", ["PATCH config", "POST restart", "POST switchover", "POST reinitialize"])
