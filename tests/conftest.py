@@ -35,12 +35,6 @@ def start_lab() -> Iterator[Callable[[Lab], Lab]]:
         yield lambda lab: stack.enter_context(running(lab, _log, keep=keep))
 
 
-@pytest.fixture(scope="session")
-def api_lab(start_lab: Callable[[Lab], Lab]) -> Lab:
-    """Four clusters of API server, store and controllers."""
-    return start_lab(Lab("tapi", range=3, profile="api"))
-
-
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Keep the logs of a failed test: those of its lab, and those of the processes in its temporary folder."""

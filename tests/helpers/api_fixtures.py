@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from itertools import product
 from typing import Any
 
 import pytest
@@ -13,11 +14,22 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.rele
     render_charts,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight import collect
-from helpers.kubeblocks import SMALL_CRDS
+from helpers.kubeblocks import SMALL_CRDS, make_client
+from helpers.labs import StartLab
+from helpers.objects import await_default_account
 from helpers.preflight import create_storage_classes
 from lab.settings import Lab
 
 _RENDERED: dict[str, RenderedCharts] = {}
+
+
+@pytest.fixture(scope="session")
+def api_lab(start_lab: StartLab) -> Lab:
+    """Four clusters of API server, store and controllers. Any test can be the first, so the controllers are awaited."""
+    lab = start_lab(Lab("tapi", range=3, profile="api"))
+    for node, namespace in product(lab.nodes, ("default", "kube-system")):
+        await_default_account(make_client(lab, node.name), namespace)
+    return lab
 
 
 @pytest.fixture(scope="module")
