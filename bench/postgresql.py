@@ -13,9 +13,10 @@ from collections.abc import Collection
 from itertools import pairwise
 
 from figures import RUNS, format_median, machine, warn_if_busy
-from helpers.etcd_repairs import SITE, run
+from helpers.etcd_repairs import run
 from helpers.labs import inject_faults, running
 from helpers.load_balancers import ETCD
+from helpers.playbooks import SITE
 from helpers.postgresql import (
     LOCAL,
     MEMBERS,

@@ -6,7 +6,7 @@ import os
 import re
 import shutil
 import sys
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Generator, Iterator
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -17,8 +17,8 @@ sys.path.insert(0, str(ROOT / ".cache" / "tree"))
 sys.path.insert(0, str(Path(__file__).parent))
 os.environ.setdefault("ANSIBLE_CONFIG", str(ROOT / "ansible.cfg"))
 
-from helpers.labs import copy_logs, running, save_logs  # noqa: E402 - needs the paths above
-from lab.settings import Lab, cache_root  # noqa: E402
+from helpers.labs import StartLab, copy_logs, running, save_logs  # noqa: E402 - needs the paths above
+from lab.settings import cache_root  # noqa: E402
 
 pytest_plugins = ["helpers.api_fixtures"]
 
@@ -28,7 +28,7 @@ def _log(text: str) -> None:
 
 
 @pytest.fixture(scope="session")
-def start_lab() -> Iterator[Callable[[Lab], Lab]]:
+def start_lab() -> Iterator[StartLab]:
     """Starts a new lab that runs until pytest ends. With KUBEBLOCKS_LAB_KEEP, an existing one is used and kept."""
     keep = bool(os.environ.get("KUBEBLOCKS_LAB_KEEP"))
     with ExitStack() as stack:

@@ -47,11 +47,13 @@ class Command:
 
 @dataclass(frozen=True)
 class Stage:
-    """Commands that run one after the other, also after one has failed. ``nice``: of all its processes together."""
+    """Commands that run one after the other, also after one has failed. ``nice``: of all its processes together.
+    A stage ``in_background`` has no lab, and does not wait for its turn."""
 
     name: str
     commands: Sequence[Command]
     nice: int = 0
+    in_background: bool = False
 
 
 @dataclass
@@ -76,9 +78,13 @@ def make_story(name: str, folder: str) -> Stage:
 
 
 def make_shard(name: str) -> Stage:
-    if name in INDEPENDENT_SHARDS:
-        return make_tests(f"shard-{name}", f"shards/{name}", "--random-order")
-    return make_story(f"shard-{name}", f"shards/{name}")
+    stage, folder = f"shard-{name}", f"shards/{name}"
+    return make_tests(stage, folder, "--random-order") if name in INDEPENDENT_SHARDS else make_story(stage, folder)
+
+
+def locate_pass_mark(stage: Stage) -> Path:
+    """A file whose time says when the stage last passed."""
+    return REPORTS / f"{stage.name}.passed"
 
 
 def make_lint() -> Stage:
@@ -95,7 +101,7 @@ def make_lint() -> Stage:
         Command(["antsibull-changelog", "lint"]),
         Command(["antsibull-docs", "lint-collection-docs", "--plugin-docs", "--skip-rstcheck", str(COLLECTION)]),
     ]
-    return Stage("lint", commands, BACKGROUND_NICE)
+    return Stage("lint", commands, BACKGROUND_NICE, in_background=True)
 
 
 STAGES = {
@@ -108,7 +114,7 @@ STAGES = {
         make_tests("postgresql", "postgresql", "--random-order", "--numprocesses=2", nice=MEMBERS_NICE),
         make_tests("unit", "unit", "--random-order"),
         make_lint(),
-        Stage("sanity", [Command(["bash", "tests/sanity.sh"])], BACKGROUND_NICE),
+        Stage("sanity", [Command(["bash", "tests/sanity.sh"])], BACKGROUND_NICE, in_background=True),
     )
 }
 
@@ -125,7 +131,7 @@ def run_stage(stage: Stage, address_range: int) -> Result:
             result.failures += list_failed_tests(log.read_text(errors="replace")) or [" ".join(command.words)]
     result.seconds = time.monotonic() - began
     if not result.failures:
-        (REPORTS / f"{stage.name}.passed").touch()
+        locate_pass_mark(stage).touch()
     print(f"=== {stage.name} took {result.seconds:.0f} s\n{log.read_text(errors='replace')}", flush=True)
     return result
 
@@ -175,7 +181,7 @@ def run_stages(stages: Sequence[Stage], at_once: int) -> list[Result]:
 
     with ThreadPoolExecutor(at_once) as pool, ThreadPoolExecutor() as background:
         futures = [
-            background.submit(run_stage, stage, 0) if stage.nice == BACKGROUND_NICE else pool.submit(run, stage)
+            background.submit(run_stage, stage, 0) if stage.in_background else pool.submit(run, stage)
             for stage in stages
         ]
     return [future.result() for future in futures]
@@ -197,7 +203,7 @@ def choose_shard(last_passed: Mapping[str, float], commits: int) -> str:
 
 
 def find_next_shard() -> str:
-    marks = {name: REPORTS / f"shard-{name}.passed" for name in SHARDS}
+    marks = {name: locate_pass_mark(make_shard(name)) for name in SHARDS}
     counted = subprocess.run(["git", "rev-list", "--count", "HEAD"], cwd=ROOT, capture_output=True, check=True)
     last_passed = {name: mark.stat().st_mtime if mark.exists() else 0 for name, mark in marks.items()}
     return choose_shard(last_passed, int(counted.stdout))

@@ -9,7 +9,7 @@ from helpers.load_balancers import ETCD
 from helpers.playbooks import PlaybookResult, kubectl, run_playbook
 from lab.settings import Lab
 
-SITE, REPAIR = "playbooks/site.yml", "playbooks/repair.yml"
+REPAIR = "playbooks/repair.yml"
 # To accept when most clusters are marked.
 RISKS = [f"failover.{name}" for name in ("quorum_lost", "multiple", "majority_marked", "weak_evidence")]
 MESH: dict[str, Any] = {"etcd_peer_exposure": "mesh", "endpoints_client_exposure": "none"}

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from helpers.playbooks import kubectl, run_playbook
+from helpers.playbooks import SITE, kubectl, run_playbook
 from lab.demo import write_and_read
 from lab.settings import Lab
 
-SITE = "playbooks/site.yml"
 CALLBACKS = str(Path(__file__).parent / "callbacks")
 # In the order of site.yml: a task, and the seconds after its start (empty: when it has ended).
 KILL_POINTS = [

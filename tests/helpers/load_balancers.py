@@ -8,12 +8,12 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from helpers.playbooks import PlaybookResult, call_module, copy_inventory, kubectl, make_contexts, run_playbook
+from helpers.playbooks import SITE, PlaybookResult, call_module, copy_inventory, kubectl, make_contexts, run_playbook
 from helpers.waiting import wait_for
 from lab.build.programs import OLDER_ETCD_VERSION
 from lab.settings import Lab
 
-SITE, ENDPOINTS = "playbooks/site.yml", "playbooks/endpoints.yml"
+ENDPOINTS = "playbooks/endpoints.yml"
 DATA_PLANES = ["k8s-1", "k8s-2", "k8s-3"]
 PODS = [f"etcd-etcd-{number}" for number in range(3)]
 # This lab runs the older minor version of etcd that the addon supports, the other labs the newer one.

@@ -26,6 +26,7 @@ TREE = ROOT / ".cache" / "tree"
 BIN = Path(sys.executable).parent
 _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 USER = "lab-admin"
+SITE = "playbooks/site.yml"
 # For a machine that runs several labs at once, where responses may be slow.
 LONG_TIMEOUTS = {"preflight_deadline": 180, "endpoints_deadline": 20, "kubeblocks_wait_timeout": 420}
 # While all clusters respond. One that deletes many Pods on a busy machine needs more than the default for a request.

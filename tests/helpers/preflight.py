@@ -13,7 +13,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
 from helpers.kubeblocks import make_client
 from helpers.objects import create_objects
-from helpers.playbooks import AuditLog, call_module, make_contexts, make_preflight_options, run_playbook
+from helpers.playbooks import SITE, AuditLog, call_module, make_contexts, make_preflight_options, run_playbook
 from helpers.rbac import LAB_CHARTS, await_authorizer
 from lab.settings import Lab
 
@@ -52,6 +52,12 @@ def summarize_findings(findings: list[dict[str, Any]]) -> set[tuple[str, str, st
         for finding in findings
         if (finding["id"], finding["severity"]) not in COMMON_FINDINGS
     }
+
+
+def provoke_findings(lab: Lab, folder: Path, prepare: Setup) -> set[tuple[str, str, str]]:
+    """The summary of the findings on a lab that ``prepare`` has changed."""
+    with ExitStack() as stack:
+        return summarize_findings(get_findings(make_options(lab, **prepare(lab, stack, folder))))
 
 
 def make_namespace(name: str, labels: Mapping[str, str] | None = None) -> dict[str, Any]:
@@ -145,7 +151,7 @@ def check_refusal_of_site(lab: Lab, expected: list[str], inventory: Path | None 
     """Like ``check_refusal``, with site.yml. It takes seconds, so use it only for what Ansible does itself."""
     audit = AuditLog(lab)
     words = ("-e", json.dumps({"kubeblocks_accept": ["storage.default_class"], **variables}))
-    result = run_playbook(lab, "playbooks/site.yml", *words, inventory=inventory)
+    result = run_playbook(lab, SITE, *words, inventory=inventory)
     assert result.code != 0
     assert _make_refusal(expected) in result.joined_output, result.output
     assert audit.writes() == {node.name: [] for node in lab.nodes}

@@ -31,6 +31,7 @@ from helpers.preflight import (
     get_findings,
     make_namespace,
     make_options,
+    provoke_findings,
     summarize_findings,
 )
 from lab.settings import Lab
@@ -325,6 +326,4 @@ def test_number_of_requests_per_data_plane(stocked_lab: Lab) -> None:
 @pytest.mark.parametrize("name", CASES)
 def test_findings(stocked_lab: Lab, tmp_path: Path, name: str) -> None:
     prepare, expected = CASES[name]
-    with ExitStack() as stack:
-        options = prepare(stocked_lab, stack, tmp_path)
-        assert summarize_findings(get_findings(make_options(stocked_lab, **options))) == expected
+    assert provoke_findings(stocked_lab, tmp_path, prepare) == expected

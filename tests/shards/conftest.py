@@ -12,9 +12,9 @@ from fault_matrix import testbed
 from helpers.etcd_clients import Writer
 from helpers.failover import create_canary, create_plain_etcd
 from helpers.labs import StartLab, make_lab
-from helpers.load_balancers import SITE, inventory_with_pools, run_site
+from helpers.load_balancers import inventory_with_pools, run_site
 from helpers.mesh import get_node_readiness
-from helpers.playbooks import PlaybookResult, run_playbook
+from helpers.playbooks import SITE, PlaybookResult, run_playbook
 from lab.settings import CILIUM, OLDEST_KUBERNETES, Lab
 
 

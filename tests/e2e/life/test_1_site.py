@@ -8,13 +8,14 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import decode_secret
-from helpers.etcd_repairs import SITE, run
+from helpers.etcd_repairs import run
 from helpers.failover import (
     OPERATOR_NAMESPACE,
     get_object,
 )
 from helpers.labs import running
 from helpers.playbooks import (
+    SITE,
     AuditLog,
     PlaybookResult,
     kubectl,

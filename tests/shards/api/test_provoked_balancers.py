@@ -15,7 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.modules import prefligh
 from helpers.kubeblocks import make_small_crd
 from helpers.objects import create_node, create_objects
 from helpers.playbooks import make_contexts
-from helpers.preflight import Setup, get_findings, make_options, summarize_findings
+from helpers.preflight import Setup, get_findings, make_options, provoke_findings, summarize_findings
 from lab.settings import Lab
 
 POOL = "192.0.2.8-192.0.2.15"
@@ -187,9 +187,7 @@ CASES: dict[str, tuple[Setup, set[tuple[str, str, str]]]] = {
 @pytest.mark.parametrize("name", CASES)
 def test_findings(stocked_lab: Lab, tmp_path: Path, name: str) -> None:
     prepare, expected = CASES[name]
-    with ExitStack() as stack:
-        changed = prepare(stocked_lab, stack, tmp_path)
-        assert summarize_findings(get_findings(make_options(stocked_lab, **changed))) == expected
+    assert provoke_findings(stocked_lab, tmp_path, prepare) == expected
 
 
 def test_shared_load_balancer_cannot_be_accepted(stocked_lab: Lab) -> None:

@@ -16,10 +16,8 @@ from helpers.preflight import (
     Setup,
     await_full_access,
     create_operator,
-    get_findings,
     make_namespace,
-    make_options,
-    summarize_findings,
+    provoke_findings,
 )
 from lab.settings import Lab
 
@@ -217,6 +215,4 @@ CASES: dict[str, tuple[Setup, set[tuple[str, str, str]]]] = {
 @pytest.mark.parametrize("name", CASES)
 def test_findings(stocked_lab: Lab, tmp_path: Path, name: str) -> None:
     prepare, expected = CASES[name]
-    with ExitStack() as stack:
-        changed = prepare(stocked_lab, stack, tmp_path)
-        assert summarize_findings(get_findings(make_options(stocked_lab, **changed))) == expected
+    assert provoke_findings(stocked_lab, tmp_path, prepare) == expected

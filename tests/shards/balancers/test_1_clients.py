@@ -20,13 +20,12 @@ from helpers.load_balancers import (
     ETCD,
     METALLB,
     PODS,
-    SITE,
     await_endpoints_info,
     client_targets,
     is_in_pool,
     run_with_load_balancers,
 )
-from helpers.playbooks import PlaybookResult, call_module, kubectl, make_contexts, run_module, run_playbook
+from helpers.playbooks import SITE, PlaybookResult, call_module, kubectl, make_contexts, run_module, run_playbook
 from helpers.waiting import wait_until
 from lab import faults
 from lab.build.programs import program

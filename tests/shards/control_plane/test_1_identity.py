@@ -8,11 +8,10 @@ from collections.abc import Iterator
 import pytest
 
 from helpers.labs import inject_faults
-from helpers.playbooks import AuditLog, kubectl, run_playbook
+from helpers.playbooks import SITE, AuditLog, kubectl, run_playbook
 from lab import faults
 from lab.settings import Lab
 
-SITE = "playbooks/site.yml"
 ROLE = "tests/integration/role.yml"
 
 

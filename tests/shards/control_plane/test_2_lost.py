@@ -11,13 +11,13 @@ import pytest
 from helpers.hostile import IMPOSTOR, MARK, attack, check_playbooks
 from helpers.killed_runs import kill_run
 from helpers.load_balancers import ETCD
-from helpers.playbooks import get_control_plane_uid, kubectl, run_playbook
+from helpers.playbooks import SITE, get_control_plane_uid, kubectl, run_playbook
 from helpers.postgresql import await_leader
 from lab import faults
 from lab.demo import write_and_read
 from lab.settings import Lab
 
-SITE, REPLACE = "playbooks/site.yml", "playbooks/replace_control_plane.yml"
+REPLACE = "playbooks/replace_control_plane.yml"
 DATA_PLANES = ("k8s-1", "k8s-2", "k8s-3")
 # Where the playbook is killed: a task, and the seconds after its start (empty: when it has ended).
 TAKEOVER = "Take over databases that a lost control plane has left"

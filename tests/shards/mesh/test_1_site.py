@@ -7,9 +7,8 @@ from itertools import permutations
 
 import pytest
 
-from helpers.load_balancers import SITE
 from helpers.mesh import KUBE_SYSTEM, get_mesh_info, list_contexts, list_objects
-from helpers.playbooks import AuditLog, PlaybookResult, kubectl, run_playbook
+from helpers.playbooks import SITE, AuditLog, PlaybookResult, kubectl, run_playbook
 from helpers.waiting import wait_until
 from lab.demo import write_and_read
 from lab.settings import Lab

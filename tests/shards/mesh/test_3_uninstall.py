@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from helpers.etcd_repairs import SITE, run
+from helpers.etcd_repairs import run
 from helpers.labs import inject_faults
-from helpers.playbooks import PlaybookResult, kubectl
+from helpers.playbooks import SITE, PlaybookResult, kubectl
 from helpers.postgresql import MEMBERS, VARIABLES, await_leader, await_writes, check_rows, start_writers, stop_writers
 from lab import faults
 from lab.settings import Lab

@@ -9,9 +9,8 @@ from typing import Any
 
 import pytest
 
-from helpers.load_balancers import SITE
 from helpers.mesh import KUBE_SYSTEM, get_mesh_info, list_contexts, list_objects
-from helpers.playbooks import PlaybookResult, run_playbook
+from helpers.playbooks import SITE, PlaybookResult, run_playbook
 from lab.build.programs import CILIUM_VERSION
 from lab.inventory import CHARTS
 from lab.settings import Lab

@@ -14,10 +14,9 @@ import pytest
 
 from helpers.labs import StartLab, make_lab
 from helpers.load_balancers import check_status_report
-from helpers.playbooks import AuditLog, copy_inventory, kubectl, run_playbook, write_kubeconfig
+from helpers.playbooks import SITE, AuditLog, copy_inventory, kubectl, run_playbook, write_kubeconfig
 from lab.settings import Lab
 
-SITE = "playbooks/site.yml"
 # Host → node, name of the context. Each host has its own kubeconfig.
 CONTEXTS = {
     "control": ("control", "kubernetes-admin@kubernetes"),

@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from helpers.etcd_repairs import SITE, run
+from helpers.etcd_repairs import run
 from helpers.playbooks import (
+    SITE,
     AuditLog,
     call_module,
     make_contexts,

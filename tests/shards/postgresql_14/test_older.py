@@ -11,12 +11,12 @@ import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from helpers.etcd_repairs import MESH, RISKS, SITE, run
+from helpers.etcd_repairs import MESH, RISKS, run
 from helpers.failover import retry_until_unmarked, run_with_short_window
 from helpers.killed_runs import kill_run
 from helpers.kubeblocks import make_cluster
 from helpers.labs import StartLab, inject_faults, make_lab
-from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.playbooks import SITE, call_module, kubectl, make_contexts
 from helpers.postgresql import (
     MEMBERS,
     NAMESPACE,

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from helpers.etcd_repairs import REPAIR, SITE, run, run_in_member
+from helpers.etcd_repairs import REPAIR, run, run_in_member
 from helpers.failover import get_object, get_phase, is_healthy
 from helpers.killed_runs import kill_run
 from helpers.labs import inject_faults
 from helpers.load_balancers import DATA_PLANES, ETCD, PODS
-from helpers.playbooks import kubectl
+from helpers.playbooks import SITE, kubectl
 from helpers.postgresql import await_leader, call_for, read_status
 from helpers.waiting import wait_for
 from lab import faults

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from helpers.etcd_repairs import MESH, REPAIR, SITE, is_crashing, run, run_in_member
+from helpers.etcd_repairs import MESH, REPAIR, is_crashing, run, run_in_member
 from helpers.failover import (
     get_marks,
     have_marks,
@@ -15,7 +15,7 @@ from helpers.failover import (
     run_with_short_window,
 )
 from helpers.load_balancers import ETCD
-from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.playbooks import SITE, call_module, kubectl, make_contexts
 from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.settings import Lab

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from helpers.etcd_repairs import MESH, REPAIR, RISKS, SITE, run, run_in_member
+from helpers.etcd_repairs import MESH, REPAIR, RISKS, run, run_in_member
 from helpers.failover import get_marks, have_marks, is_healthy, retry_until_unmarked, run_with_short_window
 from helpers.labs import inject_faults
 from helpers.load_balancers import ETCD
-from helpers.playbooks import kubectl
+from helpers.playbooks import SITE, kubectl
 from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.settings import Lab

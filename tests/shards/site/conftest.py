@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from helpers.load_balancers import SITE
-from helpers.playbooks import PlaybookResult, run_playbook
+from helpers.playbooks import SITE, PlaybookResult, run_playbook
 from lab.settings import Lab
 
 

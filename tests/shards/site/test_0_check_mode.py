@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from helpers.etcd_repairs import SITE
 from helpers.playbooks import (
+    SITE,
     AuditLog,
     run_playbook,
 )

@@ -8,11 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from helpers.load_balancers import check_status_report
-from helpers.playbooks import AuditLog, PlaybookResult, copy_inventory, kubectl, run_playbook
+from helpers.playbooks import SITE, AuditLog, PlaybookResult, copy_inventory, kubectl, run_playbook
 from lab.demo import write_and_read
 from lab.settings import Lab
 
-SITE = "playbooks/site.yml"
 RENEWAL = "kubeblocks-token-renewal"
 CREDENTIALS = ("secret", "-n", "kb-system", "kubeblocks-contexts")
 

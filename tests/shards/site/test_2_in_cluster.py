@@ -9,13 +9,12 @@ from typing import Any
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.probe_pod import ProbePod, _make_job
 from helpers.labs import inject_faults
 from helpers.load_balancers import DATA_PLANES, list_zombies
-from helpers.playbooks import AuditLog, call_module, kubectl, make_contexts, make_preflight_options, run_playbook
+from helpers.playbooks import SITE, AuditLog, call_module, kubectl, make_contexts, make_preflight_options, run_playbook
 from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.build.oci import REGISTRY
 from lab.settings import Lab
 
-SITE = "playbooks/site.yml"
 EXISTING = [{"namespace": "etcd", "name": "etcd"}]
 NEW = [{"namespace": "etcd", "name": "another"}]  # has no running members, so Pods are created
 FROM_INSIDE = {

@@ -9,8 +9,8 @@ from functools import partial
 from typing import Any
 
 from helpers.etcd_clients import exec_etcdctl, get_services
-from helpers.load_balancers import DATA_PLANES, PODS, SITE, await_endpoints_info
-from helpers.playbooks import kubectl, run_playbook
+from helpers.load_balancers import DATA_PLANES, PODS, await_endpoints_info
+from helpers.playbooks import SITE, kubectl, run_playbook
 from helpers.waiting import wait_until
 from lab.settings import Lab
 

@@ -6,10 +6,10 @@ import json
 import re
 from typing import Any
 
-from helpers.etcd_repairs import MESH, SITE, run
+from helpers.etcd_repairs import MESH, run
 from helpers.failover import is_healthy
 from helpers.interrupted_runs import run_until_complete
-from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.playbooks import SITE, call_module, kubectl, make_contexts
 from helpers.waiting import wait_for, wait_until
 from lab.build.programs import ETCD_VERSION, OLDER_ETCD_VERSION
 from lab.settings import Lab
