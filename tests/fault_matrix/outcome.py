@@ -18,8 +18,8 @@ _ERRORS = {
 
 @dataclass
 class Outcome:
-    """The end of a playbook. ``result``: of the module context_mark. ``errors``: messages of all failed tasks.
-    ``ended_at``: when context_mark ended."""
+    """The end of a playbook. ``result``: of the module context_mark. ``errors``: messages of all failed or refused
+    tasks. ``ended_at``: when context_mark ended."""
 
     code: int
     result: dict[str, Any] = field(default_factory=dict)
@@ -43,7 +43,8 @@ def parse_output(code: int, output: str) -> Outcome:
         for result in task["hosts"].values():
             if task["task"]["name"].endswith(_MARK_TASK):
                 outcome.result, outcome.ended_at = result, task["task"]["duration"]["end"]
-            if result.get("failed"):
+            # A refusal does not fail its own task, and the task that stops the run repeats only its first line.
+            if result.get("failed") or result.get("refused"):
                 outcome.errors += f"{result.get('msg', '')}\n"
     return outcome
 
