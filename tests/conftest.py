@@ -35,6 +35,14 @@ def start_lab() -> Iterator[StartLab]:
         yield lambda lab: stack.enter_context(running(lab, _log, keep=keep))
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """The first test with a lab gets twice the time, because its fixtures start the lab and install everything."""
+    with_lab = [item for item in items if "start_lab" in getattr(item, "fixturenames", ())]
+    if with_lab:
+        with_lab[0].add_marker(pytest.mark.timeout(2 * float(with_lab[0].config.getini("timeout"))))
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Keep the logs of a failed test: those of its lab, and those of the processes in its temporary folder."""

@@ -47,7 +47,6 @@ def get_verdicts(result: dict[str, Any]) -> dict[str, str]:
     return {context: entry["verdict"] for context, entry in result["verdicts"].items()}
 
 
-@pytest.mark.timeout(1200)
 def test_failover_with_sixty_databases(lab: Lab) -> None:
     with inject_faults(lab, faults.Fault(DEAD, "partition")):
         result = wait_for(lambda: check_health(lab), lambda result: "UNKNOWN" not in get_verdicts(result).values())

@@ -65,7 +65,6 @@ def is_synced(lab: Lab) -> bool:
     return all(link["connected"] and link["synced"] for link in get_mesh_info(lab)["links"])
 
 
-@pytest.mark.timeout(1200)
 def test_dead_peer_is_disconnected_and_reconnected(lab: Lab) -> None:
     """While the peer is marked, site updates Cilium's releases without it. failback updates them again."""
     others = [name for name in list_contexts(lab) if name != DEAD]
