@@ -75,6 +75,24 @@
       loop: "{{ verify_secret.resources[0].data | dict2items }}"
       no_log: true
 
+    - name: Read the CronJob that renews tokens
+      kubernetes.core.k8s_info:
+        api_version: batch/v1
+        kind: CronJob
+        namespace: kb-system
+        name: kubeblocks-token-renewal
+      register: verify_renewal
+
+    # A run of it would not show the lifetime, because the API servers of the lab grant one hour at most.
+    - name: Check that it asks for tokens of the operator that last a year, and writes them to its Secret
+      ansible.builtin.assert:
+        that:
+          - variables.TOKEN_SECONDS | int == 365 * 24 * 3600
+          - variables.SERVICE_ACCOUNT == "kubeblocks-operator"
+          - variables.NAMESPACE ~ "/" ~ variables.SECRET == "kb-system/kubeblocks-contexts"
+      vars:
+        variables: "{{ verify_renewal.resources[0].spec.jobTemplate.spec.template.spec.containers[0].env | items2dict(key_name='name') }}"
+
     - name: Create new tokens in another Secret
       kubeblocks.multicluster.operator_contexts:
         secret: molecule-contexts
