@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 from collections.abc import Callable, Iterator
@@ -11,6 +12,7 @@ from typing import Any
 
 from lab import faults, lifecycle
 from lab.build.store import Log
+from lab.cluster import machine
 from lab.settings import Lab
 
 RANGE_VARIABLE = "KUBEBLOCKS_TEST_RANGE"
@@ -41,6 +43,18 @@ def running(lab: Lab, log: Log = _discard, *, keep: bool = False) -> Iterator[La
         _RUNNING.remove(lab)
         if not keep:
             lifecycle.down(lab.name, log)
+
+
+def shorten_restart_pauses(lab: Lab) -> None:
+    """The kubelets of the data planes restart a container after 10 s at most, and not after up to five minutes."""
+    for node in lab.nodes[1:]:
+        path = node.folder / "etc" / "kubelet.yaml"
+        settings = json.loads(path.read_text())
+        settings["featureGates"] = {"KubeletCrashLoopBackOffMax": True}
+        settings["crashLoopBackOff"] = {"maxContainerRestartPeriod": "10s"}
+        path.write_text(json.dumps(settings))
+        for is_running in (False, True):
+            machine.supervisor(node).set_running("kubelet", is_running)
 
 
 def save_logs(folder: Path) -> None:

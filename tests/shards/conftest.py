@@ -11,7 +11,7 @@ import pytest
 from fault_matrix import testbed
 from helpers.etcd_clients import Writer
 from helpers.failover import create_canary, create_plain_etcd
-from helpers.labs import StartLab, make_lab
+from helpers.labs import StartLab, make_lab, shorten_restart_pauses
 from helpers.load_balancers import inventory_with_pools, run_site
 from helpers.mesh import get_node_readiness
 from helpers.playbooks import SITE, PlaybookResult, run_playbook
@@ -74,16 +74,20 @@ def mesh_site(mesh_lab: Lab) -> PlaybookResult:
 
 @pytest.fixture(scope="session")
 def matrix_inventory(start_lab: StartLab) -> Path:
-    """Of the lab of the fault matrix: five members in four clusters, two of them in k8s-1."""
+    """Of the lab of the fault matrix: five members in four clusters, two of them in k8s-1. Its stories restart
+    members so often that they would mostly wait for Kubernetes. The shards repair and restore have the usual pauses."""
     start_lab(testbed.LAB)
-    return testbed.prepare_lab()
+    inventory = testbed.prepare_lab()
+    shorten_restart_pauses(testbed.LAB)
+    assert testbed.wait_until_healthy() == []
+    return inventory
 
 
 @pytest.fixture
 def matrix_writer(matrix_inventory: Path) -> Iterator[Writer]:
     """Writes through a member that is never lost. In the end the database must be healthy and have all its writes."""
     address = testbed.get_intact_address()
-    with Writer(address, "interrupted/") as writing:
+    with Writer(address, "interrupted/", pause=0.25) as writing:
         yield writing
     testbed.heal()
     assert testbed.wait_until_healthy() == []
