@@ -19,6 +19,13 @@ def run(lab: Lab, playbook: str, *words: str, **variables: Any) -> PlaybookResul
     return run_playbook(lab, playbook, "-e", json.dumps(variables), *words)
 
 
+def succeed(lab: Lab, playbook: str, *words: str, **variables: Any) -> str:
+    """Run a playbook, named without folder and suffix, that must succeed. Returns its output on one line."""
+    result = run(lab, f"playbooks/{playbook}.yml", *words, **variables)
+    assert result.code == 0, result.output
+    return result.joined_output
+
+
 def run_in_member(lab: Lab, context: str, pod: str, *command: str, container: str = "etcd") -> str:
     return kubectl(lab, context, "exec", "-n", ETCD["namespace"], pod, "-c", container, "--", *command)
 

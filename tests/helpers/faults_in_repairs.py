@@ -2,33 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 from fault_matrix import testbed
 from fault_matrix.kinds import SHORT
 from helpers.etcd_repairs import RISKS
-from helpers.interrupted_runs import (
-    run_with_command,
-)
+from helpers.interrupted_runs import find_parts, run_until_complete, run_with_command
 from helpers.waiting import poll
 
 LAB, SITE = testbed.LAB, testbed.SITE
 BROKEN, POD = "k8s-3", "etcd-etcd-2"
 OTHER = "k8s-2"
 LOST = {OTHER: "etcd-etcd-1", BROKEN: POD, "k8s-4": "etcd-etcd-3"}
-# Words for the command lab.
-FAULTS = {
-    "api": ("fail", OTHER, "--how", "api"),
-    "data": ("fail", OTHER, "--how", "data"),
+# Words for the command lab. After an outage nothing of a cluster responds.
+OUTAGES = {
     "partition": ("fail", OTHER, "--how", "partition"),
     "asymmetric in": ("fail", OTHER, "--how", "asymmetric", "--direction", "in"),
     "asymmetric out": ("fail", OTHER, "--how", "asymmetric", "--direction", "out"),
-    "slow": ("fail", OTHER, "--how", "slow"),
     "freeze": ("fail", OTHER, "--how", "freeze"),
-    "observer": ("fail", "observer"),
     "partition of the same cluster": ("fail", BROKEN, "--how", "partition"),
+}
+PARTIAL_FAULTS = {
+    "api": ("fail", OTHER, "--how", "api"),
+    "data": ("fail", OTHER, "--how", "data"),
+    "slow": ("fail", OTHER, "--how", "slow"),
+    "observer": ("fail", "observer"),
 }
 FAULT_SECONDS = 90
 
@@ -59,3 +59,20 @@ def lose_clusters(inventory: Path) -> None:
     """Disconnect most clusters, and mark them."""
     testbed.fail(*((context, "partition", "") for context in LOST))
     run(inventory, "failover", failover_window=SHORT, failover_names=list(LOST), failover_accept=RISKS)
+
+
+def restore_with_fault(inventory: Path, words: Sequence[str], record: Path) -> None:
+    """Like ``run_with_fault``. Before it k8s-2 to k8s-4 are lost, so that both survivors are in one cluster. After it
+    they return. That takes five to ten minutes, so a shard has room for one such restore."""
+    lose_clusters(inventory)
+    run_with_fault(inventory, "restore", words, record, restore_give_up=list(LOST.values()))
+    testbed.heal()
+    outcome = testbed.run_failback_and_repair(inventory, SHORT)
+    assert outcome.code == 0, outcome.errors
+
+
+def check_killed_runs(inventory: Path, playbook: str, expected: Collection[str], **variables: object) -> None:
+    """Runs that are killed after each change must finish the job. ``expected``: parts of the changing commands."""
+    result, changes = run_until_complete(LAB, inventory, playbook, **variables)
+    assert result.code == 0, result.output
+    assert {*expected} <= find_parts(changes), changes

@@ -1,4 +1,4 @@
-"""Failover and failback with the real operator and real etcds."""
+"""One dead context from failover to failback, with the real operator and real etcds."""
 
 from __future__ import annotations
 
@@ -14,21 +14,13 @@ from helpers.dead_cluster import (
     PARTITION,
     fail_back,
     is_status_correct,
-    kill_when_marked,
-    list_stand_ins,
-    retry_unmark,
 )
 from helpers.etcd_clients import Writer
 from helpers.failover import (
-    MARKS,
-    OPERATOR_NAMESPACE,
     PLAIN,
-    SHORT_WINDOW,
     await_canary_update,
     can_read,
-    count_ready_members,
     get_marks,
-    get_phase,
     get_release_marks,
     have_marks,
     retry_while_uncertain,
@@ -37,8 +29,6 @@ from helpers.failover import (
 )
 from helpers.labs import inject_faults
 from helpers.load_balancers import (
-    ETCD,
-    LOAD_BALANCER_VARIABLES,
     await_endpoints_info,
     client_targets,
 )
@@ -47,11 +37,8 @@ from helpers.playbooks import (
     kubectl,
 )
 from helpers.waiting import wait_until
-from lab import faults
 from lab.cluster import machine
 from lab.settings import Lab
-
-BY_PATCH: dict[str, Any] = {"failover_method": "patch", "failover_names": [DEAD]}
 
 
 @pytest.fixture(scope="module")
@@ -81,136 +68,84 @@ def stop_dns(lab: Lab) -> Iterator[None]:
         machine.supervisor(lab.node("control")).set_running("dns", True)
 
 
-class TestMarked:
-    """One dead context from failover to failback."""
-
-    @pytest.fixture(scope="class", autouse=True)
-    @classmethod
-    def break_and_fail_back(cls, lab: Lab) -> Iterator[None]:
-        with write_continuously(lab, "mark/"):
-            with inject_faults(lab, PARTITION):
-                yield
-            fail_back(lab)
-            repeated = run_with_short_window(lab, "failback", failover_names=[DEAD])
-            assert repeated.changed == {"control": 0}, repeated.output
-
-    def test_check_mode_writes_nothing(self, lab: Lab) -> None:
-        audit = AuditLog(lab)
-        checked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", "--check"))
-        assert checked.code == 0, checked.output
-        assert "etcd/etcd with k8s-2 marked: 2 of 3 members vote" in checked.output
-        assert audit.writes() == {node.name: [] for node in lab.nodes}
-        assert have_marks(lab)
-
-    def test_failover_without_chart_image_and_dns(self, lab: Lab) -> None:
-        unavailable: dict[str, Any] = {
-            "kubeblocks_chart_ref": "/nowhere",
-            "kubeblocks_probe_image": "lab.invalid/nowhere:1",
-        }
-        with stop_dns(lab):
-            result = retry_while_uncertain(
-                lambda: run_with_short_window(lab, "failover", failover_reason="fire", **unavailable)
-            )
-        assert result.code == 0, result.output
-        assert have_marks(lab, DEAD) and get_release_marks(lab) == [DEAD]
-        wait_until(lambda: is_status_correct(lab, 1))
-        assert await_canary_update(lab)
-
-    def test_lost_pod_in_another_cluster_is_replaced(self, lab: Lab) -> None:
-        """Its number is higher than that of the marked one. By default KubeBlocks would wait for that one first."""
-        kubectl(lab, OTHER, "delete", "pod", "-n", PLAIN["namespace"], "plain-etcd-2")
-        wait_until(lambda: can_read(lab, OTHER, "plain-etcd-2", PLAIN["namespace"]))
-
-    def test_record_of_the_mark(self, lab: Lab) -> None:
-        entry = get_marks(lab)[DEAD]
-        assert (entry["state"], entry["verdict"], entry["engine"], entry["why"]) == ("marked", "DEAD", "helm", "fire")
-        assert {key: database["pods"] for key, database in entry["databases"].items()} == {
-            "etcd/etcd": ["etcd-etcd-1"],
-            "plain/plain": ["plain-etcd-1"],
-        }
-        assert [stand_in["service"] for stand_in in entry["stand_ins"]] == ["etcd/etcd-etcd-1"]
-        assert len(entry["evidence"]) == 64 and entry["by"] and entry["previous"] == []
-
-    def test_endpoints_omit_dead_context(self, lab: Lab) -> None:
-        await_endpoints_info(lab, lambda result: {each["context"] for each in result["endpoints"]} == {"k8s-1", OTHER})
-
-    def test_second_failover_changes_nothing(self, lab: Lab) -> None:
-        repeated = run_with_short_window(lab, "failover", failover_names=[DEAD])
-        assert repeated.changed == {"control": 0}, repeated.output
-
-    def test_failback_is_refused_while_dead(self, lab: Lab) -> None:
-        refused = run_with_short_window(lab, "failback")
-        assert refused.code != 0 and "[failback.not_alive]" in refused.output and have_marks(lab, DEAD)
-
-    def test_site_keeps_the_mark(self, lab: Lab) -> None:
-        site = run_with_short_window(lab, "site")
-        assert site.code == 0 and set(site.changed.values()) == {0}, site.output
-        assert "mark.active" in site.output
-        assert have_marks(lab, DEAD)
-
-    def test_site_restores_a_dropped_mark(self, lab: Lab) -> None:
-        upgrade_manually(lab, "")
-        assert have_marks(lab)
-        for playbook in ("status", "preflight"):
-            result = run_with_short_window(lab, playbook)
-            assert result.code == 0 and "mark.dropped" in result.output, result.output
-        site = run_with_short_window(lab, "site")
-        assert site.code == 0, site.output
-        assert have_marks(lab, DEAD)
-
-
-class TestFailures:
-    """One dead context, a failover that fails, one that is killed, and a database that is deleted meanwhile."""
-
-    DELETE = ("delete", "clusters.apps.kubeblocks.io", "-n", PLAIN["namespace"], PLAIN["name"])
-
-    @pytest.fixture(scope="class", autouse=True)
-    @classmethod
-    def break_context(cls, lab: Lab) -> Iterator[None]:
+@pytest.fixture(scope="module", autouse=True)
+def break_and_fail_back(lab: Lab) -> Iterator[None]:
+    with write_continuously(lab, "mark/"):
         with inject_faults(lab, PARTITION):
             yield
+        fail_back(lab)
+        repeated = run_with_short_window(lab, "failback", failover_names=[DEAD])
+        assert repeated.changed == {"control": 0}, repeated.output
 
-    def test_marks_are_restored_if_the_operator_does_not_work(self, lab: Lab) -> None:
-        result = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", failover_watch_timeout=2))
-        assert result.code != 0 and "The previous marks were restored" in result.output, result.output
-        assert have_marks(lab) and get_marks(lab) == {} and list_stand_ins(lab) == ""
 
-    def test_next_run_completes_a_killed_one(self, lab: Lab) -> None:
-        kill_when_marked(lab, "failover", LOAD_BALANCER_VARIABLES | SHORT_WINDOW | BY_PATCH)
-        assert get_marks(lab)[DEAD]["state"] == "marking"
-        result = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", **BY_PATCH))
-        assert result.code == 0, result.output
-        assert get_marks(lab)[DEAD]["state"] == "marked"
-        wait_until(lambda: is_status_correct(lab, 1))
-        assert await_canary_update(lab)
+def test_check_mode_writes_nothing(lab: Lab) -> None:
+    audit = AuditLog(lab)
+    checked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", "--check"))
+    assert checked.code == 0, checked.output
+    assert "etcd/etcd with k8s-2 marked: 2 of 3 members vote" in checked.output
+    assert audit.writes() == {node.name: [] for node in lab.nodes}
+    assert have_marks(lab)
 
-    def test_site_updates_the_release_after_a_patch(self, lab: Lab) -> None:
-        assert get_marks(lab)[DEAD]["behind"] == "it was requested"
-        assert have_marks(lab, DEAD) and get_release_marks(lab) == []
-        site = run_with_short_window(lab, "site")
-        assert site.code == 0, site.output
-        assert have_marks(lab, DEAD) and get_release_marks(lab) == [DEAD]
 
-    def test_deletion_is_denied_while_marked(self, lab: Lab) -> None:
-        with pytest.raises(AssertionError, match=DEAD):
-            kubectl(lab, "control", *self.DELETE, "--wait=false")
-        allow = "kubeblocks.multicluster/allow-while-marked=true"
-        kubectl(lab, "control", "annotate", *self.DELETE[1:], allow)
-        kubectl(lab, "control", *self.DELETE, "--timeout=280s")
+def test_failover_without_chart_image_and_dns(lab: Lab) -> None:
+    unavailable: dict[str, Any] = {
+        "kubeblocks_chart_ref": "/nowhere",
+        "kubeblocks_probe_image": "lab.invalid/nowhere:1",
+    }
+    with stop_dns(lab):
+        result = retry_while_uncertain(
+            lambda: run_with_short_window(lab, "failover", failover_reason="fire", **unavailable)
+        )
+    assert result.code == 0, result.output
+    assert have_marks(lab, DEAD) and get_release_marks(lab) == [DEAD]
+    wait_until(lambda: is_status_correct(lab, 1))
+    assert await_canary_update(lab)
 
-    def test_orphans_are_reported_and_deleted_on_request(self, lab: Lab) -> None:
-        faults.heal(lab, None, print)
-        wait_until(lambda: can_read(lab, DEAD, "etcd-etcd-1", "etcd"))
-        reported = run_with_short_window(lab, "failback")
-        assert reported.code != 0, reported.output
-        assert "[failback.orphans]" in reported.output and "Pod plain/plain-etcd-1" in reported.output, reported.output
-        assert "plain/plain was deleted while k8s-2 was marked" in reported.output
-        refused = run_with_short_window(lab, "failback", failover_orphans="delete")
-        assert refused.code != 0 and "plain/data-plain-etcd-1" in refused.output, refused.output
-        assert have_marks(lab, DEAD)
-        retry_unmark(lab, failover_orphans="delete", failover_delete_claims=["plain/data-plain-etcd-1"])
-        remaining = ("get", "pods,services,pvc", "-n", PLAIN["namespace"], "-o", "name")
-        wait_until(lambda: "plain-etcd" not in kubectl(lab, DEAD, *remaining))
-        wait_until(lambda: (get_phase(lab, ETCD), count_ready_members(lab, ETCD)) == ("Running", 3))
-        config_maps = kubectl(lab, "control", "get", "configmaps", "-n", OPERATOR_NAMESPACE, "-o", "name")
-        assert get_marks(lab) == {} and MARKS in config_maps
+
+def test_lost_pod_in_another_cluster_is_replaced(lab: Lab) -> None:
+    """Its number is higher than that of the marked one. By default KubeBlocks would wait for that one first."""
+    kubectl(lab, OTHER, "delete", "pod", "-n", PLAIN["namespace"], "plain-etcd-2")
+    wait_until(lambda: can_read(lab, OTHER, "plain-etcd-2", PLAIN["namespace"]))
+
+
+def test_record_of_the_mark(lab: Lab) -> None:
+    entry = get_marks(lab)[DEAD]
+    assert (entry["state"], entry["verdict"], entry["engine"], entry["why"]) == ("marked", "DEAD", "helm", "fire")
+    assert {key: database["pods"] for key, database in entry["databases"].items()} == {
+        "etcd/etcd": ["etcd-etcd-1"],
+        "plain/plain": ["plain-etcd-1"],
+    }
+    assert [stand_in["service"] for stand_in in entry["stand_ins"]] == ["etcd/etcd-etcd-1"]
+    assert len(entry["evidence"]) == 64 and entry["by"] and entry["previous"] == []
+
+
+def test_endpoints_omit_dead_context(lab: Lab) -> None:
+    await_endpoints_info(lab, lambda result: {each["context"] for each in result["endpoints"]} == {"k8s-1", OTHER})
+
+
+def test_second_failover_changes_nothing(lab: Lab) -> None:
+    repeated = run_with_short_window(lab, "failover", failover_names=[DEAD])
+    assert repeated.changed == {"control": 0}, repeated.output
+
+
+def test_failback_is_refused_while_dead(lab: Lab) -> None:
+    refused = run_with_short_window(lab, "failback")
+    assert refused.code != 0 and "[failback.not_alive]" in refused.output and have_marks(lab, DEAD)
+
+
+def test_site_keeps_the_mark(lab: Lab) -> None:
+    site = run_with_short_window(lab, "site")
+    assert site.code == 0 and set(site.changed.values()) == {0}, site.output
+    assert "mark.active" in site.output
+    assert have_marks(lab, DEAD)
+
+
+def test_site_restores_a_dropped_mark(lab: Lab) -> None:
+    upgrade_manually(lab, "")
+    assert have_marks(lab)
+    for playbook in ("status", "preflight"):
+        result = run_with_short_window(lab, playbook)
+        assert result.code == 0 and "mark.dropped" in result.output, result.output
+    site = run_with_short_window(lab, "site")
+    assert site.code == 0, site.output
+    assert have_marks(lab, DEAD)

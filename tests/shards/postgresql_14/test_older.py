@@ -1,9 +1,8 @@
-"""PostgreSQL 14 with etcd 3.5 and a fourth data plane, through the rarer days to its removal."""
+"""PostgreSQL 14 with etcd 3.5 and a fourth data plane, from a killed ``site`` to an interrupted ``uninstall``."""
 
 from __future__ import annotations
 
 import json
-import re
 from typing import Any
 
 import pytest
@@ -11,11 +10,11 @@ import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from helpers.etcd_repairs import MESH, RISKS, run
-from helpers.failover import retry_until_unmarked, run_with_short_window
+from helpers.etcd_repairs import MESH, run, succeed
 from helpers.killed_runs import kill_run
 from helpers.kubeblocks import make_cluster
 from helpers.labs import StartLab, inject_faults, make_lab
+from helpers.load_balancers import ETCD
 from helpers.playbooks import SITE, call_module, kubectl, make_contexts
 from helpers.postgresql import (
     MEMBERS,
@@ -61,12 +60,6 @@ def before(lab: Lab) -> set[str]:
     return list_before_site(lab)
 
 
-def succeed(lab: Lab, playbook: str, *words: str, **variables: Any) -> str:
-    result = run(lab, f"playbooks/{playbook}.yml", *words, **variables)
-    assert result.code == 0, result.output
-    return result.joined_output
-
-
 def test_created_although_site_is_killed(lab: Lab) -> None:
     succeed(lab, "site", "--check")
     kill_run(lab, "Create or update the PostgreSQL, and wait until it works", "9")
@@ -101,55 +94,7 @@ def test_member_starts_while_the_first_cluster_is_lost(lab: Lab) -> None:
         run_in_postgresql(lab, replica, "bash", "-c", "(sleep 1; kill -9 -1) >/dev/null 2>&1 &")
         await_writes(lab, ["k8s-2", "k8s-3"])
     check_rows(lab)
-
-
-def test_two_clusters_are_lost_and_return(lab: Lab) -> None:
-    lost = ["k8s-2", "k8s-3"]
-    with inject_faults(lab, *(faults.Fault(context, "partition") for context in lost)):
-        marked = run_with_short_window(lab, "failover", failover_names=lost, failover_accept=RISKS, **MESH)
-        assert marked.code == 0, marked.output
-        assert "1 of 3 members respond" in succeed(lab, "restore", restore_give_up=["etcd-etcd-1", "etcd-etcd-2"])
-    wait_for(lambda: run_with_short_window(lab, "failback", **MESH), lambda result: "repair_marked" in result.output)
-    succeed(lab, "repair", repair_marked=lost)
-    retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
-    await_writes(lab, MEMBERS)
-    check_rows(lab)
-
-
-def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
-    kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "etcd")
-    accept = re.findall(r"cluster\.name_taken=\w+", run(lab, SITE, "--tags", "etcd").output)
-    assert "has the latest commits, and becomes the primary" in succeed(lab, "site", kubeblocks_accept=accept)
-    await_writes(lab, MEMBERS)
-    check_rows(lab)
-
-
-def test_replica_gets_a_new_volume(lab: Lab) -> None:
-    """As docs/postgresql.md says. Like a new cluster, its cluster also lacks what the operator creates only once."""
-    context = max(MEMBERS.keys() - {await_leader(lab)})
-    kubectl(
-        lab,
-        context,
-        "patch",
-        "-n",
-        NAMESPACE,
-        "configmap/db-postgresql-env",
-        "-p",
-        '{"metadata": {"finalizers": null}}',
-    )
-    kubectl(
-        lab,
-        context,
-        "delete",
-        "-n",
-        NAMESPACE,
-        "configmap/db-postgresql-env",
-        f"pvc/data-{MEMBERS[context]}",
-        f"pod/{MEMBERS[context]}",
-    )
-    succeed(lab, "site", "--tags", "postgresql")
-    move_leader(lab, context)
-    check_rows(lab)
+    await_leader(lab, ETCD)  # its member there reconnects later than that of PostgreSQL
 
 
 def test_cluster_is_deleted_with_kubectl(lab: Lab) -> None:

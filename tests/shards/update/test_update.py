@@ -6,6 +6,8 @@ import json
 import re
 from typing import Any
 
+import pytest
+
 from helpers.etcd_repairs import MESH, run
 from helpers.failover import is_healthy
 from helpers.interrupted_runs import run_until_complete
@@ -17,6 +19,11 @@ from lab.settings import Lab
 NAMES = {"namespace": "older", "name": "older"}
 CLUSTER = ("clusters.apps.kubeblocks.io", "older", "-n", "older")
 OLDER: dict[str, Any] = {"etcd_namespace": "older", "etcd_name": "older", **MESH}
+
+
+@pytest.fixture(scope="module")
+def lab(empty_lab: Lab) -> Lab:
+    return empty_lab
 
 
 def read_versions(lab: Lab) -> list[str]:
