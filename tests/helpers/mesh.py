@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 from helpers.playbooks import call_module, kubectl, make_contexts
-from helpers.waiting import wait_for
+from helpers.waiting import wait_for, wait_until
 from lab.build.images import PYTHON
 from lab.cluster.network import UPLINK
 from lab.settings import Lab
@@ -110,3 +110,15 @@ def run_in_agent(lab: Lab, context: str, *words: str) -> Any:
     (pod,) = list_objects(lab, context, "pods", "-n", KUBE_SYSTEM, "-l", "k8s-app=cilium")
     command = ("exec", "-n", KUBE_SYSTEM, pod["metadata"]["name"], "-c", "cilium-agent", "--")
     return json.loads(kubectl(lab, context, *command, *words, "-o", "json"))
+
+
+def await_healthy_mesh(lab: Lab) -> None:
+    """Wait until all links are healthy. Starts probes, because the agents do that only every two minutes."""
+
+    def is_healthy() -> bool:
+        for name in list_contexts(lab):
+            with suppress(AssertionError, ValueError):  # the agent is starting, or another one is ending
+                run_in_agent(lab, name, "cilium-health", "status", "--probe")
+        return bool(get_mesh_info(lab)["healthy"])
+
+    wait_until(is_healthy)

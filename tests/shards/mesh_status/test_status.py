@@ -1,35 +1,30 @@
-"""mesh_info in a real mesh that is broken in several ways, compared with what Cilium's agents report."""
+"""mesh_info in a real mesh whose parts are broken in several ways, compared with what Cilium's agents report."""
 
 from __future__ import annotations
 
 import base64
 import json
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
-from typing import Any
+from contextlib import ExitStack, contextmanager
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import certificates
 from ansible_collections.kubeblocks.multicluster.plugins.modules import mesh_certificates
 from helpers.failover import get_object
-from helpers.labs import inject_faults
 from helpers.mesh import (
     KUBE_SYSTEM,
     MESH_API,
+    await_healthy_mesh,
     await_mesh_info,
     await_reason,
-    drop_packets,
     find_broken_links,
     get_link,
     get_mesh_info,
-    list_contexts,
     make_mesh_contexts,
-    run_in_agent,
 )
 from helpers.playbooks import PlaybookResult, kubectl
 from helpers.waiting import wait_until
-from lab import faults
 from lab.settings import Lab
 
 FIRST, SECOND, THIRD = "k8s-1", "k8s-2", "k8s-3"
@@ -40,18 +35,6 @@ LOST = "lost"  # a node
 def lab(mesh_lab: Lab, mesh_site: PlaybookResult) -> Lab:
     await_healthy_mesh(mesh_lab)
     return mesh_lab
-
-
-def await_healthy_mesh(lab: Lab) -> None:
-    """Wait until all links are healthy. Starts probes, because the agents do that only every two minutes."""
-
-    def is_healthy() -> bool:
-        for name in list_contexts(lab):
-            with suppress(AssertionError, ValueError):  # the agent is starting, or another one is ending
-                run_in_agent(lab, name, "cilium-health", "status", "--probe")
-        return bool(get_mesh_info(lab)["healthy"])
-
-    wait_until(is_healthy)
 
 
 def test_matrix_of_a_healthy_mesh(lab: Lab) -> None:
@@ -171,29 +154,3 @@ class TestBrokenClusters:
         """A new agent reports ready before it has probed any node."""
         set_node_selector(lab, SECOND, None)
         wait_until(lambda: is_ready_but_unprobed(lab, SECOND, "control"))
-
-
-def test_dead_peer_broken_link_and_closed_port(lab: Lab) -> None:
-    """All at the same time, on different links, because Cilium needs two minutes to notice a lost peer."""
-    address = lab.node(SECOND).address
-    link_rules, port_rules = (f"in -s {address}", f"out -d {address}"), ("in -p tcp --dport 32379",)
-    with (
-        drop_packets(lab, FIRST, *link_rules),
-        drop_packets(lab, "control", *port_rules),
-        inject_faults(lab, faults.Fault(THIRD, "partition")),
-    ):
-        broken = await_reason(lab, FIRST, SECOND, "k8s-2 is running, but its nodes are not reachable from here")
-        closed = await_reason(lab, SECOND, "control", "the nodes of control are reachable, but its mesh API is not")
-        dead = await_reason(lab, SECOND, THIRD, "neither the nodes of k8s-3 nor its API server are reachable")
-        result = await_mesh_info(lab, has_all_links)
-    for link in (broken, closed, dead):
-        assert link["agents_ready"], "agents report ready even if the peer is gone"
-    assert closed["last_contact"] is not None and broken["last_contact"] is None and dead["last_contact"] is None
-    assert "broken, but agents report ok" in "\n".join(result["table"])
-    await_healthy_mesh(lab)
-
-
-def has_all_links(result: dict[str, Any]) -> bool:
-    """Whether an unaffected link is healthy, and the dead cluster's own links are reported too."""
-    is_unaffected = get_link(result, "control", FIRST)["problems"] == []
-    return is_unaffected and any(text.startswith("k8s-3: ") for text in get_link(result, THIRD, FIRST)["problems"])
