@@ -28,6 +28,8 @@ COLLECTION = TREE / "ansible_collections" / "kubeblocks" / "multicluster"
 REPORTS = cache_root() / "reports"  # outlives this checkout
 SHARDS = sorted({path.parent.name for path in ROOT.glob("tests/shards/*/test_*.py")})
 INDEPENDENT_SHARDS = ("api", "etcd", "newest")  # all others are stories
+# The first checks that a lab leaves nothing on the whole machine. The sixty Pods of the second take both processors.
+SOLITARY_SHARDS = ("lab", "many_databases")
 # Of the labs of stories. The others are those of the demo, of molecule, and of the tests with API servers.
 RANGES = (1, 2, 4, 6)
 # With more on 2 cores, API servers miss their deadlines, and the whole is not faster.
@@ -212,9 +214,8 @@ def find_next_shard() -> str:
 def run_shards(names: Sequence[str], at_once: int) -> list[Result]:
     needs_cilium = any(name.startswith("mesh") for name in names)
     results = build("--network", "cilium") if needs_cilium else build()
-    results += run_stages([make_shard(name) for name in names if name != "lab"], at_once)
-    # Alone, because it checks that a lab leaves nothing on the whole machine.
-    return results + run_stages([make_shard(name) for name in names if name == "lab"], 1)
+    results += run_stages([make_shard(name) for name in names if name not in SOLITARY_SHARDS], at_once)
+    return results + run_stages([make_shard(name) for name in names if name in SOLITARY_SHARDS], 1)
 
 
 def summarize(results: Sequence[Result], seconds: float) -> str:
