@@ -8,7 +8,7 @@ from pathlib import Path
 
 from fault_matrix import testbed
 from fault_matrix.kinds import SHORT
-from helpers.etcd_repairs import RISKS
+from helpers.etcd_repairs import RISKS, lose_disk
 from helpers.interrupted_runs import find_parts, run_until_complete, run_with_command
 from helpers.waiting import poll
 
@@ -16,19 +16,21 @@ LAB, SITE = testbed.LAB, testbed.SITE
 BROKEN, POD = "k8s-3", "etcd-etcd-2"
 OTHER = "k8s-2"
 LOST = {OTHER: "etcd-etcd-1", BROKEN: POD, "k8s-4": "etcd-etcd-3"}
-# Words for the command lab. After an outage nothing of a cluster responds.
+# Words for the command lab. A shard has room for three repairs with a fault.
 OUTAGES = {
     "partition": ("fail", OTHER, "--how", "partition"),
-    "asymmetric in": ("fail", OTHER, "--how", "asymmetric", "--direction", "in"),
-    "asymmetric out": ("fail", OTHER, "--how", "asymmetric", "--direction", "out"),
     "freeze": ("fail", OTHER, "--how", "freeze"),
     "partition of the same cluster": ("fail", BROKEN, "--how", "partition"),
+}
+CUTS = {
+    "asymmetric in": ("fail", OTHER, "--how", "asymmetric", "--direction", "in"),
+    "asymmetric out": ("fail", OTHER, "--how", "asymmetric", "--direction", "out"),
+    "observer": ("fail", "observer"),
 }
 PARTIAL_FAULTS = {
     "api": ("fail", OTHER, "--how", "api"),
     "data": ("fail", OTHER, "--how", "data"),
     "slow": ("fail", OTHER, "--how", "slow"),
-    "observer": ("fail", "observer"),
 }
 FAULT_SECONDS = 90
 
@@ -53,6 +55,12 @@ def run_with_fault(inventory: Path, playbook: str, words: Sequence[str], record:
     again = testbed.run_playbook(playbook, inventory, **variables)
     # If enough lost members have returned, there is nothing to restore.
     assert again.code == 0 or "restore.quorum" in again.errors, again.errors
+
+
+def repair_with_fault(inventory: Path, words: Sequence[str], record: Path) -> None:
+    """Like ``run_with_fault``. Before it a member loses its disk."""
+    lose_disk(LAB, BROKEN, POD)
+    run_with_fault(inventory, "repair", words, record)
 
 
 def lose_clusters(inventory: Path) -> None:

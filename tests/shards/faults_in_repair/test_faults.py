@@ -6,13 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from helpers.etcd_repairs import lose_disk
-from helpers.faults_in_repairs import BROKEN, LAB, PARTIAL_FAULTS, POD, run_with_fault
-
-pytestmark = pytest.mark.usefixtures("matrix_writer")
+from helpers.faults_in_repairs import PARTIAL_FAULTS, repair_with_fault
 
 
+@pytest.mark.usefixtures("matrix_writer")
 @pytest.mark.parametrize("fault", PARTIAL_FAULTS)
 def test_fault_in_the_middle_of_a_repair(matrix_inventory: Path, fault: str, tmp_path: Path) -> None:
-    lose_disk(LAB, BROKEN, POD)
-    run_with_fault(matrix_inventory, "repair", PARTIAL_FAULTS[fault], tmp_path / "changes")
+    repair_with_fault(matrix_inventory, PARTIAL_FAULTS[fault], tmp_path / "changes")

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from helpers.faults_in_repairs import OUTAGES, PARTIAL_FAULTS, POD, run, run_with_fault
+from helpers.faults_in_repairs import CUTS, OUTAGES, PARTIAL_FAULTS, POD, run, run_with_fault
 
 pytestmark = pytest.mark.usefixtures("matrix_writer")
-FAULTS = OUTAGES | PARTIAL_FAULTS
+FAULTS = OUTAGES | CUTS | PARTIAL_FAULTS
 
 
 @pytest.mark.parametrize("fault", FAULTS)

@@ -6,13 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from helpers.etcd_repairs import lose_disk
-from helpers.faults_in_repairs import BROKEN, LAB, OUTAGES, POD, run_with_fault
-
-pytestmark = pytest.mark.usefixtures("matrix_writer")
+from helpers.faults_in_repairs import OUTAGES, repair_with_fault
 
 
+@pytest.mark.usefixtures("matrix_writer")
 @pytest.mark.parametrize("fault", OUTAGES)
 def test_outage_in_the_middle_of_a_repair(matrix_inventory: Path, fault: str, tmp_path: Path) -> None:
-    lose_disk(LAB, BROKEN, POD)
-    run_with_fault(matrix_inventory, "repair", OUTAGES[fault], tmp_path / "changes")
+    repair_with_fault(matrix_inventory, OUTAGES[fault], tmp_path / "changes")
