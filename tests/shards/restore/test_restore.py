@@ -106,9 +106,11 @@ def test_two_of_three_clusters_are_lost_and_return(lab: Lab) -> None:
 
 
 def test_backup_is_restored_into_a_new_database(lab: Lab, folder: Path) -> None:
+    (former,) = folder.glob("*.db")
     saved = run(lab, BACKUP, backup_folder=str(folder), backup_keep=1)
     assert saved.code == 0, saved.output
-    (name,) = (path.stem for path in folder.glob("*.db"))
+    assert former.exists(), "restore has changed the cluster ID, and the last backup with an earlier one is kept"
+    (name,) = (path.stem for path in folder.glob("*.db") if path != former)
     refused = run(lab, RESTORE, restore_folder=str(folder), restore_backup=name)
     assert refused.code != 0 and "[restore.not_empty]" in refused.output, refused.output
     created = run(lab, SITE, etcd_name=NEW["name"])
