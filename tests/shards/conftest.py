@@ -10,11 +10,13 @@ import pytest
 
 from fault_matrix import testbed
 from helpers.etcd_clients import Writer
+from helpers.etcd_repairs import MESH, succeed
 from helpers.failover import create_canary, create_plain_etcd
 from helpers.labs import StartLab, make_lab, shorten_restart_pauses
 from helpers.load_balancers import inventory_with_pools, run_site
 from helpers.mesh import get_node_readiness
 from helpers.playbooks import SITE, PlaybookResult, run_playbook
+from helpers.postgresql import add_postgresql, start_writers
 from lab.settings import CILIUM, OLDEST_KUBERNETES, Lab
 
 
@@ -29,6 +31,15 @@ def lab(empty_lab: Lab) -> Lab:
     """The same with an etcd over three clusters."""
     site = run_playbook(empty_lab, SITE)
     assert site.code == 0, site.output
+    return empty_lab
+
+
+@pytest.fixture(scope="session")
+def postgresql_lab(empty_lab: Lab) -> Lab:
+    """With an etcd, a PostgreSQL, and a client in each cluster that writes to it."""
+    add_postgresql(empty_lab, **MESH)
+    succeed(empty_lab, "site")
+    start_writers(empty_lab)
     return empty_lab
 
 
