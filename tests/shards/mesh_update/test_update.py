@@ -43,7 +43,7 @@ def update(lab: Lab, chart: Path, **variables: Any) -> PlaybookResult:
 
 
 def test_update(mesh_lab: Lab, mesh_site: PlaybookResult, chart: Path) -> None:
-    get_mesh_info(mesh_lab, wait=True, wait_for_probes=False, wait_timeout=600)  # earlier tests have disconnected it
+    get_mesh_info(mesh_lab, wait=True, wait_for_probes=False, wait_timeout=600)
     before = count_revisions(mesh_lab)
     missing_image = {"image": {"override": "lab.invalid/missing:1"}}
     stopped = update(mesh_lab, chart, cluster_mesh_values=missing_image, kubeblocks_wait_timeout=20)
