@@ -8,6 +8,7 @@
 #: make versions  run the playbooks with all supported versions, and update docs/versions.md
 #: make faults  add missing rows to docs/faults.md (MORE="--only FAULT --rows N --minutes M --list")
 #: make chaos   add missing days of random steps to docs/faults.md (MORE="--minutes M --seed N --steps K")
+#: make random-faults  break a PostgreSQL of plain processes at random (MORE="--seed N --faults K")
 #: make clean   delete the virtual environment and the caches of this checkout
 SHELL := /bin/bash
 .ONESHELL:
@@ -35,7 +36,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 
-.PHONY: help setup demo test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move versions faults chaos down cold clean
+.PHONY: help setup demo test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move versions faults chaos random-faults down cold clean
 
 help:
 	@sed -n 's/^#: //p' Makefile
@@ -108,6 +109,9 @@ faults: setup
 
 chaos: setup
 	@$(RUN) -m chaos $(MORE)
+
+random-faults: setup
+	@$(RUN) -m helpers.random_faults $(MORE)
 
 down:
 	@lab down

@@ -20,7 +20,7 @@ os.environ.setdefault("ANSIBLE_CONFIG", str(ROOT / "ansible.cfg"))
 from helpers.labs import StartLab, copy_logs, running, save_logs  # noqa: E402 - needs the paths above
 from lab.settings import cache_root  # noqa: E402
 
-pytest_plugins = ["helpers.api_fixtures"]
+pytest_plugins = ["helpers.api_fixtures", "helpers.postgresql_fixtures"]
 
 
 def _log(text: str) -> None:
@@ -51,7 +51,8 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
         folder = cache_root() / "reports" / "logs" / re.sub(r"[^\w.]+", "-", item.nodeid)[:200]
         shutil.rmtree(folder, ignore_errors=True)
         save_logs(folder)
-        if temporary := getattr(item, "funcargs", {}).get("tmp_path"):
+        fixtures = getattr(item, "funcargs", {})
+        for temporary in filter(None, [fixtures.get("tmp_path"), getattr(fixtures.get("database"), "folder", None)]):
             copy_logs(temporary, folder)
         if folder.exists():
             report.sections.append(("Logs of Pods and processes", str(folder)))

@@ -27,7 +27,8 @@ from lab.settings import cache_root
 COLLECTION = TREE / "ansible_collections" / "kubeblocks" / "multicluster"
 REPORTS = cache_root() / "reports"  # outlives this checkout
 SHARDS = sorted({path.parent.name for path in ROOT.glob("tests/shards/*/test_*.py")})
-INDEPENDENT_SHARDS = ("api", "etcd", "newest")  # all others are stories
+_OF_PROCESSES = ("calm", "faults", "model", "random", "steps")
+INDEPENDENT_SHARDS = ("api", "etcd", "newest", *(f"postgresql_{name}" for name in _OF_PROCESSES))  # others are stories
 # The first checks that a lab leaves nothing on the whole machine. The sixty Pods of the second take both processors.
 SOLITARY_SHARDS = ("lab", "many_databases")
 # Of the labs of stories. The others are those of the demo, of molecule, and of the tests with API servers.

@@ -19,7 +19,6 @@ WORDS = {
     "bring": "update, apply, create",
     "doubled": "duplicate",
     "fate": "failure domain",
-    "guard": "admission policy",
     "hypothetical": "simulated",
     "judge": "check, decide",
     "keeper": "control plane",
@@ -48,10 +47,7 @@ NAMES = {
 }
 # File and word → why it is right there.
 EXCEPTIONS = {
-    ("docs/endpoints.md", "guard"): "a part of the name WireGuard",
     ("lab/cluster/supervisor.py", "silent"): "an option of supervisord",
-    ("plugins/module_utils/_failover/rules/admission_policy.py", "guard"): "name of objects in existing clusters",
-    ("tests/integration/test_admission_policy.py", "guard"): "the same name",
     ("tests/stock_machine.sh", "wanted"): "an option of systemd",
 }
 _SKIPPED = {

@@ -11,7 +11,9 @@ version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
-  - Finds the engine of the database from its Cluster. What follows describes etcd.
+  - Finds the engine of the database from its Cluster.
+  - If two members of a PostgreSQL are lost for good, the last one becomes the primary, if you accept that. What follows
+    describes etcd.
   - If most members of an etcd are lost, the others do not accept writes. This module continues with the one that has the
     latest data. It becomes an etcd with a single member, and the playbook repair adds the others again.
   - This is refused while the members could still have a quorum, or could get one by themselves. It first waits for the
@@ -107,11 +109,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.ru
     is_usable,
     make_database_key,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import (
-    list_dependents,
-    list_holds,
-    resume_dependents,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import list_dependents
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
     choose_database,
     get_engine,
@@ -154,10 +152,12 @@ def run(module: Module) -> dict[str, Any]:
     elif module.check_mode and params["folder"]:
         _show_backups(module, control)
     database = read_database(control, params)
-    holds = list_holds(module, control, key)
-    result = get_engine(database.definition).restore(module, database, holds)
-    if holds and not module.check_mode:
-        result["changed"] |= resume_dependents(module, control, key)
+    dependents = list_dependents(control, key)
+    prefixes = [engine.get_key_prefix(cluster) for engine, cluster in dependents]
+    result = get_engine(database.definition).restore(module, database, prefixes)
+    if dependents and params["backup"] and result["changed"]:
+        names = ", ".join(cluster["metadata"]["name"] for _engine, cluster in dependents)
+        module.warn(f"{key}: the backup also has the parameters that {names} had then. Run site for the present ones.")
     after = {"source": result["source"]} if result["changed"] else {}
     return {**result, "diff": {"before": {}, "after": after}}
 
@@ -171,7 +171,7 @@ def _require_unused_origin(module: Module, control: Client, target: str) -> None
             _IN_USE,
             origin,
             f"{', '.join(users)} elects its leader in this etcd",
-            f"it cannot move to {target}, because it could have two primaries on the way",
+            f"it stays there, and does not move to {target}",
             f"If you only need a copy, and keep {origin}, add this to restore_accept",
         )
         raise ModuleError(f"{target}: not restored, and nothing was changed.\n  {finding}")

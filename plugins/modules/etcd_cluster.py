@@ -200,10 +200,6 @@ copies:
 
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import (
-    hold_dependents,
-    require_closed_start,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import apply_cluster
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.configured import apply_settings
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.update import update_version
@@ -261,7 +257,6 @@ def run(module: Module) -> dict[str, Any]:
         if requested := [option for option in _SETTINGS if params[option]]:
             raise ModuleError(f"{key}: cannot set {', '.join(requested)}: the members are unknown. Set contexts.")
         return apply_cluster(module)
-    require_closed_start(module, module.client(), key)
     applied = join_results(update_version(module), apply_cluster(module))
     members = check_members(module, params | _WAIT)
     if not (members["healthy"] or module.check_mode):
@@ -271,8 +266,7 @@ def run(module: Module) -> dict[str, Any]:
             "has lost its disk, run repair.",
             changed=applied["changed"],
         )
-    held = {"changed": False} if module.check_mode else hold_dependents(module, module.client(), key)
-    return join_results(applied, held, apply_settings(module), save_copies(module))
+    return join_results(applied, apply_settings(module), save_copies(module))
 
 
 def main() -> None:

@@ -11,7 +11,7 @@ version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
-  - Creates three members with Patroni and quorum commit, and a proxy in each data plane. Waits until they work.
+  - Creates three members with Patroni, of which two have each commit, and a proxy in each data plane. Waits until they work.
   - Later changes of O(version), O(image), O(placement), O(resources) and the volumes are refused.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
@@ -32,6 +32,7 @@ options:
   storage_class: {description: Its StorageClass. Empty for the default of each cluster., type: str, default: ""}
   resources: {description: Resources of each member., type: dict, default: {}}
   parameters: {description: Parameters of PostgreSQL., type: dict, default: {}}
+  failover_seconds: {description: 'For how long both replicas must hear nothing of the primary before they replace it. 2 to 15.', type: int, default: 3}
   termination_policy:
     description: What happens when the Cluster is deleted.
     type: str
@@ -69,7 +70,7 @@ from functools import partial
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import open_store, resume_dependents
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import open_store
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import (
     check_members,
@@ -109,10 +110,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     plan_update,
     refuse,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import MEMBERS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_options
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import get_setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
-    MEMBERS,
     POSTGRESQL,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS, hold_lock
@@ -134,6 +134,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "storage_class": {"type": "str", "default": ""},
     "resources": {"type": "dict", "default": {}},
     "parameters": {"type": "dict", "default": {}},
+    "failover_seconds": {"type": "int", "default": 3},
     "termination_policy": {"type": "str", "default": "Delete", "choices": ["DoNotTerminate", "Delete", "WipeOut"]},
     "client_exposure": {"type": "str", "choices": list(CLIENT_EXPOSURES)},
     "load_balancer_class": {"type": "str", "default": ""},
@@ -183,7 +184,6 @@ def _complete(module: Module, cluster: Mapping[str, Any], *, is_new: bool) -> di
         if not is_new:
             with_members = {context: client for context, client in clients.items() if database.members_in(context)}
             was_helped = bool(create_missing_objects(module, control, with_members, database))
-            was_helped |= resume_dependents(module, control, get_setup(cluster).etcd)
         members = check_members(module, module.params | _ONCE | {"wait": True, "wait_phase": is_new})
     copies = save_copies(module)
     if not members["healthy"]:

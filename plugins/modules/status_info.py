@@ -164,6 +164,7 @@ def run(module: Module) -> dict[str, Any]:
     if coordinators or any(each.samples and not each.can_write for each in statuses):
         time.sleep(0 if coordinators else _ELECTION_SECONDS)  # an election must not wake anybody
         states, statuses, refused = _observe(contexts, params, [*keys, *sorted(coordinators)])
+    statuses = [_add_failures(contexts, states, each) for each in statuses]
     findings = _check_marks(contexts, states) + _check_former_members(contexts, states) + _check_tokens(states)
     summary = summarize(statuses, states, contexts.failure_domains)
     problems = _find_problems(states, statuses, params) + refused
@@ -209,6 +210,14 @@ def _observe(
         for sample in samples:
             states[sample["context"]]["members"].append(sample)
     return states, statuses, refused
+
+
+def _add_failures(contexts: Contexts, states: States, status: DatabaseStatus) -> DatabaseStatus:
+    if not status.can_write:
+        return status
+    available = [name for name in contexts.data if not states[name]["error"] and name not in status.marked]
+    clients = {name: contexts.client(name) for name in available}
+    return replace(status, failures=status.engine.find_failures(clients, status.database, status.counted))
 
 
 def _select(params: Mapping[str, Any], key: str) -> dict[str, Any]:

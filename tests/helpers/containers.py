@@ -111,6 +111,10 @@ class Container:
         self._is_stopping = threading.Event()
         self._supervisor = threading.Thread()
 
+    @property
+    def is_started(self) -> bool:
+        return self._supervisor.is_alive()
+
     def start(self) -> None:
         self._is_stopping.clear()
         self._supervisor = threading.Thread(target=self._supervise, daemon=True)
@@ -171,7 +175,8 @@ class Container:
 class Pod:
     """It is also the client of its cluster, for commands in its containers.
 
-    ``objects``: the Secrets and PersistentVolumeClaims of its namespace. Volumes are in memory.
+    ``objects``: the Secrets, ConfigMaps and PersistentVolumeClaims of its namespace. Volumes are in memory,
+    unless a claim has the class ``disk``.
     """
 
     def __init__(self, folder: Path, context: str, network: Network, body: Body, objects: Sequence[Body]) -> None:
@@ -184,12 +189,22 @@ class Pod:
         self.containers = {each["name"]: Container(self, each) for each in body["spec"]["containers"]}
 
     def _mount(self, volume: Body) -> Path:
-        options = f"mode=2777,gid={self.body['spec'].get('securityContext', {}).get('fsGroup', 0)}"
-        if "emptyDir" not in volume:
-            claim = self._objects["PersistentVolumeClaim", volume["persistentVolumeClaim"]["claimName"]]
-            options += f",size={claim['spec']['resources']['requests']['storage'].removesuffix('i')}"
         path: Path = self.folder / "volumes" / volume["name"]
         path.mkdir(parents=True)
+        if source := volume.get("configMap"):
+            for name, text in self._objects["ConfigMap", source["name"]]["data"].items():
+                (path / name).write_text(text)
+                (path / name).chmod(source["defaultMode"])
+            return path
+        group = self.body["spec"].get("securityContext", {}).get("fsGroup", 0)
+        options = f"mode=2777,gid={group}"
+        if "emptyDir" not in volume:
+            claim = self._objects["PersistentVolumeClaim", volume["persistentVolumeClaim"]["claimName"]]["spec"]
+            if claim.get("storageClassName") == "disk":
+                os.chown(path, 0, group)
+                path.chmod(0o2777)
+                return path
+            options += f",size={claim['resources']['requests']['storage'].removesuffix('i')}"
         self.network.run("mount", "-t", "tmpfs", "-o", options, "volume", str(path))
         return path
 

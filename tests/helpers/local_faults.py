@@ -3,26 +3,48 @@
 from __future__ import annotations
 
 import errno
+import json
 import os
 import re
 import shutil
 import signal
+import subprocess
 from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from typing import Any
 
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd import etcdctl
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore import view
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.database import RestoredDatabase
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.from_backup import restore_backup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.containers import Pod
+from helpers.local_control_plane import CLUSTER_UID, NAMESPACE
 from helpers.local_pods import LocalPod, LocalPods
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
-from helpers.waiting import wait_until
+from helpers.waiting import TIMEOUT, wait_until
+from helpers.written_rows import LIST_KEYS, find_missing_rows
+from lab.build.programs import program
 
 Pods = Collection[Pod | LocalPod]
 
 
 @contextmanager
-def dropped(sources: Pods, targets: Pods, port: int = 0) -> Iterator[None]:
+def dropped(sources: Pods, targets: Pods, port: int = 0, share: float = 1) -> Iterator[None]:
     """Packets in this direction get lost, without an error. ``port``: only those to this port."""
-    addresses = ",".join(each.network.address for each in sources)
-    rule = ["INPUT", "--source", addresses, *(["-p", "tcp", "--dport", str(port)] if port else []), "-j", "DROP"]
+    of_port = ["-p", "tcp", "--dport", str(port)] if port else []
+    by_chance = ["-m", "statistic", "--mode", "random", "--probability", str(share)] if share < 1 else []
+    with _filtered(sources, targets, *of_port, *by_chance, "-j", "DROP"):
+        yield
+
+
+@contextmanager
+def _filtered(sources: Pods, targets: Pods, *words: str) -> Iterator[None]:
+    rule = ["INPUT", "--source", ",".join(each.network.address for each in sources), *words]
     with ExitStack() as stack:
         for target in targets:
             target.network.run("iptables", "--wait", "--append", *rule)
@@ -31,17 +53,104 @@ def dropped(sources: Pods, targets: Pods, port: int = 0) -> Iterator[None]:
 
 
 @contextmanager
-def cut(these: Pods, those: Pods) -> Iterator[None]:
+def cut(these: Pods, those: Pods, share: float = 1) -> Iterator[None]:
     """Packets get lost in both directions."""
-    with dropped(those, these), dropped(these, those):
+    with dropped(those, these, share=share), dropped(these, those, share=share):
+        yield
+
+
+def list_other_pods(database: LocalPostgreSQL, cluster: LocalCluster) -> Pods:
+    return [pod for other in database.clusters if other is not cluster for pod in other.pods]
+
+
+@contextmanager
+def cut_off(database: LocalPostgreSQL, cluster: LocalCluster, share: float = 1) -> Iterator[None]:
+    """Its Pods only reach each other. Commands can still be run in them."""
+    with cut(cluster.pods, list_other_pods(database, cluster), share):
         yield
 
 
 @contextmanager
-def cut_off(database: LocalPostgreSQL, cluster: LocalCluster) -> Iterator[None]:
-    """Its Pods only reach each other. Commands can still be run in them."""
-    with cut(cluster.pods, [pod for other in database.clusters if other is not cluster for pod in other.pods]):
+def far_away(database: LocalPostgreSQL, cluster: LocalCluster, round_trip: float) -> Iterator[None]:
+    """``round_trip``: seconds between this cluster and the others."""
+    others = list_other_pods(database, cluster)
+    delay = [str(program("node")), "delay", "-queue=1", f"-base={round_trip / 2}s", "-jitter=1ms"]
+    with ExitStack() as stack:
+        for pod in (*cluster.pods, *others):
+            process = stack.enter_context(subprocess.Popen(["setpriv", "--pdeathsig=KILL", *pod.network.enter, *delay]))
+            stack.callback(process.kill)
+        for sources, targets in ((others, cluster.pods), (cluster.pods, others)):
+            stack.enter_context(_filtered(sources, targets, "-j", "NFQUEUE", "--queue-num", "1", "--queue-bypass"))
         yield
+
+
+@contextmanager
+def slow_link(database: LocalPostgreSQL, cluster: LocalCluster) -> Iterator[None]:
+    """Its member receives 2 Mbit/s. It streams, but lags if much is written."""
+    database.etcd.switch.set_rate(cluster.member.network, "2mbit")
+    try:
+        yield
+    finally:
+        database.etcd.switch.set_rate(cluster.member.network, "")
+
+
+@contextmanager
+def lagging(database: LocalPostgreSQL, primary: LocalCluster, replica: LocalCluster) -> Iterator[None]:
+    """It streams, but lacks acknowledged rows for minutes."""
+    with slow_link(database, replica):
+        primary.query(
+            "SELECT count(pg_logical_emit_message(true, '', repeat('x', 1000000))) FROM generate_series(1, 40)"
+        )
+        database.await_writes(primary)
+        assert find_missing_rows(database.read_rows(), replica.query(LIST_KEYS))
+        yield
+
+
+def create_load_tables(primary: LocalCluster) -> None:
+    primary.run("pgbench", "--initialize", "--quiet")
+
+
+@contextmanager
+def under_load(cluster: LocalCluster, clients: int) -> Iterator[None]:
+    """By pgbench, whose tables must exist, through the address in this cluster. It begins again after an error."""
+    script = f"touch load; while [ -e load ]; do pgbench -h db -U postgres -n -c {clients} -T 60; sleep 0.2; done"
+    writer = cluster.writer.containers["writer"]
+    assert writer.execute(["sh", "-c", f"cd /tmp; ({script}) >/dev/null 2>&1 &"], TIMEOUT, "") == (0, "")
+    try:
+        yield
+    finally:
+        writer.execute(["rm", "/tmp/load"], TIMEOUT, "")  # noqa: S108 - in a container
+        _send(cluster.writer.network.list_processes("pgbench"), signal.SIGKILL)
+
+
+@contextmanager
+def stopped(*members: Pod) -> Iterator[None]:
+    """As if their nodes had lost power, but with all that they have written."""
+    for member in members:
+        member.stop()
+    try:
+        yield
+    finally:
+        for member in members:
+            member.start()
+
+
+def restart(member: Pod) -> None:
+    member.stop()
+    member.start()
+
+
+def set_leader_key(through: LocalCluster, holder: LocalCluster | None) -> None:
+    """As a person could. Without a lease."""
+    key = f"{through.prefix}leader"
+    through.etcd.etcdctl(*(["put", key, holder.member.name] if holder else ["del", key]))
+
+
+def request_switchover(primary: LocalCluster, candidate: LocalCluster) -> None:
+    """Past the checks of the collection, and without waiting for the result."""
+    body = json.dumps({"leader": primary.member.name, "candidate": candidate.member.name})
+    script = 'curl -s -m 2 -u "patroni:$PATRONI_RESTAPI_PASSWORD" -d "$0" 127.0.0.1:8008/switchover; true'
+    primary.run("sh", "-c", script, body)
 
 
 def _send(processes: Collection[int], number: signal.Signals) -> None:
@@ -52,26 +161,26 @@ def _send(processes: Collection[int], number: signal.Signals) -> None:
 
 def _freeze(pod: Pod | LocalPod, *programs: str) -> set[int]:
     """Also the processes that these start in the meantime."""
-    stopped = set[int]()
-    while running := pod.network.list_processes(*programs) - stopped:
+    found = set[int]()
+    while running := pod.network.list_processes(*programs) - found:
         _send(running, signal.SIGSTOP)
-        stopped |= running
-    assert stopped, f"{pod.name} does not run {programs}"
-    return stopped
+        found |= running
+    assert found, f"{pod.name} does not run {programs}"
+    return found
 
 
 @contextmanager
 def frozen(pod: Pod | LocalPod, *programs: str) -> Iterator[None]:
-    """``programs``: patroni, postgres, etcd, haproxy or pgbouncer. Their ports stay open."""
-    stopped = _freeze(pod, *programs)
+    """``programs``: guard, patroni, postgres, etcd, haproxy or pgbouncer. Their ports stay open."""
+    processes = _freeze(pod, *programs)
     try:
         yield
     finally:
-        _send(stopped, signal.SIGCONT)
+        _send(processes, signal.SIGCONT)
 
 
 def kill(pod: Pod | LocalPod, *programs: str) -> None:
-    """All their processes. If the first one of a container is among them, the container starts again."""
+    """All their processes. The container of a member starts again without its Patroni, others without their program."""
     _send(_freeze(pod, *programs), signal.SIGKILL)
 
 
@@ -112,3 +221,36 @@ def replace_etcd(etcd: LocalPods) -> None:
         for pod in etcd.pods:
             pod.lose_disk()
     wait_until(lambda: all(pod.restarts > count and etcd.can_read(pod) for pod, count in restarts.items()), "new etcd")
+
+
+@contextmanager
+def _make_backup_module(database: LocalPostgreSQL) -> Iterator[Module]:
+    clients, etcd = {**database.etcd.clients, "control": database.control}, database.etcd.database
+    options = {
+        **{"namespace": etcd.namespace, "name": etcd.name, "component": "etcd", "operator_namespace": NAMESPACE},
+        **{"folder": str(database.folder / "backups"), "s3": None, "keep": 1, "keep_days": 0.0, "restore_test": False},
+        **{"credentials_secret": None, "run_id": "a run", "request_timeout": 60.0, "timeout": 300, "wait_timeout": 0},
+        "contexts": [{"context": key, "plane": "control" if key == "control" else "data"} for key in clients],
+        "backup": "latest",
+        "accept": [],
+    }
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Contexts, "client", lambda _contexts, key, _timeout=None: clients[key])
+        # For a busy machine.
+        patch.setattr(etcdctl, "_MARGIN", 120.0)
+        patch.setattr(view, "_DEADLINE", TIMEOUT)
+        yield Module(options)
+
+
+def back_up_etcd(database: LocalPostgreSQL) -> None:
+    with _make_backup_module(database) as module:
+        database_backup.run(module)
+
+
+def restore_etcd(database: LocalPostgreSQL) -> None:
+    """From the last backup, as the collection does it."""
+    control: Any = database.control
+    etcd, prefixes = database.etcd, [database.setup.prefix]
+    with _make_backup_module(database) as module:
+        target = RestoredDatabase(module, control, etcd.clients, etcd.database, NAMESPACE, CLUSTER_UID, prefixes)
+        assert restore_backup(target)["changed"]

@@ -6,37 +6,45 @@ The Pods are made of the objects that the collection creates. Each has a network
 from __future__ import annotations
 
 import fcntl
+import json
+import os
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 import pytest
 import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.configuration import make_config_map
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.store import EtcdStore
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import make_setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import make_passwords
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import read_reports
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import (
+    read_member,
+    read_reports,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import MEMBERS, State
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.peers import parse_state
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import Report
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.proxy import make_proxy
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
-    MEMBERS,
     POSTGRESQL,
+    make_guard_request,
 )
 from helpers.containers import Body, Pod
+from helpers.local_control_plane import NAMESPACE as OPERATOR
 from helpers.local_control_plane import LocalControlPlane
 from helpers.local_pods import LocalPod, LocalPods
-from helpers.waiting import TIMEOUT, wait_for, wait_until
+from helpers.waiting import TIMEOUT, poll, wait_for, wait_until
 from helpers.written_rows import (
     CREATE_TABLE,
     LIST_KEYS,
@@ -50,6 +58,7 @@ from helpers.written_rows import (
 from lab.build import postgresql, programs
 from lab.settings import cache_root
 
+T = TypeVar("T")
 _DEFAULTS = Path(__file__).parents[2] / "roles/postgresql/defaults/main.yml"
 
 
@@ -77,17 +86,25 @@ def make_member(definition: Body, cluster: Body, name: str) -> tuple[Body, list[
 
 @dataclass(frozen=True)
 class LocalCluster:
-    """The Pods of one Kubernetes cluster."""
+    """The Pods of one Kubernetes cluster. ``prefix``: of the keys of the database in etcd."""
 
     context: str
     member: Pod
     etcd: LocalPod
     proxy: Pod
     writer: Pod
+    prefix: str
 
     @property
     def pods(self) -> list[Pod | LocalPod]:
         return [self.member, self.etcd, self.proxy, self.writer]
+
+    def execute(self, *arguments: Any) -> tuple[int, str]:
+        """With ``get``, it is a client of its cluster for the collection."""
+        return self.member.execute(*arguments)
+
+    def get(self, path: str, **options: bool) -> Any:
+        return self.etcd.get(path, **options)
 
     def run(self, *command: str) -> str:
         """In the container of its member."""
@@ -98,8 +115,22 @@ class LocalCluster:
     def query(self, statement: str) -> str:
         return self.run("psql", "-XAtc", statement)
 
+    def read_guard(self) -> State | None:
+        """None if it does not respond."""
+        answer = self.member.containers[POSTGRESQL].execute([*make_guard_request("GET", "state"), "-m5"], TIMEOUT, "")
+        return parse_state(json.loads(answer[1])) if answer and not answer[0] else None
+
+    def read_leader_key(self) -> str:
+        """Or an error, if its etcd member does not answer."""
+        return self.etcd.try_etcdctl("get", f"{self.prefix}leader", "--print-value-only").strip()
+
+    def await_role(self, *roles: str) -> State:
+        state = wait_for(self.read_guard, lambda state: state and state.role in roles)
+        assert state
+        return state
+
     def read_log(self) -> str:
-        """Of Patroni and PostgreSQL."""
+        """Of the guard, Patroni and PostgreSQL."""
         return self.member.containers[POSTGRESQL].log.read_text(errors="replace")
 
 
@@ -109,13 +140,16 @@ class LocalPostgreSQL:
     def __init__(self, folder: Path, etcd: LocalPods, **options: Any) -> None:
         self.folder, self.etcd, self.control = folder, etcd, LocalControlPlane(etcd.clients)
         defaults = yaml.safe_load(_DEFAULTS.read_text())
-        params = {name: defaults[f"postgresql_{name}"] for name in ("version", "resources", "parameters")}
+        params = {
+            name: defaults[f"postgresql_{name}"] for name in ("version", "resources", "parameters", "failover_seconds")
+        }
         params |= {"name": "db", "etcd": etcd.database.key, "image": postgresql.IMAGES[0].reference}
         self.setup = make_setup({**params, "storage": "1Gi", "storage_class": "", **options})
         self.database = Database(NAMESPACE, "db", POSTGRESQL, [*etcd.clients], MEMBERS)
         self.cluster = objects.make_cluster(self.database, self.setup, self.control.cluster, "Delete")
         self.secret = objects.make_secret(self.database, make_passwords())
         self.control.apply(object_path(self.secret), self.secret)
+        self.control.apply(cluster_path(NAMESPACE, "db"), self.cluster)
         self.clusters = [self._make_cluster(number, pod) for number, pod in enumerate(etcd.pods, 1)]
         meshed = {(each.member.name, NAMESPACE): each.member.network.address for each in self.clusters}
         meshed |= {(pod.name, etcd.database.namespace): pod.address for pod in etcd.pods}
@@ -127,25 +161,24 @@ class LocalPostgreSQL:
         context = etcd.context
         (name,) = self.database.members_in(context)
         member, claims = make_member(objects.make_definition(self.setup), self.cluster, name)
+        files = objects.make_programs(self.database)
         *others, deployment = make_proxy(self.cluster, context, postgresql.IMAGES[1].reference, [])
         proxy = {"metadata": deployment["metadata"], "spec": deployment["spec"]["template"]["spec"]}
 
         def make_pod(body: Body, tens: int) -> Pod:
             network = self.etcd.switch.add_network(tens + number)
-            return Pod(self.folder / context, context, network, body, [self.secret, *claims, *others])
+            return Pod(self.folder / context, context, network, body, [self.secret, files, *claims, *others])
 
-        return LocalCluster(context, make_pod(member, 10), etcd, make_pod(proxy, 20), make_pod(make_writer(name), 30))
+        pods = (make_pod(member, 10), etcd, make_pod(proxy, 20), make_pod(make_writer(name), 30))
+        return LocalCluster(context, *pods, self.setup.prefix)
 
-    def start_first_member(self) -> None:
-        first = self.clusters[0]
-        first.member.start()
-        wait_until(lambda: "initialized a new cluster" in first.read_log(), "the first member")
+    def start_members(self) -> None:
+        for each in self.clusters:
+            each.member.start()
 
     def start(self) -> None:
         """Until all members work, and all writers write."""
-        self.start_first_member()  # members that find no primary would only look again after seconds
-        for each in self.clusters[1:]:
-            each.member.start()
+        self.start_members()
         self.await_healthy()[0].query(CREATE_TABLE)
         for each in self.clusters:
             each.proxy.start()
@@ -159,30 +192,51 @@ class LocalPostgreSQL:
 
     @property
     def clients(self) -> dict[str, Any]:
-        return {each.context: each.member for each in self.clusters}
+        return {each.context: each for each in self.clusters}
 
     def read_report(self, cluster: LocalCluster) -> Report | None:
-        """What the collection reads in a member. None if Patroni does not respond."""
+        """What the collection reads in a member. None if it does not respond."""
         client = {cluster.context: self.clients[cluster.context]}
         return read_reports(client, self.database).get(cluster.member.name)
+
+    def read_samples(self, *clusters: LocalCluster) -> Any:
+        """What status reads in the members of these clusters, by default of all."""
+        states = {
+            each: read_member(self.clients[each.context], NAMESPACE, each.member.name, 10.0)
+            for each in clusters or self.clusters
+        }
+        names = {each: {"context": each.context, "pod": each.member.name, "error": ""} for each in states}
+        return [{**state, **names[each]} for each, state in states.items() if state]
 
     def await_healthy(self) -> list[LocalCluster]:
         """Until there is one primary, and both replicas confirm its commits. Returns all, the primary's first."""
 
         def is_healthy(reports: Mapping[str, Report]) -> bool:
-            primaries = [each for each in reports.values() if each.is_primary and each.is_healthy and each.is_confirmed]
-            replicas = [each for each in reports.values() if each.is_streaming and each.is_in_quorum]
-            return (len(primaries), len(replicas), len({each.timeline for each in reports.values()})) == (1, 2, 1)
+            healthy = [each for each in reports.values() if each.is_healthy and each.guard]
+            confirming = [len(each.confirming) for each in healthy if each.is_primary]
+            return (len(healthy), confirming, len({each.timeline for each in healthy})) == (MEMBERS, [2], 1)
 
         # Each reading starts a dozen programs.
-        reports = wait_for(lambda: read_reports(self.clients, self.database), is_healthy, pause=2)
+        reports = wait_for(lambda: read_reports(self.clients, self.database), is_healthy, pause=1)
         return sorted(self.clusters, key=lambda each: not reports[each.member.name].is_primary)
+
+    def move_etcd_leader(self, target: LocalCluster) -> None:
+        own = json.loads(target.etcd.etcdctl("endpoint", "status", "-w", "json"))[0]["Status"]["header"]["member_id"]
+        endpoints = ",".join(f"{each.etcd.address}:2379" for each in self.clusters)
+        wait_until(
+            lambda: (
+                target.etcd.try_etcdctl(f"--endpoints={endpoints}", "move-leader", f"{own:x}")
+                and target.etcd.is_leader()
+            )
+        )
 
     def read_rows(self, clusters: Collection[LocalCluster] = (), last: int = 0) -> list[Row]:
         """Those that were acknowledged in these clusters, by default in all. ``last``: only so many of each."""
         rows = []
         for each in clusters or self.clusters:
-            *lines, _unfinished = each.writer.containers["writer"].log.read_text().split("\n")
+            with each.writer.containers["writer"].log.open("rb") as log:
+                log.seek(max(0, log.seek(0, os.SEEK_END) - 400 * last) if last else 0)
+                *lines, _unfinished = log.read().decode().split("\n")
             rows += parse_rows(each.context, "\n".join(lines[-last:]))
         return rows
 
@@ -191,19 +245,38 @@ class LocalPostgreSQL:
         since, contexts = time.time(), [each.context for each in clusters or self.clusters]
         wait_until(lambda: have_written(self.read_rows(clusters, 30), contexts, since), f"writes in {contexts}")
 
-    def check_rows(self, primary: LocalCluster) -> None:
-        """It has every acknowledged row, and there were never two primaries."""
-        rows = self.read_rows()
-        check_written(rows, primary.query(LIST_KEYS))
+    def check_no_writes(self, seconds: float, since: float = 0) -> None:
+        """No row that is sent from now on, or ``since``, is acknowledged in this time."""
+        since = since or time.time()
+        rows = poll(lambda: [row for row in self.read_rows(last=30) if row.began > since], timeout=seconds, pause=1)
+        assert not rows, f"{rows[0].server} has acknowledged a commit"
 
-    def call(self, function: Callable[[Module, Any, Body, EtcdStore], bool]) -> tuple[bool, str]:
-        """Run a step of the collection, such as ``resume``. Returns its result, and its messages and warnings."""
-        lines = list[str]()
-        module = Module({"contexts": [], "request_timeout": 60.0, "accept": []}, output=lines.append)
+    def check_rows(self, primary: LocalCluster | None = None) -> None:
+        """This member has every acknowledged row, and there were never two primaries. By default it waits until all
+        members work, and checks each."""
+        members = [primary] if primary else self.await_healthy()
+        rows, lsn = self.read_rows(), members[0].query("SELECT pg_current_wal_flush_lsn()")
+        for each in members:
+            wait_until(partial(_has_replayed, each, lsn), "the replay")
+            check_written(rows, each.query(LIST_KEYS))
+
+    def call(self, function: Callable[[Module], T], **params: Any) -> T:
+        """Run a step of the collection with these options of its module."""
+        common = {
+            "contexts": [],
+            "request_timeout": 60.0,
+            "accept": [],
+            "operator_namespace": OPERATOR,
+            "run_id": "a run",
+        }
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(Contexts, "clients", lambda _contexts: self.clients)
-            result = function(module, self.control, self.cluster, EtcdStore(self.etcd.clients, self.etcd.database, ()))
-        return result, "\n".join([*lines, *module.warnings])
+            patch.setattr(Module, "client", lambda _module: self.control)
+            return function(Module({**common, **params}, output=print))
+
+
+def _has_replayed(cluster: LocalCluster, lsn: str) -> bool:
+    return cluster.query(f"SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '{lsn}'") == "t"
 
 
 @contextmanager

@@ -74,6 +74,12 @@ class Switch:
     def set_connected(self, network: Network, *, is_connected: bool) -> None:
         self._own.configure(f"link set {self._ports[network]} {'up' if is_connected else 'down'}")
 
+    def set_rate(self, network: Network, rate: str) -> None:
+        """Of all that this network receives, such as 1mbit. Empty for no limit."""
+        port = self._ports[network]
+        limit = ["replace", "dev", port, "root", "tbf", "rate", rate, "burst", "16kb", "latency", "100ms"]
+        self._own.run("tc", "qdisc", *(limit if rate else ["delete", "dev", port, "root"]))
+
     def close(self) -> None:
         """Also its networks."""
         for network in (*self._ports, self._own):

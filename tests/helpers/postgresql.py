@@ -63,7 +63,7 @@ def read_status(lab: Lab, database: Mapping[str, str] = DATABASE) -> dict[str, A
 
 
 def signal_member(lab: Lab, context: str, signal: str) -> None:
-    """To Patroni and PostgreSQL: all processes of this container but its first."""
+    """To the guard, Patroni and PostgreSQL: all processes of this container but its first."""
     run_in_postgresql(lab, context, "bash", "-c", f"kill -s {signal} -- -1")
 
 

@@ -11,7 +11,7 @@ import threading
 import time
 import uuid
 
-import psycopg2  # type: ignore[import-untyped]
+import psycopg2
 
 SECONDS = 3600
 INSERT = """INSERT INTO written VALUES (%s)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import time
 from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import find_dangers
 from helpers.local_faults import cut_off, frozen
 from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
 from helpers.waiting import wait_until
@@ -13,14 +15,16 @@ from helpers.waiting import wait_until
 
 def test_writes_go_on_and_no_row_is_lost(database: LocalPostgreSQL) -> None:
     old, *others = database.await_healthy()
+    began = time.time()
+    database.await_writes()
     with cut_off(database, old):
         database.await_writes(*others)
     primary = database.await_healthy()[0]
     assert primary in others
     assert old.query("SELECT pg_is_in_recovery()") == "t"
     database.await_writes()
-    database.check_rows(primary)
-    assert len({row.server for row in database.read_rows()}) == 2
+    database.check_rows()
+    assert len({row.server for row in database.read_rows() if row.began > began}) == 2
 
 
 def test_unsafe_database_fails_the_check(tmp_path: Path) -> None:
@@ -28,6 +32,7 @@ def test_unsafe_database_fails_the_check(tmp_path: Path) -> None:
     with make_postgresql(tmp_path, parameters={"synchronous_commit": "local"}) as database:
         database.start()
         old, *others = database.await_healthy()
+        assert all("another synchronous_commit" in line for line in find_dangers(database.read_samples()) or [""])
         with frozen(old.member, "patroni"), cut_off(database, old):
             database.await_writes(*others)
             successors = database.read_rows(others)[-1].ended

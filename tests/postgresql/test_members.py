@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from helpers.local_faults import frozen, full_disk, kill, wipe_disk
+import time
+from contextlib import ExitStack
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
+from helpers.local_faults import cut, dropped, frozen, full_disk, kill, restart, set_leader_key, wipe_disk
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 
@@ -11,18 +15,24 @@ def count_starts(cluster: LocalCluster) -> int:
     return cluster.read_log().count("database system is ready to accept")
 
 
+def count_copies(cluster: LocalCluster) -> int:
+    return cluster.read_log().count("replica has been created using basebackup")
+
+
 def test_disk_of_a_replica_is_full_and_then_replaced(database: LocalPostgreSQL) -> None:
     primary, broken, other = database.await_healthy()
+    known = len(broken.read_log())
 
     def is_out_of_space() -> bool:
         primary.query("SELECT pg_switch_wal()")  # files that exist have room for many rows
-        return "No space left on device" in broken.read_log()
+        return "No space left on device" in broken.read_log()[known:]
 
+    copies = count_copies(broken)
     with full_disk(broken.member):
         wait_until(is_out_of_space, "the replica cannot write", pause=1)
         database.await_writes()
         wipe_disk(broken.member)
-    wait_until(lambda: broken.read_log().count("replica has been created using basebackup") == 2, "a second copy")
+    wait_until(lambda: count_copies(broken) > copies, "a new copy")
     assert database.await_healthy()[0] is primary
     with frozen(other.member, "postgres"):
         database.await_writes()  # only the new copy can confirm them
@@ -33,9 +43,41 @@ def test_killed_processes_return(database: LocalPostgreSQL) -> None:
     old, replica, _other = database.await_healthy()
     starts = count_starts(old)
     kill(old.member, "postgres")
+    kill(replica.member, "guard")
     kill(old.etcd, "etcd")
     kill(replica.proxy, "haproxy", "pgbouncer")
     wait_until(lambda: count_starts(old) > starts and database.etcd.can_read(old.etcd), "PostgreSQL and etcd")
     database.await_writes()
     assert [each.restarts for each in replica.proxy.containers.values()] == [1, 1]
-    database.check_rows(database.await_healthy()[0])
+    database.check_rows()
+
+
+def test_voter_loses_its_disk_and_meets_only_the_old_primary(database: LocalPostgreSQL) -> None:
+    """It has forgotten its vote. The old primary still runs, and has the leader key."""
+    old, *others = database.await_healthy()
+    with ExitStack() as new_is_away:
+        with frozen(old.member, "guard", "patroni", "postgres"):
+            database.await_writes(*others)
+            voter, new = sorted(others, key=lambda each: each.query("SELECT pg_is_in_recovery()") == "f")
+            new_is_away.enter_context(cut([new.member], [old.member, voter.member, *database.etcd.pods]))
+            wipe_disk(voter.member)
+            voter.await_role("empty")
+            since = time.time()
+            set_leader_key(voter, old)
+        database.check_no_writes(8, since)
+        assert [each["role"] for each in database.read_samples(voter)] == ["new volume, waits for both other members"]
+    database.await_writes()
+    database.check_rows()
+
+
+def test_new_database_acknowledges_nothing_before_the_first_copy(unstarted: LocalPostgreSQL) -> None:
+    """Its creator then restarts, and needs the vote of a member without data."""
+    first, *others = unstarted.clusters
+    with dropped([each.member for each in others], [first.member], PORT):
+        unstarted.start_members()
+        wait_until(lambda: "initialized a new cluster" in first.read_log(), "the first member")
+        assert "CREATE TABLE" not in first.run("sh", "-c", "timeout -s KILL 3 psql -c 'CREATE TABLE alone ()'; true")
+        assert first.query("SELECT query FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "CREATE TABLE alone ()"
+        restart(first.member)
+        wait_until(lambda: "selected new timeline ID: 2" in first.read_log(), "its election")
+    unstarted.await_healthy()[0].query("CREATE TABLE together ()")

@@ -1,7 +1,7 @@
 """Conditions of the most dangerous rules are removed or changed in turn, and the named test must fail.
 
 The changes are in the folder mutations. They quote the source, so a renamed variable breaks them. That price is only
-paid for rules that delete data (objects, volumes, data of members, backups) or choose a leader, primary or survivor.
+paid for rules that delete data (objects, volumes, data of members, backups) or choose a leader or survivor.
 """
 
 from __future__ import annotations

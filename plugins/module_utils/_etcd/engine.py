@@ -8,7 +8,7 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.engine import BackupSource, Engine, Hold, Target, Times
+from .._kubeblocks.rules.engine import BackupSource, Engine, Target, Times
 from .._kubeblocks.rules.members import ListedMember, MemberSample, MemberState, MemberView, Space
 from .._kubeblocks.rules.quorum import Member, QuorumState, calculate_quorum
 from .._kubeblocks.store import Store
@@ -114,6 +114,6 @@ class Etcd(Engine):
     def repair(self, module: Module, database: Database) -> dict[str, Any]:
         return repair_database(module, database)
 
-    def restore(self, module: Module, database: Database, holds: Sequence[Hold]) -> dict[str, Any]:
-        target = RestoredDatabase.from_module(module, database, holds)
+    def restore(self, module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
+        target = RestoredDatabase.from_module(module, database, prefixes)
         return restore_backup(target) if module.params["backup"] else continue_alone(target)

@@ -3,8 +3,6 @@
 
 from __future__ import annotations
 
-import base64
-import json
 import shlex
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
@@ -34,20 +32,6 @@ class EtcdStore(Store):
     clients: Mapping[str, Client]
     database: Database
     marked: Collection[str]
-
-    def read(self, user: Credentials, key: str) -> str:
-        answer = parse_output(self._run(user, f"read {key}", f"ask_etcd 5 get {shlex.quote(key)}"))
-        return "".join(
-            base64.b64decode(each.get("value", "")).decode(errors="replace") for each in answer.get("kvs", [])
-        )
-
-    def write(self, user: Credentials, values: Mapping[str, str], key: str, expected: str) -> None:
-        condition = (
-            f"value({json.dumps(key)}) = {json.dumps(expected)}" if expected else f'create({json.dumps(key)}) = "0"'
-        )
-        puts = [f"put {json.dumps(name)} {json.dumps(value)}" for name, value in values.items()]
-        lines = shlex.join([condition, "", *puts, "", ""])
-        self._run(user, f"write {key}", f"printf '%s\\n' {lines} | ask_etcd 5 txn")
 
     def has_user(self, user: Credentials) -> bool:
         is_unknown = '[[ $output == *"not found"* || $output == *"authentication failed"* ]]'

@@ -9,7 +9,6 @@ from dataclasses import asdict
 from typing import Any
 
 from .._contexts import Contexts
-from .._coordinators import resume_dependents
 from .._engines import ENGINES, prepare_return
 from .._health.control_plane_probe import ControlPlaneProbe
 from .._health.observe import format_verdicts
@@ -62,7 +61,6 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
     stopped = stop_former_members(module, control_plane, clients, names)
     returning = names or read_unavailable_contexts(control_plane, module.params["operator_namespace"])
     set_aside = prepare_return(module, control_plane, clients, returning)
-    resumed = resume_dependents(module, control_plane)
     health = collect_health(module)
     with open_plan(module, health) as plan:
         # Again, for contexts that did not respond the first time.
@@ -72,7 +70,7 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
         orphans = {name: _find_orphans(plan, name) for name in plan.to_unmark if name in reachable}
         refusals = _check(plan, reachable, orphans)
         result = _report(plan, refusals, orphans) | {
-            "changed": bool(stopped or set_aside or resumed),
+            "changed": bool(stopped or set_aside),
             "stopped": stopped,
         }
         _require_accepted(plan, refusals, result)

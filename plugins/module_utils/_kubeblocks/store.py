@@ -4,21 +4,13 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 
 from .credentials import Credentials
 
 
 class Store(ABC):
-    """The keys and users of a coordinator. ``admin``: None if it has no authentication. All raise ModuleError."""
-
-    @abstractmethod
-    def read(self, user: Credentials, key: str) -> str:
-        """Empty if the key does not exist."""
-
-    @abstractmethod
-    def write(self, user: Credentials, values: Mapping[str, str], key: str, expected: str) -> None:
-        """All values at once, and only if ``key`` has the expected value. Empty means that it does not exist."""
+    """The users of a coordinator. ``admin``: None if it has no authentication. All raise ModuleError."""
 
     @abstractmethod
     def has_user(self, user: Credentials) -> bool:

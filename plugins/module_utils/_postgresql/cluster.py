@@ -31,17 +31,26 @@ from .._module import Module, join_results
 from .._report import FatalFinding, Finding
 from .passwords import make_passwords, read_passwords
 from .patroni import read_reports, send
+from .pod.election import MEMBERS
 from .remains import delete_remains, has_members, make_record, read_setups
-from .rules.checks import check_change, check_domains, check_etcd, check_image, check_options, make_image_script
-from .rules.members import RESTORED
-from .rules.objects import ANNOTATION, Setup, get_setup, make_cluster, make_definition, make_secret
+from .rules.checks import check_change, check_domains, check_etcd, check_image, check_options, make_image_command
+from .rules.objects import (
+    ANNOTATION,
+    Setup,
+    get_setup,
+    make_cluster,
+    make_definition,
+    make_programs,
+    make_secret,
+    make_volumes,
+)
 from .rules.proxy import make_external_services, make_proxy
-from .rules.settings import MEMBERS, POSTGRESQL, make_patch
+from .rules.settings import POSTGRESQL, make_patch
 
 
 def make_setup(params: Mapping[str, Any]) -> Setup:
     """As requested. The scope is random: a new database must not find the keys of an earlier one."""
-    names = ("etcd", "version", "image", "storage", "storage_class", "resources", "parameters")
+    names = ("etcd", "version", "image", "storage", "storage_class", "resources", "parameters", "failover_seconds")
     return Setup(f"{params['name']}-{secrets.token_hex(4)}", **{name: params[name] for name in names})
 
 
@@ -78,7 +87,7 @@ def plan_new_cluster(module: Module, etcd: Mapping[str, Any] | None, state: Quor
 
 def _check_image(module: Module, client: Client, setup: Setup) -> list[Finding]:
     params = module.params
-    command = ["sh", "-c", f"{{ {make_image_script(setup.version)}; }} >/dev/termination-log; true"]
+    command = make_image_command(setup.version)
     settings = adapt_pod_settings({}, in_control_plane=False, pull_secrets=params["pull_secrets"])
     try:
         output = run_probe(
@@ -93,7 +102,8 @@ def _check_image(module: Module, client: Client, setup: Setup) -> list[Finding]:
 
 
 def plan_update(module: Module, cluster: Mapping[str, Any]) -> dict[str, Any]:
-    """The existing Cluster with the requested parameters and policy. Raises ModuleError for other changes."""
+    """The existing Cluster with the requested settings and policy, and with the present programs for its next Pods.
+    Raises ModuleError for other changes."""
     params, database, existing = module.params, parse_database(cluster, POSTGRESQL), get_setup(cluster)
     if cluster["metadata"].get("deletionTimestamp"):
         raise ModuleError(f"{database.key}: cannot change it: it is being deleted. Wait until it is gone.")
@@ -103,12 +113,13 @@ def plan_update(module: Module, cluster: Mapping[str, Any]) -> dict[str, Any]:
         "change",
     )
     if requested.etcd != existing.etcd:
-        module.warn(
-            f"{database.key}: it stays with {existing.etcd}. On the way to another etcd it could have two primaries."
-        )
+        module.warn(f"{database.key}: it stays with {existing.etcd}. It cannot move to another etcd.")
     desired = make_manifest(cluster)
-    desired["metadata"]["annotations"][ANNOTATION] = str(replace(existing, parameters=requested.parameters))
-    return desired | {"spec": {**cluster["spec"], "terminationPolicy": params["termination_policy"]}}
+    changed = replace(existing, parameters=requested.parameters, failover_seconds=requested.failover_seconds)
+    desired["metadata"]["annotations"][ANNOTATION] = str(changed)
+    components = [{**each, "volumes": make_volumes(database)} for each in cluster["spec"]["componentSpecs"]]
+    spec = {**cluster["spec"], "componentSpecs": components, "terminationPolicy": params["termination_policy"]}
+    return desired | {"spec": spec}
 
 
 def apply_cluster(module: Module, change: Change, open_store: OpenStore) -> dict[str, Any]:
@@ -128,7 +139,7 @@ def apply_cluster(module: Module, change: Change, open_store: OpenStore) -> dict
     steps = _plan(control, [record, secret, *([] if control.get(object_path(definition)) else [definition])])
     for context, client in clients.items():
         proxy = make_proxy(change.desired, context, params["proxy_image"], params["pull_secrets"])
-        steps += _plan(client, [secret, *proxy] if database.members_in(context) else proxy)
+        steps += _plan(client, [secret, make_programs(database), *proxy] if database.members_in(context) else proxy)
     last, has_user = plan_changes([change.observed], [change.desired]), store.has_user(user)
     if not module.check_mode:
         for client, step in steps:
@@ -157,10 +168,7 @@ def _plan(client: Client, desired: Sequence[dict[str, Any]]) -> list[tuple[Clien
 def apply_settings(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> dict[str, Any]:
     """Patroni's dynamic configuration, which reaches all members through etcd."""
     database = parse_database(cluster, POSTGRESQL)
-    report = next(
-        (each for each in read_reports(clients, database).values() if each.settings and RESTORED not in each.settings),
-        None,
-    )
+    report = next((each for each in read_reports(clients, database).values() if each.settings), None)
     if report is None:
         module.warn(f"{database.key}: its parameters were not compared, because no member has returned them.")
         return {"changed": False}

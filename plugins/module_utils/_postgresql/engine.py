@@ -9,22 +9,27 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kubeblocks.rules.cluster_object import parse_database
-from .._kubeblocks.rules.engine import Engine, Hold
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.engine import Engine
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
 from .._kubeblocks.rules.quorum import Member, QuorumState, calculate_quorum, quorum
-from .._kubeblocks.store import OpenStore, Store
+from .._kubeblocks.store import OpenStore
 from .._module import Module
 from .._report import Finding
+from .addresses import find_closed_addresses
+from .alone import restore
 from .leader import Switchover
 from .patroni import make_probe, read_member, read_reports
+from .pod.election import MEMBERS
+from .pod.places import API_PORT, PORT
 from .remains import delete_remains
-from .resume import hold_if_unknown, resume
 from .rules.checks import check_domains
-from .rules.members import find_member_problems, find_member_warnings, parse_view
+from .rules.members import find_dangers, find_member_problems, find_member_warnings, parse_view
 from .rules.objects import DEFINITION, POD_SECURITY, get_setup, make_container, make_definition
 from .rules.proxy import render_urls
-from .rules.resume import make_hold
-from .rules.settings import API_PORT, MEMBERS, PORT, POSTGRESQL
+from .rules.settings import POSTGRESQL
+
+_ANY_VERSION = 18  # a dry run starts nothing
 
 
 class PostgreSQL(Engine):
@@ -46,6 +51,11 @@ class PostgreSQL(Engine):
 
     def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
         return find_member_warnings(samples)
+
+    def find_failures(
+        self, clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]
+    ) -> list[str]:
+        return find_dangers(samples) + find_closed_addresses(clients, database)
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
         return make_probe(pod, apis)
@@ -70,7 +80,7 @@ class PostgreSQL(Engine):
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
         return {
             "securityContext": POD_SECURITY,
-            "containers": [make_container(image) | {"resources": resources, "volumeMounts": []}],
+            "containers": [make_container(image, _ANY_VERSION) | {"resources": resources, "volumeMounts": []}],
         }
 
     def suggest_cure(self, pod: str, *, is_volume: bool) -> str:
@@ -78,22 +88,20 @@ class PostgreSQL(Engine):
 
     def check_takeover(self, cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
         scope, reports = get_setup(cluster).scope, read_reports(clients, parse_database(cluster, POSTGRESQL))
-        others = [f"{pod} has {report.scope}" for pod, report in reports.items() if report.scope != scope]
-        if not others or len(reports) - len(others) >= quorum(MEMBERS):
+        scopes = {pod: report.scope for pod, report in reports.items() if report.scope}
+        others = [f"{pod} has {other}" for pod, other in scopes.items() if other != scope]
+        if not others or len(scopes) - len(others) >= quorum(MEMBERS):
             return []
         return [f"its Cluster has the scope {scope}, but {', '.join(others)}. A new Pod could become a second primary"]
 
     def make_definition(self, cluster: Mapping[str, Any]) -> dict[str, Any]:
         return make_definition(get_setup(cluster))
 
-    def make_hold(self, cluster: Mapping[str, Any]) -> Hold:
-        return make_hold(get_setup(cluster))
+    def get_key_prefix(self, cluster: Mapping[str, Any]) -> str:
+        return get_setup(cluster).prefix
 
-    def hold_if_unknown(self, module: Module, control: Client, cluster: Mapping[str, Any], store: Store) -> bool:
-        return hold_if_unknown(module, control, cluster, store)
-
-    def resume(self, module: Module, control: Client, cluster: Mapping[str, Any], store: Store) -> bool:
-        return resume(module, control, cluster, store)
+    def restore(self, module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
+        return restore(module, database)
 
     def delete_remains(
         self, module: Module, control: Client, open_store: OpenStore, is_meant: Callable[[str], bool]

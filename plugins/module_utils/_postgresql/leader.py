@@ -3,28 +3,32 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 
 from .._kube.errors import ApiError
 from .._kube.wait import wait_until
 from .._kubeblocks.leader import LeaderMove
 from .._kubeblocks.rules.leader import MARKED, Candidate, LeaderChoice
-from .patroni import read_reports, send
+from .._report import format_size
+from .patroni import read_reports, send, tell_guard
 
-_PROMOTION_SECONDS = 60.0
+_CATCH_UP_SECONDS, _PROMOTION_SECONDS = 60.0, 60.0
 
 
 @dataclass
 class Switchover(LeaderMove):
     def read_candidates(self) -> list[Candidate]:
+        """Those that have not caught up come late, so that they are only chosen if no other can lead."""
         reports = read_reports(self.clients, self.database)
         leaders = {each.leader for each in reports.values()}
         candidates = []
-        for pod in self.database.pods:
+        for pod in sorted(self.database.pods, key=lambda pod: pod not in reports or not reports[pod].is_healthy):
             context, report = self.database.get_context(pod), reports.get(pod)
-            is_leader = report.is_primary and report.is_healthy if report else pod in leaders
-            is_ready = bool(report and report.is_streaming and report.is_in_quorum)
-            problem = MARKED if context in self.marked and not is_leader else "" if report else "it does not respond"
+            responds = bool(report and report.scope)
+            is_leader = report.is_primary and report.is_healthy if report and responds else pod in leaders
+            is_ready = bool(report and report.is_streaming and report.guard)
+            problem = MARKED if context in self.marked and not is_leader else "" if responds else "it does not respond"
             candidates.append(
                 Candidate(pod, context, is_leader=is_leader, is_voter=True, is_ready=is_ready, problem=problem)
             )
@@ -34,17 +38,42 @@ class Switchover(LeaderMove):
         """Patroni chooses if that does not matter. With a named one, the other members follow two seconds later."""
         unwanted = {*self.avoided, *self.marked} & {*self.database.placement} - {leader.context}
         body = {"leader": leader.pod} | ({"candidate": target.pod} if self.requested or unwanted else {})
-        send(self.clients[leader.context], self.database.namespace, leader.pod, "POST switchover", body)
+        self._await_candidate(leader, target)
+        try:
+            send(self.clients[leader.context], self.database.namespace, leader.pod, "POST switchover", body)
+            return self._await_promotion(leader) or target
+        except ApiError:
+            self._take_back()
+            raise
+
+    def _await_candidate(self, leader: Candidate, target: Candidate) -> None:
+        """Writes would stop until it has all of the WAL."""
+
+        def find_missing() -> list[str]:
+            report = read_reports({target.context: self.clients[target.context]}, self.database).get(target.pod)
+            if report and report.is_streaming and report.guard and leader.pod in report.guard.heard:
+                return [] if report.is_healthy else [f"{target} lags by {format_size(report.lag)}"]
+            return [f"{target} does not stream, or its guard does not reach the primary"]
+
+        if missing := wait_until(find_missing, _CATCH_UP_SECONDS):
+            reason, hint = f"after {_CATCH_UP_SECONDS:g} s, {missing[0]}", "Nothing was stopped. Run again later."
+            raise ApiError(leader.context, "move the primary of", self.database.key, reason, hint=hint)
+
+    def _await_promotion(self, leader: Candidate) -> Candidate | None:
         choices = list[LeaderChoice]()
 
         def find_missing() -> list[str]:
-            choices.append(self.choose())
-            return (
-                [choices[-1].problem or f"{choices[-1].leader} leads"]
-                if choices[-1].target or choices[-1].problem
-                else []
-            )
+            choices.append(choice := self.choose())
+            return [choice.problem or f"{choice.leader} leads"] if choice.target or choice.problem else []
 
         if missing := wait_until(find_missing, _PROMOTION_SECONDS):
             raise ApiError(leader.context, "move the primary of", self.database.key, missing[0], hint="Run status.")
-        return choices[-1].leader or target
+        return choices[-1].leader
+
+    def _take_back(self) -> None:
+        """Otherwise Patroni would carry it out later, when nobody expects it. Any member can do that."""
+        for pod in read_reports(self.clients, self.database):
+            with suppress(ApiError):
+                client = self.clients[self.database.get_context(pod)]
+                tell_guard(client, self.database.namespace, pod, "cancel-switchover")
+                return

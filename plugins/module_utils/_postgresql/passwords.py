@@ -14,8 +14,8 @@ from .._kube.parallel import query_all
 from .._kubeblocks.rules.agreement import choose_version, list_versions
 from .._kubeblocks.rules.database import Database
 from .._report import remember_secrets
+from .pod.election import MEMBERS
 from .rules.objects import ACCOUNTS, get_secret_name, make_secret
-from .rules.settings import MEMBERS
 
 _SECONDS = 30.0
 

@@ -24,7 +24,7 @@ from .rules.objects import LABEL, Setup, make_definition, make_secret
 from .rules.settings import POSTGRESQL
 
 _RECORD = "kubeblocks-multicluster-postgresql"
-_KINDS = (("apps/v1", "Deployment"), ("v1", "Service"), ("v1", "Secret"))
+_KINDS = (("apps/v1", "Deployment"), ("v1", "Service"), ("v1", "Secret"), ("v1", "ConfigMap"))
 
 
 def read_setups(control: Client, namespace: str) -> dict[str, Setup]:

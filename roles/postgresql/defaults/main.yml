@@ -9,6 +9,7 @@ postgresql_resources:
   requests: {cpu: 100m, memory: 512Mi}
   limits: {cpu: "2", memory: 2Gi}
 postgresql_parameters: {}
+postgresql_failover_seconds: 3
 postgresql_termination_policy: Delete
 postgresql_client_exposure: ""
 postgresql_image: "{{ kubeblocks_image_registry or 'ghcr.io' }}/zalando/spilo-18:4.1-p2"

@@ -3,7 +3,7 @@ argument_specs:
   main:
     short_description: Create a PostgreSQL over three data planes
     description:
-      - Creates three members with Patroni and quorum commit, and a proxy in each data plane.
+      - Creates three members with Patroni, of which two have each commit, and a proxy in each data plane.
     author: The kubeblocks.multicluster authors
     options:
       postgresql_name:
@@ -31,6 +31,9 @@ argument_specs:
       postgresql_parameters:
         description: Parameters of PostgreSQL, such as C(work_mem).
         type: dict
+      postgresql_failover_seconds:
+        description: For how long both replicas must hear nothing of the primary before they replace it. 2 to 15.
+        type: int
       postgresql_termination_policy:
         description: C(DoNotTerminate) keeps members and volumes if somebody deletes the Cluster.
         type: str

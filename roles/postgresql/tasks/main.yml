@@ -11,6 +11,7 @@
     storage_class: "{{ postgresql_storage_class }}"
     resources: "{{ postgresql_resources }}"
     parameters: "{{ postgresql_parameters }}"
+    failover_seconds: "{{ postgresql_failover_seconds }}"
     termination_policy: "{{ postgresql_termination_policy }}"
     client_exposure: "{{ postgresql_client_exposure or omit }}"
     load_balancer_class: "{{ load_balancer_class | default(omit) }}"

@@ -1,9 +1,10 @@
 ---
 argument_specs:
   main:
-    short_description: Restore an etcd
+    short_description: Restore a database
     description:
       - Continues an etcd that has lost its quorum with the member that has the latest data, or restores a backup into a new etcd.
+      - Continues a PostgreSQL that has lost two members with the last one.
     author: The kubeblocks.multicluster authors
     options:
       restore_give_up:
@@ -23,7 +24,7 @@ argument_specs:
         description: S3 store with the backups, C(backup_s3).
         type: dict
       restore_accept:
-        description: C(lease.held=ID) continues although the run with this ID may still be active. The message has the ID.
+        description: Risks as the message names them, such as C(postgresql.alone=ID), or C(lease.held=ID) for a run that may still be active.
         type: list
         elements: str
       restore_timeout:

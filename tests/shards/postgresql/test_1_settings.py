@@ -96,8 +96,9 @@ def test_refusals(lab: Lab, tmp_path: Path) -> None:
     assert (changed.count("[postgresql.changed]"), changed.count("[postgresql.option]")) == (2, 1), changed
     assert "[postgresql.etcd]" in apply_postgresql(lab, name="other", etcd="etcd/none")["msg"]
     backup = call_module("database_backup", {"contexts": make_contexts(lab), **DATABASE, "folder": str(tmp_path)})
-    for result in (backup, call_for(lab, "database_repair"), call_for(lab, "database_restore")):
+    for result in (backup, call_for(lab, "database_repair")):
         assert "does not do that for postgresql" in result["msg"]
+    assert "nothing has to be restored" in call_for(lab, "database_restore")["summary"]
     assert not any(audit.writes().values())
     image = apply_postgresql(lab, name="other", image="lab.invalid/lab/busybox:1")["msg"]
     assert "Patroni 4.0.7 or newer" in image and "[postgresql.image]" in image, image
@@ -106,8 +107,10 @@ def test_refusals(lab: Lab, tmp_path: Path) -> None:
 def test_parameters_and_unsafe_settings(lab: Lab) -> None:
     assert apply_postgresql(lab, parameters={"work_mem": "7MB"})["changed"]
     wait_until(lambda: {query(lab, context, "SHOW work_mem") for context in MEMBERS} == {"7MB"})
-    run_in_postgresql(lab, "k8s-1", "patronictl", "edit-config", "--force", "--quiet", "-s", "check_timeline=false")
-    wait_for(lambda: read_status(lab), lambda report: "has changed check_timeline" in str(report["problems"]))
+    run_in_postgresql(
+        lab, "k8s-1", "patronictl", "edit-config", "--force", "--quiet", "-s", "postgresql.parameters.fsync=off"
+    )
+    wait_for(lambda: read_status(lab), lambda report: "runs with another fsync" in str(report["failures"]))
     assert apply_postgresql(lab)["changed"]
     wait_until(lambda: query(lab, "k8s-2", "SHOW work_mem") == "4MB")
-    wait_for(lambda: read_status(lab), lambda report: report["problems"] == [])
+    wait_for(lambda: read_status(lab), lambda report: report["problems"] + report["failures"] == [])

@@ -71,9 +71,15 @@ def test_created_although_site_is_killed(lab: Lab) -> None:
 def test_data_plane_without_a_member(lab: Lab) -> None:
     """It has the address, but no password."""
     address = kubectl(lab, "k8s-4", "get", "pods", "-n", NAMESPACE, "-o", "jsonpath={.items[0].status.podIP}")
-    script = f"PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD psql -h {address} -XAtc 'SELECT pg_is_in_recovery()'"
+    script = f"PGPASSWORD=$POSTGRES_PASSWORD psql -h {address} -XAtc 'SELECT pg_is_in_recovery()'"
     assert run_in_postgresql(lab, "k8s-1", "sh", "-c", script) == "f\n"
     assert kubectl(lab, "k8s-4", "get", "secrets", "-n", NAMESPACE, "-o", "name") == ""
+    wait_for(lambda: read_status(lab), lambda report: report["failures"] == [])
+    scale = ("scale", "-n", NAMESPACE, "deployment/db-proxy")
+    kubectl(lab, "k8s-4", *scale, "--replicas=0")
+    closed = "postgresql/db: in k8s-4, db.postgresql.svc does not lead to the primary on port 5432"
+    wait_for(lambda: read_status(lab), lambda report: report["failures"] == [closed])
+    kubectl(lab, "k8s-4", *scale, "--replicas=2")
 
 
 def test_data_plane_is_removed(lab: Lab, before: set[str]) -> None:

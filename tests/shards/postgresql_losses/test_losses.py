@@ -27,7 +27,7 @@ def lab(postgresql_lab: Lab) -> Lab:
 def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
     kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "etcd")
     accept = re.findall(r"cluster\.name_taken=\w+", run(lab, SITE, "--tags", "etcd").output)
-    assert "has the latest commits, and becomes the primary" in succeed(lab, "site", kubeblocks_accept=accept)
+    succeed(lab, "site", kubeblocks_accept=accept)
     await_writes(lab, MEMBERS)
     check_rows(lab)
 

@@ -2,15 +2,25 @@
 
 from __future__ import annotations
 
+import re
+from functools import partial
+
 import pytest
 
-from helpers.etcd_repairs import MESH, RISKS, succeed
+from helpers.etcd_repairs import MESH, RISKS, run, succeed
 from helpers.failover import retry_until_unmarked, run_with_short_window
 from helpers.labs import inject_faults
+from helpers.playbooks import kubectl
 from helpers.postgresql import (
     MEMBERS,
+    NAMESPACE,
+    await_leader,
     await_writes,
+    call_for,
     check_rows,
+    query,
+    signal_member,
+    stop_writers,
 )
 from helpers.waiting import wait_for
 from lab import faults
@@ -27,9 +37,38 @@ def test_two_clusters_are_lost_and_return(lab: Lab) -> None:
     with inject_faults(lab, *(faults.Fault(context, "partition") for context in lost)):
         marked = run_with_short_window(lab, "failover", failover_names=lost, failover_accept=RISKS, **MESH)
         assert marked.code == 0, marked.output
-        assert "1 of 3 members respond" in succeed(lab, "restore", restore_give_up=["etcd-etcd-1", "etcd-etcd-2"])
+        succeed(lab, "restore", restore_give_up=["etcd-etcd-1", "etcd-etcd-2"])
+        asked = wait_for(lambda: call_for(lab, "database_restore"), lambda result: "[postgresql.alone=" in str(result))
+        assert asked["failed"] and "nothing was changed" in asked["msg"]
     wait_for(lambda: run_with_short_window(lab, "failback", **MESH), lambda result: "repair_marked" in result.output)
     succeed(lab, "repair", repair_marked=lost)
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
     await_writes(lab, MEMBERS)
     check_rows(lab)
+
+
+def test_two_volumes_are_lost_with_the_primary(lab: Lab) -> None:
+    """The last member goes on, as docs/postgresql.md says."""
+    last = min(MEMBERS.keys() - {await_leader(lab)})
+    stop_writers(lab)
+    query(lab, await_leader(lab), "CREATE TABLE kept ()")
+    wait_for(lambda: query(lab, last, "SELECT to_regclass('kept')"))
+    for context in MEMBERS.keys() - {last}:
+        signal_member(lab, context, "STOP")
+    for context in MEMBERS.keys() - {last}:
+        kubectl(
+            lab,
+            context,
+            "delete",
+            "-n",
+            NAMESPACE,
+            f"pvc/data-{MEMBERS[context]}",
+            f"pod/{MEMBERS[context]}",
+            "--grace-period=1",
+        )
+    restore = partial(run, lab, "playbooks/restore.yml", kubeblocks_database="postgresql/db")
+    refused = wait_for(restore, lambda result: "[postgresql.alone=" in result.output)
+    accepted = restore(restore_accept=re.findall(r"postgresql\.alone=[\w.-]+", refused.output)[0])
+    assert refused.code != 0 and accepted.code == 0, accepted.output
+    succeed(lab, "site", "--tags", "postgresql")
+    assert await_leader(lab) == last and query(lab, last, "SELECT count(*) FROM kept") == "0"

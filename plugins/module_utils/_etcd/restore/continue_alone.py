@@ -148,8 +148,7 @@ def _restore(target: RestoredDatabase, survivor: Voter, view: MembersView, befor
         if step == PREPARE:
             target.require_space(pod)
             member_data.copy_own_data(pod, timeout)
-            target.apply_holds(pod)
-            member_data.prepare(pod, restore["token"], timeout, is_alone=True, is_copy=True)
+            member_data.prepare(pod, restore["token"], timeout, is_alone=True)
         elif step == CLEAN:
             member_data.clean_volume(pod)
         else:

@@ -17,13 +17,11 @@ from ..._kubeblocks.context_record import read_record
 from ..._kubeblocks.credentials import read_credentials
 from ..._kubeblocks.marks import read_unavailable_contexts
 from ..._kubeblocks.rules.database import Database
-from ..._kubeblocks.rules.engine import Hold
 from ..._module import Module
 from ..._run_lock import hold_lock
 from ..etcdctl import SHORT_GRACE, MemberPod
 from ..rules.backup_source import find_space_problem
 from ..volume import read_sizes
-from .member_data import edit_snapshot
 from .member_state import read_state
 from .rules.quorum_loss import QUORUM
 from .view import MembersView, read_view
@@ -34,7 +32,7 @@ START_SECONDS = 300  # until restarted members have a quorum; Kubernetes may wai
 @dataclass(frozen=True)
 class RestoredDatabase:
     """``uid``: of its Cluster. ``clients``: of all contexts. ``namespace``: of the operator, which has the records.
-    ``holds``: of the databases that use it."""
+    ``prefixes``: of the keys of the databases that use it."""
 
     module: Module
     control_plane: Client
@@ -42,14 +40,16 @@ class RestoredDatabase:
     database: Database
     namespace: str
     uid: str
-    holds: Sequence[Hold]
+    prefixes: Sequence[str]
 
     @classmethod
-    def from_module(cls, module: Module, database: Database, holds: Sequence[Hold]) -> RestoredDatabase:
+    def from_module(cls, module: Module, database: Database, prefixes: Sequence[str]) -> RestoredDatabase:
         params, client = module.params, module.client()
         clients = Contexts(params).clients()
         cluster = client.get(cluster_path(database.namespace, database.name), missing_ok=False)
-        return cls(module, client, clients, database, params["operator_namespace"], cluster["metadata"]["uid"], holds)
+        return cls(
+            module, client, clients, database, params["operator_namespace"], cluster["metadata"]["uid"], prefixes
+        )
 
     @property
     def key(self) -> str:
@@ -73,11 +73,6 @@ class RestoredDatabase:
 
     def add_credentials(self, pod: MemberPod) -> MemberPod:
         return replace(pod, credentials=read_credentials(self.module.params["credentials_secret"]))
-
-    def apply_holds(self, pod: MemberPod) -> None:
-        """To the snapshot that waits in this member. Raises ApiError."""
-        if self.holds:
-            edit_snapshot(self.add_credentials(pod), self.holds, self.module.params["timeout"])
 
     def require_space(self, pod: MemberPod, size: int = 0) -> None:
         """Room for a snapshot and the restored data. ``size``: of the snapshot, 0 if it is that of the member's own

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import secrets
-import tempfile
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
@@ -24,7 +23,6 @@ from .rules.quorum_loss import QUORUM
 from .view import MembersView
 
 _COUNT = ("--prefix", "--keys-only", "--limit=1")
-_GROWTH = 2**26  # bytes by which the file of a database can grow with the first write
 
 
 def restore_backup(target: RestoredDatabase) -> dict[str, Any]:
@@ -59,21 +57,21 @@ def restore_backup(target: RestoredDatabase) -> dict[str, Any]:
 
 
 def _count_keys(target: RestoredDatabase, view: MembersView) -> int:
-    """How many keys the database has, besides those that the holds replace. 0 without a quorum, which is refused
-    anyway."""
+    """How many keys the database has, besides those of the databases that use it. 0 without a quorum, which is
+    refused anyway."""
     working = [view.pods[voter.pod] for voter in view.voters if voter.state == QUORUM]
     if not working:
         return 0
     # An etcd that others already use may require a user.
-    pod = target.add_credentials(working[0]) if target.holds else working[0]
+    pod = target.add_credentials(working[0]) if target.prefixes else working[0]
     try:
         everything = pod.etcdctl("get", "", *_COUNT) or {}
         # At the same revision, because their owners are writing.
-        held = [
-            pod.etcdctl("get", each.prefix, *_COUNT, f"--rev={int(everything['header']['revision'])}")
-            for each in target.holds
+        used = [
+            pod.etcdctl("get", prefix, *_COUNT, f"--rev={int(everything['header']['revision'])}")
+            for prefix in target.prefixes
         ]
-        return int(everything.get("count", 0)) - sum(int(each.get("count", 0)) for each in held)
+        return int(everything.get("count", 0)) - sum(int(each.get("count", 0)) for each in used)
     except ApiError as problem:
         raise ModuleError(f"{problem} A new database has no users. Create one for the backup.") from problem
 
@@ -122,25 +120,15 @@ def _prepare(
     target: RestoredDatabase, pods: Mapping[str, MemberPod], path: Path, backup: Backup, restore: Restore
 ) -> None:
     """Restore the snapshot next to the data of each member, unless an earlier run has done that."""
-    timeout, token, sha256 = target.module.params["timeout"], restore["token"], backup.sha256
+    timeout, token = target.module.params["timeout"], restore["token"]
     lacking = {name: pod for name, pod in pods.items() if member_data.read_progress(pod, token) in (NONE, OUTDATED)}
-    if target.holds and restore.get("is_replacing"):
-        return  # all have the same changed snapshot, which cannot be made a second time
 
     def prepare(name: str) -> None:
         target.require_space(pods[name], backup.size)
-        member_data.send_snapshot(pods[name], path, sha256)
-        member_data.prepare(pods[name], token, timeout, is_alone=False, is_copy=bool(target.holds))
+        member_data.send_snapshot(pods[name], path, backup.sha256)
+        member_data.prepare(pods[name], token, timeout, is_alone=False)
 
-    with tempfile.TemporaryDirectory() as folder:
-        if target.holds:  # once for all members: leases can end meanwhile, so their data would differ
-            first, lacking = next(iter(pods.values())), dict(pods)
-            target.require_space(first, backup.size)
-            member_data.send_snapshot(first, path, sha256)
-            target.apply_holds(first)
-            path = Path(folder) / "snapshot"
-            sha256 = member_data.fetch_snapshot(first, path, backup.size + _GROWTH)
-        _do_for_all(target, lacking, prepare, timeout)
+    _do_for_all(target, lacking, prepare, timeout)
 
 
 def _clean_volumes(target: RestoredDatabase, pods: Mapping[str, MemberPod]) -> None:

@@ -3,14 +3,10 @@
 
 from __future__ import annotations
 
-import hashlib
-import shlex
-from collections.abc import Sequence
 from contextlib import closing
 from pathlib import Path
 
 from ..._kube.errors import ApiError
-from ..._kubeblocks.rules.engine import Hold
 from ..etcdctl import SHORT_GRACE, MemberPod
 from ..repair.disks import EXISTING, SET_STATE, prevent_empty_start, read_disks
 from ..repair.rules.disk import find_data
@@ -77,28 +73,6 @@ read -r sum rest < <(sha256sum "$work/snapshot")
 [ "$sum" = "$SHA256" ] || { echo "Error: the snapshot was altered on its way" >&2; exit 1; }
 """
 )
-# Only an etcd can change keys. This one listens on files in the volume, so that no client reaches it.
-_EDIT_SCRIPT = (
-    _FUNCTIONS
-    + _SEND_LINES
-    + r"""
-cd "$work" || exit
-own=(--data-dir edited --initial-cluster default=unix://localhost:2 --initial-advertise-peer-urls unix://localhost:2)
-etcdutl snapshot restore snapshot --skip-hash-check "${own[@]}" && : >snapshot || exit
-env -i "$(command -v etcd)" "${own[@]}" --listen-peer-urls unix://localhost:2 --listen-client-urls unix://localhost:1 \
-  --advertise-client-urls unix://localhost:1 --quota-backend-bytes -1 >log 2>&1 &
-server=$!
-trap 'kill "$lines" "$server" 2>/dev/null' EXIT
-ask() { etcdctl --endpoints unix://localhost:1 --dial-timeout 60s --command-timeout 60s "$@" >/dev/null; }
-until grep -q 'ready to serve client requests' log; do
-  kill -0 "$server" || { echo "Error: $(tail -n 1 log)"; exit 1; }
-  sleep 1
-done
-ask alarm disarm && edit && kill "$server" || exit
-wait "$server"
-mv edited/member/snap/db snapshot && rm -r edited
-"""
-)
 _PREPARE_SCRIPT = (
     _FUNCTIONS
     + _SEND_LINES
@@ -108,7 +82,7 @@ name=$(setting name) url=$(setting initial-advertise-peer-urls) members=$(settin
 rm -rf "$work/partial"
 etcdutl snapshot restore "$work/snapshot" --data-dir "$work/partial" --name "$name" --initial-cluster "$members" \
   --initial-advertise-peer-urls "$url" --initial-cluster-token "$TOKEN" --bump-revision "$BUMP" --mark-compacted \
-  ${IS_COPY:+--skip-hash-check} || exit
+  ${IS_ALONE:+--skip-hash-check} || exit
 [ -e "$work/mark" ] || mark >"$work/mark"
 echo "$TOKEN" >"$work/token"
 rm "$work/snapshot" && mv "$work/partial" "$work/data"
@@ -178,32 +152,10 @@ def send_snapshot(pod: MemberPod, path: Path, sha256: str) -> None:
             raise ApiError(pod.client.context, "copy the snapshot to", target, find_reason(stream.log))
 
 
-def edit_snapshot(pod: MemberPod, holds: Sequence[Hold], timeout: float) -> None:
-    commands = [["del", "--prefix", hold.prefix] for hold in holds]
-    commands += [["put", key, value] for hold in holds for key, value in hold.values.items()]
-    edit = " && ".join(shlex.join(["ask", *words]) for words in commands)
-    purpose = "an etcd that removes the old leaders of other databases"
-    ((code, output),) = pod.run_commands(purpose, f"edit() {{ {edit}; }}{_EDIT_SCRIPT}", timeout=timeout)
-    if code:
-        raise pod.make_error(purpose, find_reason(output))
-
-
-def fetch_snapshot(pod: MemberPod, path: Path, limit: int) -> str:
-    """Returns its SHA-256. ``limit``: bytes, so that a member cannot fill the disk of this host."""
-    digest, script = hashlib.sha256(), _FUNCTIONS + 'cat "$work/snapshot" && sha256sum "$work/snapshot" >&2'
-    with closing(pod.open_script(script, _QUIET_SECONDS)) as stream, path.open("wb") as file:
-        while file.tell() <= limit and (part := stream.read()):
-            digest.update(part)
-            file.write(part)
-        if digest.hexdigest() not in stream.log:
-            raise pod.make_error("a copy of the snapshot", "it was altered on its way")
-    return digest.hexdigest()
-
-
-def prepare(pod: MemberPod, token: str, timeout: float, *, is_alone: bool, is_copy: bool) -> None:
-    """Restore the snapshot next to the member's data. All members of the etcd need the same token. ``is_copy``: of the
-    file of a database, which has no checksum at its end."""
-    options = {"IS_ALONE": "yes" if is_alone else "", "IS_COPY": "yes" if is_copy else ""}
+def prepare(pod: MemberPod, token: str, timeout: float, *, is_alone: bool) -> None:
+    """Restore the snapshot next to the member's data. All members of the etcd need the same token. ``is_alone``: it is
+    a copy of the member's own file, which has no checksum at its end."""
+    options = {"IS_ALONE": "yes" if is_alone else ""}
     pod.run_script(
         "etcdutl snapshot restore", _PREPARE_SCRIPT, timeout, TOKEN=token, BUMP=str(_REVISION_BUMP), **options
     )

@@ -24,7 +24,7 @@ States = Mapping[str, Mapping[str, Any]]  # by context, as in the result of stat
 @dataclass(frozen=True)
 class DatabaseStatus:
     """``phase``: of its Cluster, empty if the control plane does not respond. ``samples``: also in ``marked`` contexts.
-    ``coordinator``: its key, if it has one."""
+    ``coordinator``: its key, if it has one. ``failures``: what is badly wrong although it can write."""
 
     database: Database
     engine: Engine
@@ -32,6 +32,7 @@ class DatabaseStatus:
     phase: str
     marked: Collection[str] = ()
     coordinator: str = ""
+    failures: Sequence[str] = ()
 
     @property
     def name(self) -> str:
@@ -69,7 +70,8 @@ def find_failures(statuses: Sequence[DatabaseStatus], states: States) -> list[st
         return ["no cluster responds"]
     absent = [each.name for each in statuses if each.phase == ABSENT]
     stopped = [each.name for each in statuses if not each.can_write and each.name not in absent]
-    return [f"{name} does not exist" for name in absent] + [f"{name} cannot write" for name in stopped]
+    others = [f"{each.name}: {line.partition('. ')[0]}" for each in statuses for line in each.failures]
+    return [f"{name} does not exist" for name in absent] + [f"{name} cannot write" for name in stopped] + others
 
 
 def summarize(statuses: Sequence[DatabaseStatus], states: States, domains: Mapping[str, str]) -> list[str]:
@@ -86,6 +88,7 @@ def summarize(statuses: Sequence[DatabaseStatus], states: States, domains: Mappi
     lines = [f"this host has no access to {name}. Log in again, or check the kubeconfig" for name in denied]
     lines += [line for can_write, line in found if not can_write]
     lines += [f"{name} does not respond. {cures[states[name]['plane']]}" for name in unreachable if name not in denied]
+    lines += [f"{each.name}: {line}" for each in ordered for line in each.failures]
     lines += [line for can_write, line in found if can_write]
     if control.get("operator_ready") is False:
         lines.append("the operator is not ready. Run failover if a cluster is dead, or else site")

@@ -52,14 +52,6 @@ class BackupSource:
     save: Callable[[Path], Mapping[str, Any]]
 
 
-@dataclass(frozen=True)
-class Hold:
-    """What keeps a database from obeying the old keys in a restored coordinator: all with this prefix are replaced."""
-
-    prefix: str
-    values: Mapping[str, str]
-
-
 class Engine(ABC):
     """A kind of database. It has no state, and is called from several threads at once. What a member returns is input
     from a data plane: check it. Methods with a client or a module raise ApiError or ModuleError."""
@@ -96,6 +88,13 @@ class Engine(ABC):
 
     def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
         """What a person should know although the database works."""
+        return []
+
+    def find_failures(
+        self, clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]
+    ) -> list[str]:
+        """Why status fails although the members can write. ``clients``: of the data planes that respond, and are not
+        marked."""
         return []
 
     def suggest_cure(self, pod: str, *, is_volume: bool) -> str:
@@ -137,22 +136,14 @@ class Engine(ABC):
         """
         return ""
 
-    # If it is a coordinator, or has one: site, restore and failback
+    # If it is a coordinator, or has one: site and restore
 
     def open_store(self, clients: Mapping[str, Client], database: Database, marked: Collection[str]) -> Store:
         raise self._refuse(database, "keep the keys of another database in")
 
-    def make_hold(self, cluster: Mapping[str, Any]) -> Hold | None:
-        """For the restored data of its coordinator, before any client can reach it."""
-        return None
-
-    def hold_if_unknown(self, module: Module, control: Client, cluster: Mapping[str, Any], store: Store) -> bool:
-        """Write the hold to a coordinator that is newer than this Cluster, if it has no keys yet. Returns whether."""
-        return False
-
-    def resume(self, module: Module, control: Client, cluster: Mapping[str, Any], store: Store) -> bool:
-        """End a hold if there is one, and if that is safe. Returns whether something was changed."""
-        return False
+    def get_key_prefix(self, cluster: Mapping[str, Any]) -> str:
+        """Of its keys in its coordinator, whatever they say after a restore of that."""
+        return ""
 
     def delete_remains(
         self, module: Module, control: Client, open_store: OpenStore, is_meant: Callable[[str], bool]
@@ -222,8 +213,8 @@ class Engine(ABC):
         """The result of the module."""
         raise self._refuse(database, "repair")
 
-    def restore(self, module: Module, database: Database, holds: Sequence[Hold]) -> dict[str, Any]:
-        """The result of the module."""
+    def restore(self, module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
+        """The result of the module. ``prefixes``: of the keys of the databases whose coordinator it is."""
         raise self._refuse(database, "restore")
 
     def _refuse(self, database: Database, verb: str) -> ModuleError:

@@ -39,14 +39,14 @@ class Vote(NamedTuple):
 
 class State(NamedTuple):
     """What a guard says of its member. ``vote``: None on a volume that is new, or a copy of another one. ``forks``:
-    where each earlier timeline ends in the history of a primary. ``silent``: the members that it does not hear."""
+    where each earlier timeline ends in the history of a primary. ``unreachable``: the members that it does not hear."""
 
     name: str
     vote: Vote | None
     role: str
     position: Position = Position()
     forks: tuple[Position, ...] = ()
-    silent: tuple[str, ...] = ()
+    unreachable: tuple[str, ...] = ()
 
     @property
     def number(self) -> int:
@@ -56,7 +56,7 @@ class State(NamedTuple):
 def make_first_vote(own: State, others: Sequence[State]) -> Vote | None:
     """For a member without a vote. None if it has to wait. ``others``: those that have answered since it started.
 
-    It may have voted before it lost its volume. Whoever got that vote knows the number, so both others must answer.
+    It may have voted before it lost its volume. That candidate knows the number, so both others must answer.
     Data without a vote has an unknown age, and is never used.
     """
     is_last_one_known = any(each.vote and each.vote.is_alone for each in others)

@@ -12,12 +12,17 @@ from ..._kubeblocks.rules.cluster_object import parse_database, parse_size
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.quorum import QuorumState, get_failure_domain
 from ..._report import FatalFinding, Finding
+from ..pod.election import MEMBERS
+from ..pod.patches import FITS
 from .objects import Setup
-from .settings import MEMBERS, find_unsafe_parameters, get_programs
+from .programs import read_programs
+from .settings import find_unsafe_parameters, get_programs
 
-# 4.0 has quorum commit. Before 4.0.7, an etcd member that was cut off could demote a healthy primary.
+# Before 4.0.7, an etcd member that was cut off could demote a healthy primary.
 _OLDEST_PATRONI = (4, 0, 7)
 _NAME = re.compile(r"[a-z]([-a-z0-9]{0,28}[a-z0-9])?")
+# Above, Patroni's leader key ends first. Below, a few lost packets would be a failover.
+_FAILOVER_SECONDS = range(2, 16)
 _FIXED = ("version", "image", "storage", "storage_class", "resources")
 
 
@@ -31,6 +36,10 @@ def check_options(name: str, setup: Setup) -> list[Finding]:
         problems.append((f"postgresql_name is {name!r}", "it becomes a part of the names of Services", cure))
     if parse_size(setup.storage) < 2**30:
         problems.append((f"postgresql_storage is {setup.storage!r}", "the WAL would fill it", "Use 1Gi or more"))
+    if setup.failover_seconds not in _FAILOVER_SECONDS:
+        cure = f"Use {_FAILOVER_SECONDS[0]} to {_FAILOVER_SECONDS[-1]}"
+        impact = "a failover would come too early, or no later than without it"
+        problems.append((f"postgresql_failover_seconds is {setup.failover_seconds}", impact, cure))
     return [FatalFinding("postgresql.option", name, *texts) for texts in problems]
 
 
@@ -95,14 +104,17 @@ def _find_etcd_problems(
     return problems
 
 
-def make_image_script(version: int) -> str:
-    """Its output is for ``check_image``."""
-    programs = f"bash curl /usr/sbin/pgbouncer {get_programs(version)}/postgres"
-    return (
-        f'for each in {programs}; do test -x "`command -v $each`" || echo "lacks $each"; done; '
+def make_image_command(version: int) -> list[str]:
+    """For a Pod, whose last message is for ``check_image``."""
+    of_server = " ".join(f"{get_programs(version)}/{name}" for name in ("postgres", "pg_waldump"))
+    script = (
+        f"for each in bash curl python3 /usr/sbin/pgbouncer {of_server}; do "
+        'test -x "`command -v $each`" || echo "lacks $each"; done; '
         'grep -q "^postgres:[^:]*:101:" /etc/passwd || echo "lacks a user postgres with the ID 101"; '
-        "patroni --version"
+        'python3 -c "import psycopg2" || echo "lacks psycopg2"; '
+        'patroni --version; python3 -c "$0"'
     )
+    return ["sh", "-c", f"{{ {script}; }} >/dev/termination-log; true", read_programs()["patches.py"]]
 
 
 def check_image(image: str, output: str) -> list[Finding]:
@@ -110,5 +122,7 @@ def check_image(image: str, output: str) -> list[Finding]:
     version = re.search(r"^patroni (\d+)\.(\d+)\.(\d+)", output, re.MULTILINE)
     if not version or tuple(map(int, version.groups())) < _OLDEST_PATRONI:
         lacking.append(f"Patroni {'.'.join(map(str, _OLDEST_PATRONI))} or newer")
+    elif FITS not in output:
+        lacking.append("a Patroni that the patches of this collection fit")
     impact, cure = "the members would not start, or not fail over safely", "Set postgresql_image or postgresql_version"
     return [FatalFinding("postgresql.image", image, f"it lacks {', '.join(lacking)}", impact, cure)] if lacking else []

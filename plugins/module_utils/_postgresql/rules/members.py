@@ -1,29 +1,45 @@
 # Private to this collection.
-"""Parses what Patroni says, and checks whether the members form one PostgreSQL. Pure functions."""
+"""Parses what Patroni, the guard and PostgreSQL say, and checks whether they form one database. Pure functions."""
 
 from __future__ import annotations
 
 import json
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from itertools import permutations
 from typing import Any
 
 from ..._kube.networks import is_host
 from ..._kubeblocks.rules.members import ListedMember, MemberSample, MemberState, MemberView, find_missing_members
 from ..._report import format_size
-from .settings import MEMBERS, find_unsafe_settings
+from ..pod.election import EMPTY, STANDBY, is_winner
+from ..pod.peers import parse_state
+from ..pod.places import GUARD_PORT, list_siblings, make_standby_names
+from .settings import SAFE_VALUES
 
-RESTORED = "kubeblocks_restored"  # in the dynamic configuration, from a restore of etcd until there is a primary again
+MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
 _WAITING = "writes wait for a replica, because none confirms them. Run failover if a cluster is dead"
 
 
 @dataclass(frozen=True)
+class GuardReport:
+    """``number``: of its vote, None without one. ``heard``: the other members that answer it → whether they have data
+    of their own."""
+
+    role: str
+    number: int | None
+    is_alone: bool = False
+    heard: Mapping[str, bool] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
 class Report:
-    """What one member says. ``position`` and ``replayed``: how many bytes of WAL it has, and has applied. ``lag``:
-    bytes. ``leader``: empty if it knows none. ``is_confirmed``: whether a replica confirms the commits of this primary.
-    ``is_in_quorum``: whether this replica may confirm them. ``settings``: empty if it does not reach etcd. ``pending``:
-    parameters that wait for a restart."""
+    """What one member says. ``scope``: empty if Patroni does not respond. ``lag``: bytes that it has not replayed.
+    ``leader``: empty if it knows none. ``confirming``: the members that confirm the commits of this primary.
+    ``settings``: empty if it does not reach etcd. ``pending``: parameters that wait for a restart. ``unsafe``: those
+    with which the running server can lose commits. None if it was not asked, or did not answer. ``errors``: in its
+    configuration files."""
 
     pod: str
     scope: str = ""
@@ -33,18 +49,23 @@ class Report:
     is_primary: bool = False
     is_streaming: bool = False
     timeline: int = 0
-    position: int = 0
-    replayed: int = 0
     lag: int = 0
     leader: str = ""
-    is_confirmed: bool = False
-    is_in_quorum: bool = False
+    confirming: Sequence[str] = ()
     settings: Mapping[str, Any] = field(default_factory=dict)
     pending: Sequence[str] = ()
+    guard: GuardReport | None = None
+    unsafe: Sequence[str] | None = None
+    errors: Sequence[str] = ()
+
+    @property
+    def is_working(self) -> bool:
+        return self.is_streaming or (self.is_primary and self.leader == self.pod)
 
     @property
     def is_healthy(self) -> bool:
-        return self.is_streaming or (self.is_primary and self.leader == self.pod)
+        """Whether it is the primary, or could take its place at once."""
+        return self.is_working and (self.is_primary or (self.guard is not None and self.lag <= MAX_LAG))
 
 
 def split_output(text: str) -> dict[str, str]:
@@ -53,21 +74,30 @@ def split_output(text: str) -> dict[str, str]:
 
 
 def parse_report(pod: str, text: str) -> Report | None:
-    """``text``: a line for each path of Patroni's API. None if it does not respond, or with something else."""
+    """``text``: a line for each path of Patroni's API, for the guard and for the server. None if neither Patroni nor
+    the guard responds, or with something else."""
     lines = split_output(text)
     try:
-        paths = ("patroni", "cluster", "config")
-        return _make_report(pod, *(json.loads(lines.get(path) or "{}") for path in paths))
+        names = ("patroni", "cluster", "config", "guard", "server")
+        own, cluster, settings, guard, server = (json.loads(lines.get(name) or "{}") for name in names)
+        if own or not guard:
+            report = _parse_patroni(pod, own, cluster, settings)
+        else:
+            report = Report(pod, state="Patroni does not respond")
+        report = _add_guard(report, guard) if guard else report
+        return _add_server(report, server) if server else report
     except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
         return None
 
 
-def _make_report(pod: str, own: Mapping[str, Any], cluster: Mapping[str, Any], settings: Mapping[str, Any]) -> Report:
+def _parse_patroni(pod: str, own: Mapping[str, Any], cluster: Mapping[str, Any], settings: Mapping[str, Any]) -> Report:
     listed = {each["name"]: each for each in cluster.get("members", []) if each["name"] in list_siblings(pod)}
     is_primary = own["state"] == "running" and own["role"] == "primary"
     leader = next((name for name, each in listed.items() if each["role"] == "leader"), "")
-    log, lag, version = own.get("xlog", {}), listed.get(pod, {}).get("lag"), int(own.get("server_version", 0))
-    find_unsafe_settings(settings)  # raises if they have another form
+    version = int(own.get("server_version", 0))
+    streams = [each for each in own.get("replication", []) if each["state"] == "streaming"]
+    confirming = {each["application_name"] for each in streams if each["sync_state"] in ("quorum", "sync")}
+    settings.get("postgresql", {}).get("parameters", {}).keys()  # raises if they have another form
     return Report(
         pod,
         scope=_clean(own["patroni"]["scope"]),
@@ -77,25 +107,32 @@ def _make_report(pod: str, own: Mapping[str, Any], cluster: Mapping[str, Any], s
         is_primary=is_primary,
         is_streaming=own.get("replication_state") == "streaming",
         timeline=int(own.get("timeline") or 0),
-        position=max(int(log.get(name) or 0) for name in ("location", "received_location", "replayed_location")),
-        replayed=int(log.get("replayed_location") or 0),
-        lag=lag if isinstance(lag, int) else 0,
         leader=leader or (pod if is_primary and own.get("failsafe_mode_is_active") else ""),
-        is_confirmed=any(each["sync_state"] in ("quorum", "sync") for each in own.get("replication", [])),
-        is_in_quorum=bool(own.get("quorum_standby")),
+        confirming=[name for name in list_siblings(pod) if name in confirming],
         settings=settings,
         pending=[_clean(name) for name in own.get("pending_restart_reason", ())],
     )
 
 
+def _add_guard(report: Report, answer: Mapping[str, Any]) -> Report:
+    """The guard hears the primary's position even if the WAL is stuck on its way."""
+    own, others = parse_state(answer), [parse_state(each) for each in answer["others"]]
+    heard = {_clean(each.name): each.role != EMPTY and each.vote is not None for each in others}
+    number, is_alone = (int(own.vote.number), bool(own.vote.is_alone)) if own.vote else (None, False)
+    lags = [int(each.position.lsn) - int(own.position.lsn) for each in others if is_winner(each)]
+    lag = max([0, *lags]) if own.role == STANDBY else 0
+    return replace(report, guard=GuardReport(_clean(own.role), number, is_alone, heard), lag=lag)
+
+
+def _add_server(report: Report, answer: Mapping[str, Any]) -> Report:
+    safe = {**SAFE_VALUES, "synchronous_standby_names": (make_standby_names(report.pod),)}
+    unsafe = [name for name, values in safe.items() if answer["settings"][name] not in values]
+    return replace(report, unsafe=unsafe, errors=[_clean(each) for each in answer["errors"] or []])
+
+
 def _clean(text: str) -> str:
     """For messages, in which a member must not be able to put commands or lines of its own."""
     return re.sub(r"[^\w .-]", "?", text)[:63]
-
-
-def list_siblings(pod: str) -> list[str]:
-    """All members. Patroni's own list lacks those that are away."""
-    return [f"{pod.rpartition('-')[0]}-{ordinal}" for ordinal in range(MEMBERS)]
 
 
 def get_id(pod: str) -> str:
@@ -104,11 +141,12 @@ def get_id(pod: str) -> str:
 
 def make_state(report: Report) -> MemberState:
     """Without the settings, in which a parameter may have a password."""
-    unsafe = find_unsafe_settings(report.settings) if report.settings else []
     listed = [
         ListedMember(id=get_id(pod), name=pod, learner=False, peer_urls=[], client_urls=[])
         for pod in list_siblings(report.pod)
     ]
+    shown = ("scope", "timeline", "lag", "is_primary", "confirming", "pending", "unsafe", "errors")
+    commits_alone = {"synchronous_commit", "synchronous_standby_names"} & {*(report.unsafe or ())}
     return {
         "cluster_id": report.system_id,
         "member_id": get_id(report.pod),
@@ -117,24 +155,28 @@ def make_state(report: Report) -> MemberState:
         "linearizable": report.is_healthy,
         "members": listed,
         "role": _describe_role(report),
-        "alarm": _WAITING if report.is_primary and not (report.is_confirmed or unsafe) else "",
+        "alarm": _WAITING if report.is_primary and not (report.confirming or commits_alone) else "",
         "details": {
-            **{
-                name: getattr(report, name)
-                for name in ("scope", "timeline", "lag", "is_primary", "is_in_quorum", "pending")
-            },
-            "unsafe": unsafe,
+            **{name: getattr(report, name) for name in shown},
+            "has_guard": report.guard is not None,
+            "heard": [*report.guard.heard] if report.guard else [],
             "is_paused": bool(report.settings.get("pause")),
-            "is_restored": RESTORED in report.settings,
         },
     }
 
 
 def _describe_role(report: Report) -> str:
+    guard = report.guard
     if report.is_primary:
         return f"primary, timeline {report.timeline}"
+    if guard is None:
+        return "its guard does not respond"
+    if guard.number is None:
+        return "new volume, waits for both other members" if guard.role == EMPTY else "has data, but no vote of its own"
     if report.is_streaming:
-        return f"streams, lag {format_size(report.lag)}"
+        return f"{'lags by' if report.lag > MAX_LAG else 'streams, lag'} {format_size(report.lag)}"
+    if guard.role == EMPTY and not report.scope:
+        return "waits for a primary to copy"
     return "does not stream" if report.state == "running" else report.state
 
 
@@ -150,11 +192,11 @@ def parse_view(text: str) -> MemberView:
         "api": api,
         "peers": peers,
         "active": {},
-        "reads": bool(report and report.is_healthy),
+        "reads": bool(report and report.is_working),
         "voters": voters,
         "learners": [],
         "listed": {name: {"id": get_id(name), "peer_url": ""} for name in voters},
-        "by_quorum": bool(report and report.is_healthy and report.leader),
+        "by_quorum": bool(report and report.is_working and report.leader),
         "cluster_id": report.system_id if report else "",
     }
 
@@ -164,23 +206,43 @@ def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavail
     problems = find_missing_members(samples, replicas - unavailable)
     answering = {f"{each['context']} {each['pod']}": each for each in samples if not each["error"]}
     details = [each["details"] for each in answering.values()]
-    if any(each["is_restored"] for each in details):
-        return [*problems, "it has no primary since its etcd was restored. Run restore when two of its members respond"]
     primaries = [name for name, each in answering.items() if each["details"]["is_primary"]]
+    confirming = {pod for each in details for pod in each["confirming"]}
+    is_safe = not any("synchronous_standby_names" in (each["unsafe"] or ()) for each in details)
     if answering and len(primaries) != 1:
         problems.append(f"{len(primaries)} primaries: {', '.join(primaries)}" if primaries else "no primary")
     for name, each in answering.items():
         if not each["linearizable"]:
             problems.append(f"{name}: {'a primary without the leader key' if name in primaries else each['role']}")
-        elif not (name in primaries or each["details"]["is_in_quorum"] or each["details"]["unsafe"]):
+        elif not each["details"]["has_guard"]:
+            problems.append(f"{name}: its guard does not respond")
+        elif primaries and is_safe and name not in primaries and each["pod"] not in confirming:
             problems.append(f"{name}: it does not confirm commits yet")
     values = {
-        "scopes": {each["scope"] for each in details},
+        "scopes": {each["scope"] for each in details} - {""},
         "system identifiers": {each["cluster_id"] for each in answering.values()} - {""},
         "timelines": {str(each["details"]["timeline"]) for each in answering.values() if each["linearizable"]},
     }
     return problems + [
         f"different {what}: {', '.join(sorted(found))}" for what, found in values.items() if len(found) > 1
+    ]
+
+
+def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
+    """Why the members, as they run now, could lose commits or elect nobody."""
+    details = {each["pod"]: each["details"] for each in samples if not each["error"]}
+    lines = [
+        f"commits can be lost, because {pod} runs with another {' and '.join(each['unsafe'])}. "
+        "Take back any ALTER SYSTEM or ALTER ROLE for it, and run site"
+        for pod, each in details.items()
+        if each["unsafe"]
+    ]
+    # The primary is replaced by two members that reach each other.
+    replicas = [each["pod"] for each in samples if each["linearizable"] and not each["details"]["is_primary"]]
+    return lines + [
+        f"no failover is possible, because the guard of {pod} does not reach {other}. Check its port {GUARD_PORT}"
+        for pod, other in permutations(replicas, 2)
+        if other not in details[pod]["heard"]
     ]
 
 
@@ -191,8 +253,17 @@ def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
         for pod, each in details.items()
         if each["pending"]
     ]
-    if unsafe := sorted({name for each in details.values() for name in each["unsafe"]}):
-        lines.append(f"commits can be lost, because somebody has changed {', '.join(unsafe)}. Run site")
-    if any(each["is_paused"] and not each["is_restored"] for each in details.values()):
+    lines += [
+        f"{pod} cannot read its configuration ({', '.join(each['errors'])}), so it may ignore changes and not start "
+        "again. Correct postgresql_parameters, and run site"
+        for pod, each in details.items()
+        if each["errors"]
+    ]
+    lines += [
+        f"{each['pod']} did not say in time with which parameters it runs, so they were not checked"
+        for each in samples
+        if each["linearizable"] and each["details"]["unsafe"] is None
+    ]
+    if any(each["is_paused"] for each in details.values()):
         lines.append("Patroni is paused, so nobody replaces a lost primary. Run patronictl resume in a member")
     return lines

@@ -20,62 +20,26 @@ from ..._kubeblocks.rules.cluster_object import (
     parse_size,
 )
 from ..._kubeblocks.rules.database import Database
-from .settings import API_PORT, ETCD_PORT, MEMBERS, PORT, POSTGRESQL, TEMPORARY, VOLUME, make_file, make_settings
+from ..pod.election import MEMBERS
+from ..pod.places import API_PORT, GUARD_PORT, GUARDED, PATRONI_FILE, PORT, PROGRAMS, TEMPORARY, VOLUME
+from .programs import START, read_programs
+from .settings import ETCD_PORT, POSTGRESQL, get_programs, make_file, make_settings
 
 DEFINITION = "multicluster-patroni-"
 ANNOTATION = "kubeblocks.multicluster/postgresql"
 LABEL = ANNOTATION  # on what this collection creates for a PostgreSQL, with the name of its Cluster
 POD_SECURITY = {"runAsUser": 101, "runAsGroup": 103, "runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
 CONTAINER_SECURITY = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
-PORTS = {"postgresql": PORT, "patroni": API_PORT}
-# Key in the Secret → section of Patroni's configuration.
-ACCOUNTS = {"postgres": "SUPERUSER", "replicator": "REPLICATION", "patroni": "RESTAPI", "etcd": "ETCD3"}
-_START = """
-mkdir -p "$PYTHONPATH" && cd "$PYTHONPATH" && printf %s "$ADJUSTMENTS" >adjustments.py &&
-  printf 'import sys\\nif sys.argv[0].endswith(("patroni", "patronictl")): import adjustments' >sitecustomize.py &&
-  printf %s "$CONFIGURATION" >"$PATRONICTL_CONFIG_FILE" && exec patroni "$PATRONICTL_CONFIG_FILE"
-"""
-# Python runs this before patroni and patronictl.
-_ADJUSTMENTS = """
-import os, urllib.request, urllib3
-from patroni.dcs import etcd3
-from patroni.request import PatroniRequest
-
-def is_down(host):
-    try:
-        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{host}/version", timeout=2).close()
-    except OSError:
-        return True
-    return False
-
-# Patroni does not start if the first host is down. The one in its own cluster is the best.
-hosts, own = os.environ["PATRONI_ETCD3_HOSTS"].split(","), int(os.environ["PATRONI_NAME"][-1])
-os.environ["PATRONI_ETCD3_HOSTS"] = ",".join(sorted(hosts[own:] + hosts[:own], key=is_down))
-
-# Before 4.1.1 it only understands errors in the form of etcd 3.5, and so would never replace an expired token.
-if not hasattr(etcd3.Etcd3Client, "authenticate_on_start"):
-    def translate(data, status=None, parse=etcd3._raise_for_data):
-        if isinstance(data, dict):
-            error = data.setdefault("error", data.get("message"))
-            if isinstance(error, dict):
-                error.setdefault("grpc_code", error.get("code"))
-        return parse(data, status)
-    etcd3._raise_for_data = translate
-    etcd3.Etcd3Client.lease_keepalive = etcd3._handle_auth_errors(etcd3.Etcd3Client.lease_keepalive)
-
-# Each election waits for a connection to the lost member. One that is not reached has no vote, so less time is safe.
-def request(self, member, *words, send=PatroniRequest.__call__, **options):
-    if not words and options == {"timeout": 2, "retries": 0}:
-        options["timeout"] = urllib3.Timeout(connect=0.8, read=2)
-    return send(self, member, *words, **options)
-PatroniRequest.__call__ = request
-"""
+PORTS = {"postgresql": PORT, "patroni": API_PORT, "guard": GUARD_PORT}
+# Key in the Secret → its variable.
+ACCOUNTS = {**GUARDED, "patroni": "PATRONI_RESTAPI_PASSWORD", "etcd": "PATRONI_ETCD3_PASSWORD"}
+_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 @dataclass(frozen=True)
 class Setup:
     """What a PostgreSQL was created with. It is in an annotation of its Cluster, and so in the copies for a new control
-    plane. Only ``parameters`` ever change. ``scope``: its name in etcd. ``etcd``: namespace/name."""
+    plane. Only the last two ever change. ``scope``: its name in etcd. ``etcd``: namespace/name."""
 
     scope: str
     etcd: str
@@ -85,12 +49,13 @@ class Setup:
     storage_class: str
     resources: Mapping[str, Any]
     parameters: Mapping[str, Any]
+    failover_seconds: int
 
     @property
     def definition(self) -> str:
         """ComponentDefinitions cannot be changed, so each image has its own. Increase the number with any other
         change."""
-        return f"{DEFINITION}1-{self.version}-{make_id(self.image)[:8]}"
+        return f"{DEFINITION}2-{self.version}-{make_id(self.image)[:8]}"
 
     @property
     def prefix(self) -> str:
@@ -99,7 +64,7 @@ class Setup:
 
     @property
     def settings(self) -> dict[str, Any]:
-        return make_settings(self.parameters, parse_size(self.storage))
+        return make_settings(self.parameters, parse_size(self.storage), self.failover_seconds)
 
     def __str__(self) -> str:
         return json.dumps(asdict(self), sort_keys=True)
@@ -141,29 +106,32 @@ def make_definition(setup: Setup) -> dict[str, Any]:
                 "automountServiceAccountToken": False,
                 "enableServiceLinks": False,  # those of a Service named patroni would look like settings
                 "terminationGracePeriodSeconds": 60,
-                "containers": [make_container(setup.image)],
+                "containers": [make_container(setup.image, setup.version)],
                 "volumes": [{"name": "shared-memory", "emptyDir": {"medium": "Memory"}}],
             },
         },
     }
 
 
-def make_container(image: str) -> dict[str, Any]:
+def make_container(image: str, version: int) -> dict[str, Any]:
     fields = {"PATRONI_NAME": "metadata.name", "NAMESPACE": "metadata.namespace"}
     values = {
         "PATRONI_POSTGRESQL_CONNECT_ADDRESS": f"$(PATRONI_NAME).$(NAMESPACE).svc:{PORT}",
         "PATRONI_RESTAPI_CONNECT_ADDRESS": f"$(PATRONI_NAME).$(NAMESPACE).svc:{API_PORT}",
         "PATRONI_ETCD3_USE_PROXIES": "true",  # the names that etcd advertises only work in its own namespace
-        "PATRONICTL_CONFIG_FILE": f"{TEMPORARY}/patroni.yml",
-        "PYTHONPATH": f"{TEMPORARY}/python",
-        "ADJUSTMENTS": _ADJUSTMENTS,
-        "PGHOST": TEMPORARY,
+        "PATRONI_SUPERUSER_USERNAME": "postgres",
+        "PATRONI_REPLICATION_USERNAME": "replicator",
+        "PATRONI_RESTAPI_USERNAME": "patroni",
+        "PATRONICTL_CONFIG_FILE": str(PATRONI_FILE),
+        "PATH": f"{PROGRAMS}:{get_programs(version)}:{_PATH}",
+        "PYTHONPATH": str(PROGRAMS.parent),
+        "PGHOST": str(TEMPORARY),
     }
     own = [{"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}} for name, path in fields.items()]
     return {
         "name": POSTGRESQL,
         "image": image,
-        "command": ["sh", "-c", _START],
+        "command": START,
         "env": [*own, *make_variables(values)],
         "ports": [{"name": name, "containerPort": port} for name, port in PORTS.items()],
         "securityContext": CONTAINER_SECURITY,
@@ -172,7 +140,7 @@ def make_container(image: str) -> dict[str, Any]:
             "periodSeconds": 5,
             "timeoutSeconds": 3,
         },
-        # Patroni opens its port only when it has reached etcd. Restarts would only delay that.
+        # Patroni opens its port only when it has etcd, and data or a source for it. Restarts would not help.
         "startupProbe": {"tcpSocket": {"port": API_PORT}, "periodSeconds": 2, "failureThreshold": 1800},
         "livenessProbe": {
             "httpGet": {"path": "/liveness", "port": API_PORT},
@@ -180,7 +148,8 @@ def make_container(image: str) -> dict[str, Any]:
             "failureThreshold": 6,
         },
         "volumeMounts": [
-            {"name": "data", "mountPath": VOLUME},
+            {"name": "data", "mountPath": str(VOLUME)},
+            {"name": "programs", "mountPath": str(PROGRAMS), "readOnly": True},
             {"name": "shared-memory", "mountPath": "/dev/shm"},  # noqa: S108 - in a container
         ],
     }
@@ -191,12 +160,12 @@ def make_cluster(database: Database, setup: Setup, etcd: Mapping[str, Any], poli
     store = parse_database(etcd, "etcd")
     hosts = dict.fromkeys([*(store.members_in(context)[0] for context in database.placement), *store.pods])
     values = {
-        "CONFIGURATION": make_file(setup.version, setup.settings),
+        "CONFIGURATION": make_file(setup.version, setup.settings, database.pods[0]),
         "PATRONI_SCOPE": setup.scope,
+        "PATRONI_ETCD3_USERNAME": setup.scope,
         "PATRONI_ETCD3_HOSTS": ",".join(f"{pod}.{store.namespace}.svc:{ETCD_PORT}" for pod in hosts),
     }
-    values |= {f"PATRONI_{part}_USERNAME": setup.scope if key == "etcd" else key for key, part in ACCOUNTS.items()}
-    passwords = [make_password_variable(f"PATRONI_{part}_PASSWORD", database, key) for key, part in ACCOUNTS.items()]
+    passwords = [make_password_variable(name, database, key) for key, name in ACCOUNTS.items()]
     annotations = get_member_service(etcd, "etcd").get("annotations") or {}
     component = {
         "name": POSTGRESQL,
@@ -207,11 +176,25 @@ def make_cluster(database: Database, setup: Setup, etcd: Mapping[str, Any], poli
         "env": [*make_variables(values), *passwords],
         "resources": setup.resources,
         "services": [{"name": "member", "podService": True, "serviceType": "ClusterIP", "annotations": annotations}],
+        "volumes": make_volumes(database),
         "volumeClaimTemplates": [make_claim(setup.storage, setup.storage_class)],
     }
     cluster = make_placed_cluster(database.namespace, database.name, database.placement, policy, component)
     cluster["metadata"]["annotations"][ANNOTATION] = str(setup)
     return cluster
+
+
+def make_programs(database: Database) -> dict[str, Any]:
+    """A ConfigMap that is named by its content, so that the files of a running member never change."""
+    name = f"{database.name}-programs-{make_id(json.dumps(read_programs()))[:10]}"
+    metadata = make_metadata(database, name)
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "immutable": True, "data": read_programs()}
+
+
+def make_volumes(database: Database) -> list[dict[str, Any]]:
+    """Of the component."""
+    source = {"name": make_programs(database)["metadata"]["name"], "defaultMode": 0o555}
+    return [{"name": "programs", "configMap": source}]
 
 
 def make_metadata(database: Database, name: str) -> dict[str, Any]:

@@ -13,6 +13,8 @@ from ..._kubeblocks.rules.cluster_object import get_member_service, parse_databa
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import RenderSettings
 from ..._kubeblocks.rules.services import DATABASE_LABEL, MEMBER_LABEL, Exposure, expose_service
+from ..pod.election import MEMBERS
+from ..pod.places import API_PORT, PORT
 from .objects import (
     CONTAINER_SECURITY,
     LABEL,
@@ -24,7 +26,7 @@ from .objects import (
     make_ports,
     make_variables,
 )
-from .settings import API_PORT, MEMBERS, PORT, POSTGRESQL
+from .settings import POSTGRESQL
 
 READ_PORT, POOL_PORT = 5433, 6432
 _HAPROXY = """\
@@ -50,13 +52,15 @@ defaults
   option clitcpka
   option srvtcpka
   option httpchk
-  http-check expect status 200
   default-server check port {api_port} rise 1 fall 2 resolvers cluster init-addr libc,none
   default-server observe layer4 error-limit 1 on-error mark-down on-marked-down shutdown-sessions
 listen write
   bind :{port}
   tcp-request connection reject unless {{ nbsrv(write) eq 1 }}
-  http-check send meth OPTIONS uri /primary
+  http-check send meth GET uri /primary
+  # The status is already 200 while a standby with the leader key waits for a vote.
+  http-check expect string '"role": "primary"'
+  http-check expect status 200
   default-server inter 1s fastinter 250ms downinter 500ms
 {writers}
 listen read
@@ -64,6 +68,7 @@ listen read
   option allbackups
   tcp-request connection reject unless {{ nbsrv(read) ge 1 }}
   http-check send meth OPTIONS uri /read-only
+  http-check expect status 200
   default-server inter 2s fastinter 1s
 {readers}
 """

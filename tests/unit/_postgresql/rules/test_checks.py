@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import ast
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -17,6 +19,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     Member,
     calculate_quorum,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import patches
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.patches import FITS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import (
     check_change,
     check_domains,
@@ -25,15 +29,15 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     check_options,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import Setup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import read_programs
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
     find_unsafe_parameters,
-    find_unsafe_settings,
     make_file,
     make_patch,
 )
 from helpers.kubeblocks import make_cluster
 
-SETUP = Setup("db-1", "etcd/etcd", 18, "image", "1Gi", "", {}, {})
+SETUP = Setup("db-1", "etcd/etcd", 18, "image", "1Gi", "", {}, {}, 3)
 # Contexts of etcd's members, of the healthy ones, more of its component → a part of the message.
 ETCDS: dict[str, tuple[str, str, dict[str, Any], str]] = {
     "healthy": ("abc", "abc", {}, ""),
@@ -75,7 +79,10 @@ def test_failure_domains() -> None:
     assert all(check_domains(*each) for each in (("ab", {}), ("abcd", {}), ("abc", shared), ("abcd", shared)))
 
 
-@pytest.mark.parametrize("change", [{"storage": "1023Mi"}, {"parameters": {"fsync": False}}])
+@pytest.mark.parametrize(
+    "change",
+    [{"storage": "1023Mi"}, {"parameters": {"fsync": False}}, {"failover_seconds": 1}, {"failover_seconds": 16}],
+)
 def test_invalid_options(change: dict[str, Any]) -> None:
     assert len(check_options("db", replace(SETUP, **change))) == 1
 
@@ -104,12 +111,21 @@ def test_unsafe_parameters() -> None:
     unsafe = {"Synchronous_Commit": "local", "fsync": False, "synchronous_standby_names": ""}
     assert find_unsafe_parameters(unsafe) == [name.lower() for name in unsafe]
     assert find_unsafe_parameters({"synchronous_commit": True, "fsync": "on", "jit": False}) == []
-    assert find_unsafe_settings(SETUP.settings) == []
+    assert find_unsafe_parameters(SETUP.settings["postgresql"]["parameters"]) == []
 
 
 def test_image() -> None:
     outputs = ("patroni 4.0.7", "patroni 10.0.0", "patroni 4.0.6", "", "lacks curl\npatroni 4.1.0")
-    assert [len(check_image("image", output)) for output in outputs] == [0, 0, 1, 1, 1]
+    assert [len(check_image("image", f"{output}\n{FITS}")) for output in outputs] == [0, 0, 1, 1, 1]
+    assert "the patches of this collection fit" in check_image("image", "patroni 10.0.0")[0].message
+
+
+def test_members_get_all_programs() -> None:
+    files = {path.name for path in Path(patches.__file__).parent.glob("*.py")}
+    assert read_programs().keys() == {*files, "patronictl"}
+    assert "$" not in read_programs()["patches.py"], "Kubernetes would change it in the command of a Pod"
+    for name in files:
+        ast.parse(read_programs()[name], feature_version=(3, 10))  # as in Spilo
 
 
 def test_patch_keeps_a_pause_and_removes_parameters() -> None:
@@ -121,5 +137,6 @@ def test_patch_keeps_a_pause_and_removes_parameters() -> None:
 def test_kubernetes_replaces_nothing_in_a_parameter() -> None:
     settings = replace(SETUP, parameters={"archive_command": "echo $(NAMESPACE) $$"}).settings
     assert (
-        "$" not in make_file(18, settings) and yaml.safe_load(make_file(18, settings))["bootstrap"]["dcs"] == settings
+        "$" not in make_file(18, settings, "db-0")
+        and yaml.safe_load(make_file(18, settings, "db-0"))["bootstrap"]["dcs"] == settings
     )

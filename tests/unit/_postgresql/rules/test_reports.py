@@ -8,23 +8,28 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.alone import list_offers
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
-    RESTORED,
+    MAX_LAG,
+    GuardReport,
     Report,
+    find_dangers,
     find_member_problems,
     find_member_warnings,
     make_state,
     parse_report,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import SAFETY
 
-COMMON = Report("", "db-1", "7", timeline=2, leader="db-0", settings=SAFETY)
-PRIMARY = replace(COMMON, pod="db-0", is_primary=True, is_confirmed=True)
-REPLICA = replace(COMMON, pod="db-1", is_streaming=True, is_in_quorum=True)
+COMMON = Report("", "db-1", "7", timeline=2, leader="db-0", guard=GuardReport("standby", 2), unsafe=[])
+PRIMARY = replace(COMMON, pod="db-0", is_primary=True, confirming=["db-1"])
+REPLICA = replace(COMMON, pod="db-1", is_streaming=True)
 CHANGES: dict[str, dict[str, Any]] = {
     "2 primaries: c db-0, c db-1": {"is_primary": True, "is_streaming": False},
     "c db-1: does not stream": {"is_streaming": False},
-    "c db-1: it does not confirm commits yet": {"is_in_quorum": False},
+    "c db-2: it does not confirm commits yet": {"pod": "db-2"},
+    "c db-1: lags by 16.0 MiB": {"lag": MAX_LAG + 1},
+    "c db-1: its guard does not respond": {"guard": None},
+    "c db-1: has data, but no vote of its own": {"is_streaming": False, "guard": GuardReport("standby", None)},
     "different scopes: db-1, db-2": {"scope": "db-2"},
     "different system identifiers: 7, 8": {"system_id": "8"},
     "different timelines: 1, 2": {"timeline": 1},
@@ -49,21 +54,45 @@ def test_primary_that_another_member_has_replaced() -> None:
     assert find(replace(PRIMARY, leader="db-2", timeline=1), REPLICA) == ["c db-0: a primary without the leader key"]
 
 
-def test_restored_etcd() -> None:
-    """Its pause must not be ended by hand."""
-    paused = replace(REPLICA, settings={**SAFETY, "pause": True, RESTORED: "1"})
-    assert [line.partition(".")[0] for line in find(PRIMARY, paused)] == [
-        "it has no primary since its etcd was restored"
+def test_primary_without_a_guard() -> None:
+    assert find(replace(PRIMARY, guard=None), REPLICA) == ["c db-0: its guard does not respond"]
+
+
+def test_unsafe_parameters_of_the_running_server() -> None:
+    safe = {"fsync": "on", "full_page_writes": "on", "wal_log_hints": "on", "synchronous_commit": "remote_apply"}
+    safe["synchronous_standby_names"] = 'ANY 1 ("db-0", "db-1", "db-2")'
+    for changed in ({}, *({name: "off"} for name in safe)):
+        server = json.dumps({"settings": safe | changed, "errors": None})
+        report = parse_report("db-0", f"{make_answer(LEADER)}\nserver {server}")
+        assert report and report.unsafe == [*changed] and len(find_dangers(make_samples(report))) == len(changed)
+
+
+def test_who_may_go_on_alone() -> None:
+    def offer(*reports: Report) -> list[str]:
+        return [each.id for each in list_offers({each.pod: each for each in reports}, "db-1").values()]
+
+    def make_other(guard: GuardReport | None) -> Report:
+        return replace(REPLICA, pod="db-2", guard=guard)
+
+    (first,) = offer(REPLICA)
+    assert first.startswith("postgresql.alone=db-1.") and offer(replace(REPLICA, guard=GuardReport("standby", 3))) != [
+        first
     ]
-    assert find_member_warnings(make_samples(paused)) == []
+    for lost in (GuardReport("empty", 2), GuardReport("standby", None)):
+        assert offer(REPLICA, make_other(lost)) == [first]
+    for remaining in (GuardReport("stopped", 2), None):
+        assert offer(REPLICA, make_other(remaining)) == []
+    assert offer(replace(REPLICA, guard=GuardReport("standby", 2, heard={"db-0": True}))) == []
+    assert offer(replace(REPLICA, scope="db-2")) == []
 
 
 WARNINGS: dict[str, dict[str, Any]] = {
     "db-1 needs a restart for port": {"pending": ["port"]},
-    "commits can be lost, because somebody has changed check_timeline": {
-        "settings": {**SAFETY, "check_timeline": False}
+    "Patroni is paused, so nobody replaces a lost primary": {"settings": {"pause": True}},
+    "db-1 cannot read its configuration (datestyle), so it may ignore changes and not start again": {
+        "errors": ["datestyle"]
     },
-    "Patroni is paused, so nobody replaces a lost primary": {"settings": {**SAFETY, "pause": True}},
+    "db-1 did not say in time with which parameters it runs, so they were not checked": {"unsafe": None},
 }
 
 
@@ -80,10 +109,12 @@ def make_answer(*members: dict[str, Any], **changed: Any) -> str:
 
 
 LEADER = {"name": "db-0", "role": "leader"}
+STREAM = {"application_name": "db-1", "state": "streaming", "sync_state": "quorum"}
 # The answer of db-0 → whether it is healthy, and whether its commits are confirmed.
 ANSWERS = {
-    "leader": (make_answer(LEADER, replication=[{"sync_state": "quorum"}]), True, True),
-    "asynchronous replica": (make_answer(LEADER, replication=[{"sync_state": "async"}]), True, False),
+    "leader": (make_answer(LEADER, replication=[STREAM]), True, True),
+    "another reader of the WAL": (make_answer(LEADER, replication=[STREAM | {"application_name": "x"}]), True, False),
+    "asynchronous replica": (make_answer(LEADER, replication=[STREAM | {"sync_state": "async"}]), True, False),
     "starts": (make_answer(LEADER, state="starting"), False, False),
     "not promoted yet": (make_answer(LEADER, role="replica"), False, False),
     "without etcd": (make_answer(), False, False),
@@ -97,19 +128,28 @@ ANSWERS = {
 def test_answers_of_a_primary(case: str) -> None:
     answer, *expected = ANSWERS[case]
     report = parse_report("db-0", answer)
-    assert report and [report.is_healthy, report.is_confirmed] == expected
+    assert report and [report.is_healthy, bool(report.confirming)] == expected
 
 
 def test_writes_wait_for_a_replica() -> None:
-    assert make_state(replace(PRIMARY, is_confirmed=False))["alarm"].startswith("writes wait for a replica")
+    assert make_state(replace(PRIMARY, confirming=[]))["alarm"].startswith("writes wait for a replica")
     assert make_state(PRIMARY)["alarm"] == make_state(REPLICA)["alarm"] == ""
     assert find(REPLICA) == ["1 of 2 Pods exist", "no primary"]
 
 
 @pytest.mark.parametrize(
-    "more", ["cluster []", 'cluster {"members": [1]}', 'config {"postgresql": 1}', "patroni {", "patroni null"]
+    "more",
+    [
+        "cluster []",
+        'cluster {"members": [1]}',
+        'config {"postgresql": 1}',
+        "patroni {",
+        "patroni null",
+        'guard {"vote": 1}',
+        'server {"settings": 1}',
+    ],
 )
 def test_answers_of_a_hostile_member(more: str) -> None:
     own = "patroni " + json.dumps({"state": "a\n$(b)", "role": "replica", "patroni": {"scope": "db-1"}})
-    assert parse_report("db-0", own) == Report("db-0", "db-1", state="a???b?", pending=[])
+    assert parse_report("db-0", own) == Report("db-0", "db-1", state="a???b?", pending=[], confirming=[])
     assert parse_report("db-0", f"{own}\n{more}") is None

@@ -1,0 +1,83 @@
+# Private to this collection.
+"""Goes on with the last member of a PostgreSQL, if the other two are lost for good."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from .._contexts import Contexts
+from .._kube.client import Client
+from .._kube.cluster_info import require_cluster_uid
+from .._kube.errors import ModuleError
+from .._kube.wait import wait_until
+from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.context_record import read_record
+from .._kubeblocks.rules.database import Database
+from .._module import Module
+from .._run_lock import hold_lock
+from .patroni import read_reports, tell_guard
+from .rules.alone import list_offers, list_remaining
+from .rules.members import Report
+from .rules.objects import get_setup
+
+_SECONDS = 120.0
+_NEXT = "Writes wait until it has a replica: see When a member is broken in docs/postgresql.md"
+
+
+def restore(module: Module, database: Database) -> dict[str, Any]:
+    """The result of the module database_restore. Raises ModuleError unless it has a primary in the end."""
+    if module.params["backup"] or module.params["give_up"]:
+        raise ModuleError(f"{database.key}: restore_backup and restore_give_up are only for etcd. Leave them out.")
+    control, clients = module.client(), Contexts(module.params).clients()
+    setup = get_setup(control.get(cluster_path(database.namespace, database.name), missing_ok=False))
+    reports = read_reports(clients, database)
+    remaining = list_remaining(reports)
+    if len(remaining) > 1:
+        if not any(each.is_primary for each in reports.values()):
+            raise ModuleError(
+                f"{database.key}: not restored, and nothing was changed: {' and '.join(remaining)} have their data. "
+                f"They elect a primary as soon as both run, and reach each other and {setup.etcd}. Run status."
+            )
+        return _make_result("", f"{database.key} has a primary and a second member, so nothing has to be restored")
+    last = next((each for each in reports.values() if each.guard and each.guard.is_alone), None)
+    if last and last.is_primary:
+        return _make_result("", f"{last.pod} goes on alone already. {_NEXT}")
+    is_begun = bool(last and last.guard and last.timeline < (last.guard.number or 0))
+    last = last if last and is_begun else _choose(module, database, reports, setup.scope)
+    if not module.check_mode:
+        _promote(module, clients[database.get_context(last.pod)], database, last, is_begun=is_begun)
+    return _make_result(last.pod, f"{last.pod} {'would go' if module.check_mode else 'goes'} on alone. {_NEXT}")
+
+
+def _choose(module: Module, database: Database, reports: Mapping[str, Report], scope: str) -> Report:
+    offers = list_offers(reports, scope)
+    accepted = [pod for pod, finding in offers.items() if finding.id in module.params["accept"]]
+    if len(accepted) == 1:
+        return reports[accepted[0]]
+    lines = [*map(str, offers.values())] or ["No member runs with its data. Run status."]
+    raise ModuleError("\n  ".join([f"{database.key}: not restored, and nothing was changed.", *lines]))
+
+
+def _promote(module: Module, client: Client, database: Database, last: Report, *, is_begun: bool) -> None:
+    control, namespace = module.client(), module.params["operator_namespace"]
+    if last.guard and not is_begun:
+        with hold_lock(module, control, namespace, []):
+            recorded = (read_record(control, namespace) or {}).get(client.context, {})
+            require_cluster_uid(client, recorded.get("uid", ""), "restore a database")
+            tell_guard(client, database.namespace, last.pod, f"alone/{last.guard.number or 0}")
+
+    def find_missing() -> list[str]:
+        now = read_reports({client.context: client}, database).get(last.pod)
+        is_done = now and now.guard and now.is_primary and now.is_healthy and now.timeline == now.guard.number
+        return [] if is_done else [f"{last.pod} is not promoted yet"]
+
+    if missing := wait_until(find_missing, _SECONDS, module.display, subject=database.key):
+        raise ModuleError(
+            f"{database.key}: {missing[0]} after {_SECONDS:g} s. It needs its etcd for that: if that has no quorum, "
+            "restore it. Then run again."
+        )
+
+
+def _make_result(source: str, summary: str) -> dict[str, Any]:
+    return {"changed": bool(source), "source": source, "revision": 0, "given_up": [], "summary": summary}

@@ -1,0 +1,64 @@
+# Private to this collection.
+"""The vote of this member, and the passwords that follow from it."""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+
+from .election import Vote
+from .places import COPY_PASSWORD, GUARDED, STREAM_PASSWORD, VOTE, get_host, get_name
+
+
+def write_file(path: Path, text: str) -> None:
+    """Whole or not at all, also if the power fails."""
+    partial = path.with_name(f".{path.name}.partial")
+    with open(partial, "w", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+        file.write(text)
+        file.flush()
+        os.fsync(file.fileno())
+    partial.replace(path)
+    folder = os.open(path.parent, os.O_RDONLY)
+    try:
+        os.fsync(folder)
+    finally:
+        os.close(folder)
+
+
+def get_owner() -> str:
+    """A volume that was copied from another member or another database has another one."""
+    return f"{os.environ['PATRONI_SCOPE']}/{get_name()}"
+
+
+def read_vote(owner: str) -> Vote | None:
+    """None if the volume has none of this member."""
+    try:
+        content = json.loads(VOTE.read_text())
+        return Vote(**content["vote"]) if content["owner"] == owner else None
+    except (FileNotFoundError, ValueError, LookupError, TypeError):
+        return None
+
+
+def write_vote(vote: Vote) -> None:
+    write_file(VOTE, json.dumps({"owner": get_owner(), "vote": vote._asdict()}))
+
+
+def take_passwords() -> None:
+    """Connections that exist are not ended by this."""
+    STREAM_PASSWORD.unlink(missing_ok=True)
+    COPY_PASSWORD.unlink(missing_ok=True)
+
+
+def allow_copies(primary: str) -> None:
+    if not COPY_PASSWORD.exists():
+        write_file(COPY_PASSWORD, _make_line(primary, "replicator") + _make_line(primary, "postgres"))
+
+
+def allow_streaming(primary: str) -> None:
+    write_file(STREAM_PASSWORD, _make_line(primary, "replicator"))
+
+
+def _make_line(primary: str, account: str) -> str:
+    password = os.environ[GUARDED[account]].replace("\\", "\\\\").replace(":", "\\:")
+    return f"{get_host(primary)}:*:*:{account}:{password}\n"

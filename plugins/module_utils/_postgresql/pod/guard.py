@@ -1,0 +1,158 @@
+# Private to this collection.
+"""The guard: a program beside Patroni that lets a member become the primary only with the vote of a second one.
+
+The other guards ask it on its port. Programs in its own container ask it on a Unix socket:
+
+- ``GET /state``: what it tells the others, with the last answers of those that it reaches in ``others``.
+- ``POST /promote``: Patroni's hook ``pre_promote``. The answer comes when this member is the primary.
+- ``POST /alone/NUMBER``: go on without the other members, if NUMBER is that of the present vote.
+- ``POST /cancel-switchover``.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import select
+import socketserver
+import threading
+import time
+from collections.abc import Callable, Mapping
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler
+from pathlib import Path
+from typing import Any
+
+from . import election
+from .candidacy import Candidacy
+from .keys import Etcd
+from .member import Member
+from .peers import MAX_BYTES, PROBE_SECONDS, SIGNATURE, Peers, format_state, is_signed, sign
+from .places import GUARD_PORT, GUARD_SOCKET, get_name
+from .server import ServerError
+
+_STEP_SECONDS = 0.15
+_logger = logging.getLogger(__name__)
+
+
+class Guard:
+    def __init__(self) -> None:
+        self.peers = Peers()
+        self.member, self.etcd = Member(self.peers), Etcd(self.peers)
+        self.candidacy = Candidacy(self.member, self.peers, self.etcd)
+        self._problems: dict[str, str] = {}
+
+    def attempt(self, step: Callable[..., Any], *arguments: Any) -> Any:
+        """None if it fails, as steps do while PostgreSQL or etcd are away. The same problem is logged once."""
+        try:
+            result = step(*arguments)
+        except Exception as problem:
+            if self._problems.get(step.__name__) != repr(problem):
+                is_expected = isinstance(problem, (OSError, ServerError))
+                _logger.warning("cannot %s: %s", step.__name__.replace("_", " "), problem, exc_info=not is_expected)
+            self._problems[step.__name__] = repr(problem)
+            return None
+        self._problems.pop(step.__name__, None)
+        return result
+
+    def repeat(self, step: Callable[[], None], pause: float) -> None:
+        while True:
+            self.attempt(step)
+            time.sleep(pause)
+
+
+class Handler(BaseHTTPRequestHandler):
+    guard: Guard
+    timeout = 5
+    wbufsize = -1  # an answer in one packet
+
+    def answer(self, status: HTTPStatus, body: bytes = b"", headers: Mapping[str, str] | None = None) -> None:
+        self.send_response_only(status)
+        for name, value in {"Content-Length": str(len(body)), **(headers or {})}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_arguments: Any) -> None:
+        """There are several requests in each second."""
+
+
+class PeerHandler(Handler):
+    def do_POST(self) -> None:
+        length = self.headers.get("Content-Length", "")
+        request = self.rfile.read(min(int(length), MAX_BYTES)) if length.isdecimal() else b""
+        if not is_signed(self.headers.get(SIGNATURE, ""), b"request", request):
+            self.answer(HTTPStatus.UNAUTHORIZED)
+            return
+        content, member = json.loads(request), self.guard.member
+        if content["to"] != get_name():  # its Service leads to the wrong Pod
+            self.answer(HTTPStatus.MISDIRECTED_REQUEST)
+            return
+        if content["question"] == "vote":
+            result = self.guard.attempt(member.vote, content["number"], content["candidate"])
+        else:
+            result = format_state(member.describe())
+        body = json.dumps(result).encode()
+        self.answer(HTTPStatus.OK, body, {SIGNATURE: sign(b"answer", request, body)})
+
+
+class LocalHandler(Handler):
+    def do_GET(self) -> None:
+        member, peers = self.guard.member, self.guard.peers
+        away = peers.list_unreachable(member.failover_seconds)
+        others = [format_state(each) for each in peers.list_known() if each.name not in away]
+        self.answer(HTTPStatus.OK, json.dumps({**format_state(member.describe()), "others": others}).encode())
+
+    def do_POST(self) -> None:
+        command, _slash, number = self.path[1:].partition("/")
+        try:
+            if command == "promote":
+                is_done = self._await_promotion()
+            elif command == "alone" and number.isdecimal():
+                is_done = self.guard.member.go_on_alone(int(number))
+            elif is_done := command == "cancel-switchover":
+                self.guard.etcd.cancel_switchover()
+        except (OSError, ServerError) as problem:
+            self.answer(HTTPStatus.SERVICE_UNAVAILABLE, str(problem).encode())
+        else:
+            self.answer(HTTPStatus.OK if is_done else HTTPStatus.CONFLICT)
+
+    def _await_promotion(self) -> bool:
+        """Or until Patroni cancels the hook. False if PostgreSQL stops: Patroni does not start it while it waits."""
+        began, member, pause = time.monotonic(), self.guard.member, 0.0
+        while member.describe().role == election.STANDBY and not select.select([self.connection], [], [], pause)[0]:
+            self.guard.attempt(self.guard.candidacy.try_election, time.monotonic() - began)
+            pause = _STEP_SECONDS
+        return election.is_winner(member.describe())
+
+
+class _Threads(socketserver.ThreadingMixIn, socketserver.BaseServer):
+    daemon_threads, block_on_close = True, False
+
+    def handle_error(self, _request: Any, address: Any) -> None:
+        _logger.debug("no answer for %s", address, exc_info=True)  # as a rule, the caller has given up
+
+
+class PeerServer(_Threads, socketserver.TCPServer):
+    allow_reuse_address, request_queue_size = True, 128
+
+
+class LocalServer(_Threads, socketserver.UnixStreamServer):
+    request_queue_size = 32
+
+
+def main() -> None:
+    Path("/proc/self/comm").write_text("guard")
+    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s: guard: %(message)s")
+    Handler.guard = guard = Guard()
+    GUARD_SOCKET.unlink(missing_ok=True)
+    servers = [PeerServer(("", GUARD_PORT), PeerHandler), LocalServer(str(GUARD_SOCKET), LocalHandler)]
+    for each in servers:
+        threading.Thread(target=each.serve_forever, daemon=True).start()
+    for step, pause in ((guard.peers.probe, PROBE_SECONDS), (guard.candidacy.watch_leader_key, _STEP_SECONDS)):
+        threading.Thread(target=guard.repeat, args=[step, pause], daemon=True).start()
+    guard.repeat(guard.member.adjust, _STEP_SECONDS)
+
+
+if __name__ == "__main__":
+    main()

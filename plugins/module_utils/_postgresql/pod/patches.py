@@ -1,0 +1,85 @@
+# Private to this collection.
+"""Changes to Patroni, for its known bugs and for speed. No commit depends on any of them.
+
+Each ends the program if it does not fit this version. Run alone, this file only checks that. For that it is also passed
+to an image as text, so it imports nothing of the collection.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from typing import Any
+
+FITS = "the patches fit"
+_UNAVAILABLE = 14  # a status of gRPC, on which Patroni asks the next etcd member
+
+
+def _get_function(owner: Any, name: str, *parameters: str) -> Any:
+    function = getattr(owner, name, None)
+    if not callable(function) or [*inspect.signature(function).parameters][: len(parameters)] != [*parameters]:
+        raise SystemExit(
+            f"cannot patch this Patroni: {owner.__name__} has no function {name}({', '.join(parameters)}). "
+            "Use an image with another version."
+        )
+    return function
+
+
+def fix_etcd_errors() -> None:
+    """Before 4.1.1, Patroni does not understand the errors of etcd 3.6, and so never replaces an expired token. Before
+    4.1.3, it demotes the primary if etcd loses its leader while a lease is renewed (patroni/patroni#3595)."""
+    from patroni.dcs import etcd3
+    from patroni.version import __version__
+
+    version = tuple(int(part) for part in __version__.split(".")[:3])
+    if version >= (4, 1, 3):
+        return
+    parse = _get_function(etcd3, "_raise_for_data", "data", "status_code")
+
+    def translate(data: Any, status_code: int | None = None) -> Any:
+        if isinstance(data, dict):
+            error = data.setdefault("error", data.get("message"))
+            if isinstance(error, dict):
+                error.setdefault("grpc_code", error.get("code"))
+                if "not a primary lessor" in str(error.get("message")):
+                    error["grpc_code"] = _UNAVAILABLE
+        return parse(data, status_code)
+
+    etcd3._raise_for_data = translate
+    if not hasattr(etcd3.Etcd3Client, "authenticate_on_start"):
+        renew = _get_function(etcd3.Etcd3Client, "lease_keepalive", "self", "ID")
+        etcd3.Etcd3Client.lease_keepalive = _get_function(etcd3, "_handle_auth_errors", "func")(renew)
+
+
+def return_to_etcd_member(host: str, is_healthy: Callable[[str], bool]) -> None:
+    """After one error, Patroni stays with another etcd member. If that is lost with the primary, seconds pass."""
+    from patroni.dcs.etcd3 import Etcd3, PatroniEtcd3Client
+
+    watch = _get_function(Etcd3, "watch", "self", "leader_version", "timeout")
+    _get_function(PatroniEtcd3Client, "set_base_uri", "self", "value")
+
+    def return_and_watch(self: Any, leader_version: Any, timeout: float) -> Any:
+        own = f"{self._client.protocol}://{host}"
+        if self._client.base_uri != own and is_healthy(host):
+            self._client.set_base_uri(own)
+        return watch(self, leader_version, timeout)
+
+    Etcd3.watch = return_and_watch
+
+
+def widen_failsafe(hears_a_member: Callable[[], bool]) -> None:
+    """Without etcd, Patroni demotes a primary unless all members answer at once, which a few lost packets prevent.
+    With the guard, one is enough."""
+    from patroni.ha import Ha
+
+    check = _get_function(Ha, "check_failsafe_topology", "self")
+    Ha.check_failsafe_topology = lambda self: check(self) or hears_a_member()
+
+
+if __name__ == "__main__":
+    import sys
+
+    fix_etcd_errors()
+    return_to_etcd_member("", bool)
+    widen_failsafe(bool)
+    sys.stdout.write(f"{FITS}\n")

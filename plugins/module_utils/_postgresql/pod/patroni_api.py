@@ -1,0 +1,47 @@
+# Private to this collection.
+"""What the guard asks of the Patroni in its container, and the plain HTTP that it uses for that and for etcd."""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+from collections.abc import Mapping
+from contextlib import closing, suppress
+from http.client import HTTPConnection, HTTPException
+from typing import Any
+
+from .places import API_PORT
+
+_API = f"127.0.0.1:{API_PORT}"
+
+
+def send(host: str, path: str, body: Any = None, authorization: str = "", seconds: float = 2.0) -> tuple[int, bytes]:
+    """Status and body of the answer. It is a POST if there is a body. Raises OSError."""
+    headers: Mapping[str, str] = {"Authorization": authorization} if authorization else {}
+    try:
+        with closing(HTTPConnection(host, timeout=seconds)) as connection:
+            if body is None:
+                connection.request("GET", path, headers=headers)
+            else:
+                connection.request("POST", path, json.dumps(body).encode(), headers)
+            response = connection.getresponse()
+            return response.status, response.read()
+    except HTTPException as problem:
+        raise ConnectionError(f"{host}: {problem!r}") from problem
+
+
+def answers(host: str, path: str, seconds: float) -> bool:
+    with suppress(OSError):
+        return send(host, path, seconds=seconds)[0] == 200
+    return False
+
+
+def is_alive() -> bool:
+    return answers(_API, "/liveness", 2.0)
+
+
+def reinitialize() -> None:
+    """Patroni replaces the data by a new copy. Raises OSError."""
+    account = f"{os.environ['PATRONI_RESTAPI_USERNAME']}:{os.environ['PATRONI_RESTAPI_PASSWORD']}"
+    send(_API, "/reinitialize", {"force": True}, f"Basic {base64.b64encode(account.encode()).decode()}")

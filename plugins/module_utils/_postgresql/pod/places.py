@@ -1,0 +1,49 @@
+# Private to this collection.
+"""Ports, files and variables in the container of a member, on which its programs and the collection agree."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+from .election import MEMBERS
+
+PORT, API_PORT, GUARD_PORT = 5432, 8008, 8009
+TEMPORARY = Path("/tmp")  # noqa: S108 - in a container, and gone with it
+VOLUME = Path("/home/postgres/pgdata")
+DATA = VOLUME / "pgroot/data"
+VOTE = VOLUME / "vote.json"  # outside of the data, which is copied from other members
+PROGRAMS = Path("/opt/kubeblocks/pod")
+PATRONI_FILE = TEMPORARY / "patroni.yml"
+GUARD_SOCKET = TEMPORARY / "guard.socket"
+# Passwords for the primary that this member has voted for: of the WAL receiver, and of pg_basebackup and pg_rewind.
+STREAM_PASSWORD, COPY_PASSWORD = TEMPORARY / "stream.pgpass", TEMPORARY / "copy.pgpass"
+# Account → its variable. Only the guard gets these.
+GUARDED = {"postgres": "POSTGRES_PASSWORD", "replicator": "REPLICATOR_PASSWORD", "guard": "GUARD_PASSWORD"}
+FAILOVER_SECONDS = "kubeblocks_failover_seconds"  # in Patroni's dynamic configuration
+DEFAULT_FAILOVER_SECONDS = 3
+
+
+def list_siblings(pod: str) -> list[str]:
+    """All members. Patroni's own list lacks those that are away."""
+    return [f"{pod.rpartition('-')[0]}-{ordinal}" for ordinal in range(MEMBERS)]
+
+
+def make_standby_names(pod: str) -> str:
+    """The value of synchronous_standby_names. It never changes, and no other reader of the WAL is in it."""
+    return "ANY 1 ({})".format(", ".join(f'"{name}"' for name in list_siblings(pod)))
+
+
+def get_name() -> str:
+    return os.environ["PATRONI_NAME"]
+
+
+def get_host(member: str) -> str:
+    return f"{member}.{os.environ['NAMESPACE']}.svc"
+
+
+def list_etcd_hosts() -> dict[str, str]:
+    """Host and port → the member in the same cluster, or an empty string. The one in this cluster is the first."""
+    hosts, members = os.environ["PATRONI_ETCD3_HOSTS"].split(","), list_siblings(get_name())
+    neighbours = dict.fromkeys(hosts, "") | dict(zip(hosts, members, strict=False))
+    return dict(sorted(neighbours.items(), key=lambda pair: pair[1] != get_name()))

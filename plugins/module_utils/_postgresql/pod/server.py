@@ -1,0 +1,238 @@
+# Private to this collection.
+"""What the guard asks of the PostgreSQL in its container, and does to it. Patroni starts it and configures it."""
+
+from __future__ import annotations
+
+import logging
+import os
+import re
+import signal
+import subprocess
+import time
+from collections.abc import Sequence
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from .election import EMPTY, PRIMARY, STANDBY, STARTING, STOPPED, Position
+from .files import write_file
+from .places import DATA, GUARDED, PORT, TEMPORARY, get_name, make_standby_names
+
+_WAL = DATA / "pg_wal"
+_SEGMENT_BYTES = 2**24
+_UNUSED = "# No member has written this timeline, as far as this one knows.\n"
+_OBSERVE = """
+SELECT pg_is_in_recovery(), status = 'streaming', extract(epoch FROM clock_timestamp() - last_msg_receipt_time),
+  CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END,
+  CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) END
+FROM (SELECT) AS always LEFT JOIN pg_stat_wal_receiver ON true
+"""
+# pg_stat_wal_receiver lacks one that is still connecting.
+_RECEIVERS = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walreceiver'"
+_REPLAY = """
+SELECT wait_event, coalesce(pg_last_wal_receive_lsn(), '0/0'), pg_last_wal_replay_lsn()
+FROM pg_stat_activity WHERE backend_type = 'startup'
+"""
+_WAITS_FOR_WAL = ("RecoveryRetrieveRetryInterval", "RecoveryWalStream")
+_WAITS_FOR_READERS = ("RecoveryConflictSnapshot", "RecoveryConflictTablespace", "BufferPin", "relation")
+_END_READERS = """
+SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+WHERE backend_type = 'client backend' AND xact_start IS NOT NULL AND pid <> pg_backend_pid()
+"""
+_logger = logging.getLogger(__name__)
+
+
+class ServerError(Exception):
+    """PostgreSQL does not answer, or with an error."""
+
+
+class Observation(NamedTuple):
+    """``position``: of a standby without its timeline. ``quiet``: seconds since it has heard of its primary, None
+    unless it streams."""
+
+    role: str
+    position: Position = Position()
+    forks: tuple[Position, ...] = ()
+    quiet: float | None = None
+
+
+def parse_lsn(text: str) -> int:
+    high, low = text.split("/")
+    return int(high, 16) << 32 | int(low, 16)
+
+
+def _connect(**options: str) -> Any:
+    import psycopg2  # the image has it, and the Ansible host does not
+
+    own = "-c search_path=pg_catalog -c synchronous_commit=local -c statement_timeout=0 -c log_statement=none"
+    connection = psycopg2.connect(
+        host=str(TEMPORARY), port=PORT, user="postgres", application_name="guard", options=own, **options
+    )
+    connection.autocommit = True
+    return connection
+
+
+class Server:
+    """Not for several threads at once. All methods raise ServerError."""
+
+    def __init__(self) -> None:
+        self._connection: Any = None
+
+    def query(self, statement: str, *values: object) -> Sequence[Any]:
+        import psycopg2
+
+        try:
+            self._connection = self._connection or _connect(dbname="postgres")
+            cursor = self._connection.cursor()
+            cursor.execute(statement, values or None)
+            return cursor.fetchall() if cursor.description else []
+        except psycopg2.Error as problem:
+            self._connection = None
+            raise ServerError(str(problem).strip()) from problem
+
+    def observe(self) -> Observation:
+        if not (DATA / "global/pg_control").exists():
+            return Observation(EMPTY)
+        # Each attempt to connect too early would be an error in its log.
+        status = _read_pid_file()[7:8]
+        if status != ["ready"]:
+            return Observation(STARTING if status == ["starting"] else STOPPED)
+        try:
+            ((is_standby, streams, quiet, lsn, timeline),) = self.query(_OBSERVE)
+        except ServerError:
+            return Observation(STOPPED)
+        if is_standby:
+            return Observation(STANDBY, Position(0, parse_lsn(lsn)), (), float(quiet) if streams else None)
+        return Observation(PRIMARY, Position(int(timeline, 16), parse_lsn(lsn)), _read_forks(int(timeline, 16)))
+
+    def read_final_position(self, seconds: float) -> Position | None:
+        """Of a standby without the password for streaming: after its receiver has ended, and all is replayed.
+
+        None if it does not get there in this time. Time never makes a position final.
+        """
+        end = time.monotonic() + seconds
+        # A receiver that starts later finds no password.
+        receivers = {pid for (pid,) in self.query(_RECEIVERS)}
+        for pid in receivers:
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGTERM)
+        while time.monotonic() < end:
+            has_ended = receivers.isdisjoint(pid for (pid,) in self.query(_RECEIVERS))
+            if has_ended and (position := self._read_end_of_wal()):
+                return position
+            time.sleep(0.02)
+        if any(wait in _WAITS_FOR_READERS for wait, _received, _replayed in self.query(_REPLAY)):
+            _logger.info("ending the transactions that hold up the replay")
+            self.query(_END_READERS)
+        return None
+
+    def _read_end_of_wal(self) -> Position | None:
+        rows = self.query(_REPLAY)
+        if not rows or rows[0][0] not in _WAITS_FOR_WAL:
+            return None
+        _wait, received, replayed = rows[0]
+        position = Position(_read_replayed_timeline(), parse_lsn(replayed))
+        # More than was replayed can be half a record. After a restart, it does not know what it has received.
+        if not 0 < parse_lsn(received) <= position.lsn and has_record_after(position):
+            return None
+        return position if [row[2] for row in self.query(_REPLAY)] == [replayed] else None
+
+    def promote(self, number: int) -> None:
+        """To this timeline. PostgreSQL takes the first number for which there is no history."""
+        for unused in range(2, number):
+            if not _get_history(unused).exists():
+                write_file(_get_history(unused), _UNUSED)
+        self.query("SELECT pg_promote(true, 10)")
+
+    def prepare_database(self, *, is_first_timeline: bool) -> bool:
+        """Set what Patroni must not know or change. False if it has to create its role first."""
+        from psycopg2.extensions import encrypt_password
+
+        if not self.query("SELECT 1 FROM pg_roles WHERE rolname = 'replicator'"):
+            if is_first_timeline:
+                return False
+            self.query("CREATE ROLE replicator LOGIN REPLICATION")
+        for account in ("postgres", "replicator"):
+            password = os.environ[GUARDED[account]]
+            self.query(
+                f"ALTER ROLE {account} PASSWORD %s",
+                encrypt_password(password, account, self._connection, "scram-sha-256"),
+            )
+        # This wins over Patroni's file, in which Patroni empties it if etcd has certain keys. Copies take it along.
+        self.query("ALTER SYSTEM SET synchronous_standby_names = %s", make_standby_names(get_name()))
+        self.query("SELECT pg_reload_conf()")
+        return True
+
+
+def stop_as_standby() -> None:
+    """Patroni starts it again. Without the file, or after an immediate shutdown, that would be as a primary."""
+    write_file(DATA / "standby.signal", "")
+    os.kill(int(_read_pid_file()[0]), signal.SIGINT)
+
+
+def read_minimum_position() -> Position:
+    """Up to where a standby must replay before it answers. Its timeline is 0 if it has none."""
+    lines = _run("pg_controldata", str(DATA)).stdout.splitlines()
+    values = {name: value.strip() for name, _colon, value in (line.partition(":") for line in lines)}
+    timeline = int(values.get("Min recovery ending loc's timeline", 0))
+    return Position(timeline, parse_lsn(values.get("Minimum recovery ending location", "0/0")))
+
+
+def find_highest_timeline() -> int:
+    """Of which this member knows."""
+    return max((int(path.stem, 16) for path in _WAL.glob("????????.history")), default=1)
+
+
+def remove_unused_histories() -> None:
+    """Those that an interrupted promotion has left. PostgreSQL does not start if the last one is among them."""
+    for path in sorted(_WAL.glob("????????.history"), reverse=True):
+        if path.read_text() != _UNUSED:
+            return
+        path.unlink()
+
+
+def has_record_after(position: Position) -> bool:
+    """In the files of this timeline, or of a later one that it was about to enter."""
+    high, low = divmod(position.lsn, 2**32)
+    files = _WAL.glob(f"????????{high:08X}{low // _SEGMENT_BYTES:08X}")
+    for timeline in {int(path.name[:8], 16) for path in files} - {*range(position.timeline)}:
+        dump = _run("pg_waldump", f"--path={_WAL}", f"--timeline={timeline}", f"--start={high:X}/{low:X}", "--limit=1")
+        if dump.stdout.startswith("rmgr:"):
+            return True
+        if not re.search("could not find|error in WAL record|WAL segment size must be", dump.stderr):
+            raise ServerError(f"pg_waldump: {dump.stderr.strip()}")
+    return False
+
+
+def _read_pid_file() -> list[str]:
+    try:
+        return [line.strip() for line in (DATA / "postmaster.pid").read_text().splitlines()]
+    except FileNotFoundError:
+        return []
+
+
+def _get_history(timeline: int) -> Path:
+    return _WAL / f"{timeline:08X}.history"
+
+
+def _read_forks(timeline: int) -> tuple[Position, ...]:
+    text = _get_history(timeline).read_text() if timeline > 1 else ""
+    return tuple(Position(int(number), parse_lsn(lsn)) for number, lsn in re.findall(r"(?m)^(\d+)\t(\S+)", text))
+
+
+def _read_replayed_timeline() -> int:
+    """No function of SQL has it."""
+    import psycopg2
+
+    try:
+        with closing(_connect(replication="true")) as connection:
+            cursor = connection.cursor()
+            cursor.execute("IDENTIFY_SYSTEM")
+            return int(cursor.fetchone()[1])
+    except psycopg2.Error as problem:
+        raise ServerError(str(problem).strip()) from problem
+
+
+def _run(*command: str) -> subprocess.CompletedProcess[str]:
+    environment = {"PATH": os.environ["PATH"], "LC_ALL": "C"}
+    return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)

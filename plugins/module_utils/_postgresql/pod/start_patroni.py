@@ -1,0 +1,90 @@
+# Private to this collection.
+"""Starts Patroni with its patches, when the guard knows what this volume is."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import socket
+import sys
+import threading
+import time
+from collections.abc import Mapping
+from contextlib import closing
+from http.client import HTTPConnection, HTTPException
+from pathlib import Path
+from typing import Any
+
+from . import election, patches
+from .election import EMPTY, State
+from .files import write_file
+from .patroni_api import answers
+from .peers import parse_state
+from .places import COPY_PASSWORD, GUARD_SOCKET, PATRONI_FILE, list_etcd_hosts
+
+_PAUSE = 0.1
+
+
+def order_etcd_hosts() -> None:
+    """Patroni does not start if the first one is down. The one in its own cluster is the best."""
+    hosts = [*list_etcd_hosts()]
+    first = next((host for host in hosts if answers(host, "/version", 2.0)), hosts[0])
+    os.environ["PATRONI_ETCD3_HOSTS"] = ",".join(dict.fromkeys([first, *hosts]))
+
+
+def _ask_guard() -> State | None:
+    try:
+        with closing(HTTPConnection("guard")) as connection:
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.settimeout(2.0)
+            connection.sock.connect(str(GUARD_SOCKET))
+            connection.request("GET", "/state")
+            return parse_state(json.load(connection.getresponse()))
+    except (OSError, HTTPException):
+        return None
+
+
+def _hears_a_member() -> bool:
+    own = _ask_guard()
+    return own is not None and election.is_winner(own) and len(own.unreachable) < election.MEMBERS - 1
+
+
+def _await_data_or_source() -> State:
+    """With an empty volume and an empty etcd, Patroni would create a second database."""
+    sys.stderr.write("Patroni starts when this volume has data, or when both other guards have answered\n")
+    while True:
+        own = _ask_guard()
+        if own and (own.role != EMPTY or election.may_create(own) or COPY_PASSWORD.exists()):
+            return own
+        time.sleep(_PAUSE)
+
+
+def _end_creation(configuration: Mapping[str, Any]) -> None:
+    while not ((own := _ask_guard()) and own.number):
+        time.sleep(_PAUSE)
+    write_file(PATRONI_FILE, json.dumps(configuration))
+    os.kill(os.getpid(), signal.SIGHUP)
+
+
+def main() -> None:
+    Path("/proc/self/comm").write_text("patroni")
+    patches.fix_etcd_errors()
+    patches.return_to_etcd_member(next(iter(list_etcd_hosts())), lambda host: answers(host, "/health", 0.5))
+    patches.widen_failsafe(_hears_a_member)
+    whole = json.loads(os.environ["CONFIGURATION"])
+    without_creation = {name: value for name, value in whole.items() if name != "bootstrap"}
+    own = _await_data_or_source()
+    is_creator = own.role == EMPTY and election.may_create(own)
+    write_file(PATRONI_FILE, json.dumps(whole if is_creator else without_creation))
+    if is_creator:
+        threading.Thread(target=_end_creation, args=[without_creation], daemon=True).start()
+    order_etcd_hosts()
+    from patroni.__main__ import main as run_patroni
+
+    sys.argv = ["patroni", str(PATRONI_FILE)]
+    run_patroni()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,19 @@
+# Private to this collection.
+"""Starts patronictl, which needs the same help as Patroni to reach etcd."""
+
+from __future__ import annotations
+
+from .patches import fix_etcd_errors
+from .start_patroni import order_etcd_hosts
+
+
+def main() -> None:
+    fix_etcd_errors()
+    order_etcd_hosts()
+    from patroni.ctl import ctl
+
+    ctl(prog_name="patronictl")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,46 @@
+"""A PostgreSQL whose programs run as plain processes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
+
+
+@pytest.fixture
+def unstarted(tmp_path: Path) -> Iterator[LocalPostgreSQL]:
+    """A new one. Only its etcd runs."""
+    with make_postgresql(tmp_path) as made:
+        yield made
+
+
+@pytest.fixture(scope="session")
+def kept_postgresql() -> Iterator[tuple[ExitStack, list[LocalPostgreSQL]]]:
+    with ExitStack() as stack:
+        yield stack, []
+
+
+@pytest.fixture
+def database(
+    kept_postgresql: tuple[ExitStack, list[LocalPostgreSQL]],
+    tmp_path_factory: pytest.TempPathFactory,
+    request: pytest.FixtureRequest,
+) -> Iterator[LocalPostgreSQL]:
+    """All its members work, and all writers write. A start takes as long as a test, so the next test gets the same one,
+    unless this has failed."""
+    stack, kept = kept_postgresql
+    if not kept:
+        stack.close()
+        new = stack.enter_context(make_postgresql(tmp_path_factory.mktemp("postgresql")))
+        new.start()
+        kept.append(new)
+    used, failures = kept.pop(), request.session.testsfailed
+    yield used
+    if request.session.testsfailed == failures:
+        used.await_healthy()
+        used.await_writes()
+        kept.append(used)

@@ -1,0 +1,61 @@
+"""Who can do what to Patroni and to the guard, and which passwords Patroni has."""
+
+from __future__ import annotations
+
+import base64
+import json
+from pathlib import Path
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    API_PORT,
+    COPY_PASSWORD,
+    GUARD_PORT,
+    GUARDED,
+    STREAM_PASSWORD,
+)
+from helpers.local_faults import frozen
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.waiting import wait_until
+from helpers.written_rows import NAMESPACE
+
+STATUS = ("curl", "-so/dev/null", "-w%{http_code}")
+
+
+def test_patroni_needs_a_password(database: LocalPostgreSQL) -> None:
+    first = database.clusters[0]
+    patch = (*STATUS, "-XPATCH", "-d", '{"intruder": 1}', f"http://{first.member.name}:{API_PORT}/config")
+    assert [first.run(*patch), first.run(*patch, "--user", "patroni:wrong")] == ["401", "401"]
+    send(database.clients[first.context], NAMESPACE, first.member.name, "PATCH config", {"owner": 1})
+    stored = json.loads(first.etcd.etcdctl("get", f"{database.setup.prefix}config", "--print-value-only"))
+    assert stored.keys() & {"intruder", "owner"} == {"owner"}
+    assert first.run("patronictl", "list").count("streaming") == 2
+
+
+def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:
+    _primary, asked, asking = database.await_healthy()
+    before, url = asked.await_role("standby").vote, f"http://{asked.member.name}:{GUARD_PORT}"
+    vote = json.dumps({"to": asked.member.name, "question": "vote", "number": 999, "candidate": asking.member.name})
+    requests = [("-d", vote, url), ("-d", vote, "-H", f"Signature: {64 * '0'}", url), ("-XPOST", f"{url}/alone/1")]
+    assert [asking.run(*STATUS, *words) for words in requests] == ["401", "401", "401"]
+    assert asking.run(*STATUS, f"{url}/state") == "501"
+    assert asked.await_role("standby").vote == before
+
+
+def test_only_the_guard_has_passwords_for_other_members(database: LocalPostgreSQL) -> None:
+    """It is not documented that Patroni gives the WAL receiver its own file, and everything else that of PGPASSFILE."""
+    primary, replica, _other = database.await_healthy()
+    passwords = [base64.b64decode(database.secret["data"][key]).decode() for key in GUARDED]
+    for pid in replica.member.network.list_processes("patroni", "postgres"):
+        variables = Path(f"/proc/{pid}/environ").read_text(errors="replace")
+        assert not any(each in variables for each in passwords)
+    assert not any(each in cluster.read_log() for each in passwords for cluster in database.clusters)
+    assert f"passfile={STREAM_PASSWORD} " in replica.query("SHOW primary_conninfo")
+    for path in (STREAM_PASSWORD, COPY_PASSWORD):
+        assert {line.split(".")[0] for line in replica.run("cat", str(path)).splitlines()} == {primary.member.name}
+    with frozen(replica.member, "guard"):
+        refusals = replica.read_log().count("no password supplied")
+        replica.run("rm", str(STREAM_PASSWORD))
+        replica.run("kill", replica.query("SELECT pid FROM pg_stat_wal_receiver"))
+        wait_until(lambda: replica.read_log().count("no password supplied") > refusals + 2, "it cannot connect")
+        assert replica.member.name not in primary.query("SELECT application_name FROM pg_stat_replication")

@@ -1,0 +1,136 @@
+"""Faults that lose commits if Patroni alone chooses the primary, and those who confirm its commits."""
+
+from __future__ import annotations
+
+import time
+from contextlib import ExitStack
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
+from helpers.local_faults import (
+    cut,
+    cut_off,
+    dropped,
+    frozen,
+    lagging,
+    request_switchover,
+    restart,
+    set_leader_key,
+    stopped,
+)
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.waiting import poll, wait_until
+from helpers.written_rows import NAMESPACE
+
+
+def is_primary(cluster: LocalCluster) -> bool:
+    return cluster.run("sh", "-c", "psql -XAtc 'SELECT pg_is_in_recovery()'; true") == "f"
+
+
+def await_leader_key(*holders: LocalCluster) -> None:
+    names = [each.member.name for each in holders]
+    wait_until(lambda: holders[0].read_leader_key() in names, f"one of {names} has the leader key")
+
+
+def test_replica_lags_and_the_other_restarts_when_the_primary_is_lost(database: LocalPostgreSQL) -> None:
+    old, behind, latest = database.await_healthy()
+    with ExitStack() as lost:
+        with lagging(database, old, behind), stopped(latest.member):
+            database.check_no_writes(6, since=time.time() + 1)
+            lost.enter_context(cut_off(database, old))
+            set_leader_key(behind, None)  # which would take 20 s
+            await_leader_key(behind)
+            assert not poll(lambda: is_primary(behind), timeout=3), "it is promoted without the newest commits"
+        database.await_writes(behind, latest)
+    database.check_rows()
+
+
+def test_switchover_to_a_replica_that_lags_when_the_primary_is_lost(database: LocalPostgreSQL) -> None:
+    old, behind, latest = database.await_healthy()
+    stops = old.read_log().count("received fast shutdown request")
+    with ExitStack() as lost:
+        with lagging(database, old, behind):
+            request_switchover(old, behind)
+            wait_until(lambda: old.read_log().count("received fast shutdown request") > stops, "the primary stops")
+            lost.enter_context(cut_off(database, old))
+        database.await_writes(behind, latest)
+    database.check_rows()
+
+
+def test_primary_without_replicas_acknowledges_nothing(database: LocalPostgreSQL) -> None:
+    """Not with another reader of its WAL, and not after a restart."""
+    old, *replicas = database.await_healthy()
+    with ExitStack() as lost:
+        with stopped(*(each.member for each in replicas)):
+            since = time.time()
+            old.run("sh", "-c", "timeout 20 pg_receivewal --synchronous --no-loop -D `mktemp -d` >/dev/null 2>&1 &")
+            wait_until(lambda: "pg_receivewal" in old.query("SELECT application_name FROM pg_stat_replication"))
+            database.check_no_writes(3, since)
+            restart(old.member)
+            wait_until(lambda: old.member.containers["postgresql"].execute(["psql", "-c", ""], 10, "") == (0, ""))
+            database.check_no_writes(5, since)
+            lost.enter_context(cut_off(database, old))
+        database.await_writes(*replicas)
+    database.check_rows()
+
+
+def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
+    """So it ignores every reload, and so does its replica, which stays with the old primary."""
+    old, *others = database.await_healthy()
+
+    def set_archive_command(value: str) -> None:
+        patch = {"postgresql": {"parameters": {"archive_command": value}}}
+        send(database.clients[others[0].context], NAMESPACE, others[0].member.name, "PATCH config", patch)
+
+    set_archive_command("/bin/true\n")
+    errors = "SELECT count(error) FROM pg_file_settings"
+    wait_until(lambda: all(each.query(errors) != "0" for each in others), "the error")
+    with cut_off(database, old):
+        since = time.time()
+        wait_until(lambda: any(map(is_primary, others)), "a new primary")
+        database.check_no_writes(4, since)
+        assert [len(each["details"]["errors"]) for each in database.read_samples(*others)] == [1, 1]
+        set_archive_command("/bin/true")
+        database.await_writes(*others)
+    database.check_rows()
+
+
+@pytest.mark.parametrize("second", ["a replica has no etcd", "a link breaks", "the key is deleted"])
+def test_patroni_of_the_primary_hangs(database: LocalPostgreSQL, second: str) -> None:
+    """Its PostgreSQL goes on for the client that is connected directly, for as long as a replica confirms."""
+    old, first, other = database.await_healthy()
+    with frozen(old.member, "patroni"):
+        with ExitStack() as faults:
+            if second != "a link breaks":
+                faults.enter_context(cut([other.member], database.etcd.pods))
+            if second != "a replica has no etcd":
+                faults.enter_context(cut([old.member], [first.member]))
+            if second == "the key is deleted":
+                set_leader_key(first, None)
+            await_leader_key(first, other)
+            poll(lambda: is_primary(first) or is_primary(other), timeout=4)
+            time.sleep(1)  # in which the old primary could acknowledge commits
+        database.await_writes(first, other)
+    database.check_rows()
+
+
+@pytest.mark.parametrize("does_restart", [False, True])
+def test_new_primary_is_cut_off_before_its_voter_follows(database: LocalPostgreSQL, does_restart: bool) -> None:
+    """The old primary gets the leader key again, and meets that voter."""
+    old, elected, voter = database.await_healthy()
+    with ExitStack() as away:
+        with frozen(old.member, "patroni", "guard"), dropped([voter.member], [elected.member], PORT):
+            set_leader_key(voter, elected)
+            wait_until(lambda: is_primary(elected), "the promotion")
+            away.enter_context(cut_off(database, elected))
+            wait_until(lambda: database.etcd.can_read(voter.etcd), "etcd")
+            set_leader_key(voter, old)
+            if does_restart:
+                restart(old.member)
+        database.await_writes(old, voter)
+        with cut_off(database, old):
+            away.close()
+            database.await_writes(elected, voter)
+    database.check_rows()

@@ -1,0 +1,95 @@
+"""Faults for which the primary must stay. The programs run as plain processes."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    DEFAULT_FAILOVER_SECONDS,
+    FAILOVER_SECONDS,
+)
+from helpers.local_faults import create_load_tables, cut, cut_off, far_away, frozen, under_load
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.waiting import wait_until
+from helpers.written_rows import NAMESPACE
+
+SECONDS = 30  # longer than Patroni's leader key lasts
+
+
+@contextmanager
+def staying(database: LocalPostgreSQL) -> Iterator[list[LocalCluster]]:
+    """The clusters, the primary's first. That must be the same process in the end."""
+    clusters, started = database.await_healthy(), "SELECT pg_postmaster_start_time(), pg_is_in_recovery()"
+    before = clusters[0].query(started)
+    yield clusters
+    database.await_writes()
+    database.check_rows()
+    assert clusters[0].query(started) == before
+
+
+def test_cuts_of_two_seconds(database: LocalPostgreSQL) -> None:
+    with staying(database) as (primary, *_replicas):
+        for _cut in range(3):
+            with cut_off(database, primary):
+                time.sleep(2)
+            database.await_writes()
+            time.sleep(2)
+
+
+@pytest.mark.parametrize("fault", ["30 % loss", "800 ms", "one link", "a replica's cluster", "no etcd", "busy"])
+def test_fault_that_lasts(database: LocalPostgreSQL, fault: str) -> None:
+    with staying(database) as (primary, replica, other), ExitStack() as stack:
+        create_load_tables(primary)
+        transactions = "SELECT count(*) FROM pgbench_history"
+        faults = {
+            "30 % loss": [cut_off(database, primary, 0.3)],
+            "800 ms": [far_away(database, primary, 0.8)],
+            "one link": [cut(primary.pods, replica.pods)],
+            "a replica's cluster": [cut_off(database, replica)],
+            "no etcd": [frozen(each.etcd, "etcd") for each in (replica, other)],
+            "busy": [under_load(primary, clients=32)],
+        }
+        for each in faults[fault]:
+            stack.enter_context(each)
+        time.sleep(SECONDS)
+        if fault != "30 % loss":
+            database.await_writes(primary)
+        assert (primary.query(transactions) != "0") == (fault == "busy")
+
+
+def test_time_until_a_failover_is_a_setting(database: LocalPostgreSQL) -> None:
+    def set_failover_seconds(seconds: int) -> None:
+        cluster = database.clusters[0]
+        send(
+            database.clients[cluster.context],
+            NAMESPACE,
+            cluster.member.name,
+            "PATCH config",
+            {FAILOVER_SECONDS: seconds},
+        )
+        said = f"replacing a primary after {seconds} s"
+        wait_until(lambda: all(said in each.read_log()[begin:] for each, begin in known.items()), "the setting")
+
+    known = {each: len(each.read_log()) for each in database.clusters}
+    set_failover_seconds(12)
+    with staying(database) as (primary, *_replicas), cut_off(database, primary):
+        time.sleep(6)
+    set_failover_seconds(DEFAULT_FAILOVER_SECONDS)
+
+
+def test_locks_of_a_lost_cluster_end(database: LocalPostgreSQL) -> None:
+    """One of its sessions is idle, and the other has an answer on its way."""
+    with staying(database) as (primary, lost, _other):
+        locks = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'"
+        for number, last in enumerate(["SELECT 1", "SELECT pg_sleep(8)"]):
+            statements = f"BEGIN; SELECT pg_advisory_xact_lock({number}); {last};"
+            session = f"(echo '{statements}'; sleep 100) | PGPASSWORD=$POSTGRES_PASSWORD psql -h db"
+            lost.run("sh", "-c", f"({session}) >/dev/null 2>&1 &")
+        wait_until(lambda: primary.query(locks) == "2", "the locks")
+        with cut_off(database, lost):
+            wait_until(lambda: primary.query(locks) == "0", "the end of the sessions", timeout=90)

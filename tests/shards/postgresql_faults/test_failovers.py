@@ -1,0 +1,140 @@
+"""Faults after which another member must lead. The programs run as plain processes."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
+from helpers.local_faults import (
+    cut_off,
+    dropped,
+    frozen,
+    kill,
+    lagging,
+    list_other_pods,
+    restart,
+    set_leader_key,
+    stopped,
+    wipe_disk,
+)
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.waiting import wait_until
+from helpers.written_rows import LIST_KEYS, find_missing_rows
+
+
+@pytest.mark.parametrize("has_etcd_leader", [False, True])
+def test_cluster_of_the_primary_is_cut_off(database: LocalPostgreSQL, has_etcd_leader: bool) -> None:
+    old, *others = database.await_healthy()
+    database.move_etcd_leader(old if has_etcd_leader else others[0])
+    with cut_off(database, old):
+        database.await_writes(*others)
+    database.check_rows()
+
+
+@pytest.mark.parametrize("fault", ["nothing leaves it", "nothing reaches it", "all is frozen", "PostgreSQL is frozen"])
+def test_primary_is_lost_in_another_way(database: LocalPostgreSQL, fault: str) -> None:
+    old, *others = database.await_healthy()
+    faults = {
+        "nothing leaves it": dropped(old.pods, list_other_pods(database, old)),
+        "nothing reaches it": dropped(list_other_pods(database, old), old.pods),
+        "all is frozen": frozen(old.member, "guard", "patroni", "postgres"),
+        "PostgreSQL is frozen": frozen(old.member, "postgres"),
+    }
+    with faults[fault]:
+        database.await_writes(*others)
+    database.check_rows()
+
+
+@pytest.mark.parametrize("is_lost_later", [False, True])
+def test_replicas_cannot_stream_from_a_living_primary(database: LocalPostgreSQL, is_lost_later: bool) -> None:
+    old, *others = database.await_healthy()
+    with dropped([each.member for each in others], [old.member], PORT), ExitStack() as later:
+        wait_until(lambda: old.query("SELECT count(*) FROM pg_stat_replication") == "0", "the streams end")
+        if is_lost_later:
+            later.enter_context(cut_off(database, old))
+        database.await_writes(*others)
+    database.check_rows()
+
+
+def test_pod_of_the_primary_restarts(database: LocalPostgreSQL) -> None:
+    restart(database.await_healthy()[0].member)
+    database.await_writes()
+    database.check_rows()
+
+
+def test_replica_that_lags_gets_the_leader_key(database: LocalPostgreSQL) -> None:
+    old, behind, _latest = database.await_healthy()
+    passes = behind.read_log().count("passed the leader key")
+    with lagging(database, old, behind):
+        set_leader_key(behind, behind)
+        wait_until(lambda: behind.read_log().count("passed the leader key") > passes, "it gives way")
+    database.await_writes()
+    database.check_rows()
+
+
+def test_primary_returns_and_meets_only_the_replica_that_lags(database: LocalPostgreSQL) -> None:
+    old, behind, latest = database.await_healthy()
+    with ExitStack() as lost:
+        with lagging(database, old, behind):
+            lost.enter_context(cut_off(database, latest))
+            restart(old.member)
+        database.await_writes(old, behind)
+    database.check_rows()
+
+
+def test_replica_restarts_with_wal_that_it_has_not_replayed(database: LocalPostgreSQL) -> None:
+    """Only it has these commits, and its position does not show them. Its replay hangs, and seems to wait for WAL."""
+    old, behind, latest = database.await_healthy()
+    with ExitStack() as lost:
+        with dropped([behind.member], [old.member], PORT):
+            latest.run("kill", "-STOP", latest.query("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'"))
+            old.query("CREATE TABLE bulk AS SELECT generate_series(1, 1000000); DROP TABLE bulk")
+            database.await_writes(old)
+            assert find_missing_rows(database.read_rows(last=30), latest.query(LIST_KEYS))
+            lost.enter_context(cut_off(database, old))
+        database.check_no_writes(8)
+        restart(latest.member)
+        database.await_writes(behind, latest)
+    database.check_rows()
+
+
+def test_long_query_on_a_replica_does_not_hold_up_its_vote(database: LocalPostgreSQL) -> None:
+    old, *others = database.await_healthy()
+    old.query("CREATE TABLE IF NOT EXISTS locked ()")
+    database.check_rows()
+    ended = "ending the transactions that hold up the replay"
+    before = sum(each.read_log().count(ended) for each in others)
+    for each in others:
+        each.run("sh", "-c", "psql -c 'BEGIN; TABLE locked; SELECT pg_sleep(100)' >/dev/null 2>&1 &")
+    wait_until(lambda: all("PgSleep" in each.query("SELECT wait_event FROM pg_stat_activity") for each in others))
+    old.query("DROP TABLE locked")
+    with cut_off(database, old):
+        database.await_writes(*others)
+    assert sum(each.read_log().count(ended) for each in others) > before
+    database.check_rows()
+
+
+def test_new_volume_and_a_replica_that_lags_elect_nobody(database: LocalPostgreSQL) -> None:
+    old, behind, wiped = database.await_healthy()
+    with ExitStack() as down:
+        with lagging(database, old, behind):
+            down.enter_context(stopped(old.member))
+            wipe_disk(wiped.member)
+        wait_until(lambda: behind.read_leader_key() == behind.member.name, "it stands")
+        database.check_no_writes(5)
+        assert behind.await_role("standby", "primary").role == "standby"
+    database.await_writes()
+    database.check_rows()
+
+
+def test_guards_are_killed_during_an_election(database: LocalPostgreSQL) -> None:
+    old, *others = database.await_healthy()
+    votes = sum(each.read_log().count("guard: voting for") for each in others)
+    with cut_off(database, old):
+        wait_until(lambda: sum(each.read_log().count("guard: voting for") for each in others) > votes, pause=0.01)
+        for each in others:
+            kill(each.member, "guard")
+        database.await_writes(*others)
+    database.check_rows()

@@ -1,0 +1,194 @@
+"""What status, switchover and restore do with a PostgreSQL whose programs run as plain processes."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import subprocess
+from contextlib import ExitStack
+from functools import partial
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import leader
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.addresses import find_closed_addresses
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.alone import restore
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.leader import Switchover
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
+    find_dangers,
+    find_member_problems,
+    find_member_warnings,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
+from helpers.local_faults import dropped, frozen, lagging, restart, stopped, wipe_disk
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.waiting import TIMEOUT, wait_for, wait_until
+
+
+def switch_over(database: LocalPostgreSQL, target: LocalCluster) -> None:
+    move = Switchover(database.clients, database.database, requested=target.member.name)
+    choice = move.apply(move.choose())
+    assert choice.leader and choice.leader.pod == target.member.name, choice
+
+
+def go_on_alone(database: LocalPostgreSQL, *accept: str) -> dict[str, Any]:
+    return database.call(partial(restore, database=database.database), backup="", give_up=[], accept=accept)
+
+
+def read_offer(database: LocalPostgreSQL, *accept: str) -> str:
+    """The ID that a person has to accept."""
+
+    def read() -> list[str]:
+        with pytest.raises(ModuleError, match="nothing was changed") as refusal:
+            go_on_alone(database, *accept)
+        return re.findall(r"\[(postgresql.alone=.*)\]", str(refusal.value))
+
+    (offer,) = wait_for(read)
+    return offer
+
+
+@pytest.mark.parametrize("name", ["fsync", "synchronous_commit", "synchronous_standby_names"])
+def test_status_sees_alter_system(database: LocalPostgreSQL, name: str) -> None:
+    primary = database.await_healthy()[0]
+    samples, before = database.read_samples(), primary.query(f"SHOW {name}")
+    assert find_dangers(samples) + find_member_warnings(samples) + find_member_problems(samples, 3, 0) == []
+    primary.run("psql", "-c", f"ALTER SYSTEM SET {name} = 'off'", "-c", "SELECT pg_reload_conf()")
+    (line,) = wait_for(lambda: find_dangers(database.read_samples()))
+    assert f"{primary.member.name} runs with another {name}" in line
+    primary.run("psql", "-c", f"ALTER SYSTEM SET {name} = '{before}'", "-c", "SELECT pg_reload_conf()")
+    wait_until(lambda: not find_dangers(database.read_samples()))
+
+
+def test_status_sees_a_member_without_a_guard(database: LocalPostgreSQL) -> None:
+    """That is no reason for a failover."""
+    primary, replica, _other = database.await_healthy()
+    with frozen(primary.member, "guard"), frozen(replica.member, "guard"):
+        problems = find_member_problems(database.read_samples(), 3, 0)
+        assert {*problems} == {
+            f"{each.context} {each.member.name}: its guard does not respond" for each in (primary, replica)
+        }
+        database.await_writes()
+    assert database.await_healthy()[0] is primary
+
+
+def test_status_sees_guards_that_do_not_reach_each_other(database: LocalPostgreSQL) -> None:
+    _primary, first, second = database.await_healthy()
+    with dropped([first.member], [second.member], GUARD_PORT):
+        (line,) = wait_for(lambda: find_dangers(database.read_samples()))
+    assert f"the guard of {first.member.name} does not reach {second.member.name}" in line
+
+
+def test_status_tries_the_address_in_each_cluster(database: LocalPostgreSQL) -> None:
+    primary, first, second = database.await_healthy()
+    assert find_closed_addresses(database.clients, database.database) == []
+    with dropped([first.proxy], [primary.member], PORT), frozen(second.proxy, "pgbouncer"):
+        lines = find_closed_addresses(database.clients, database.database)
+    closed = dict(re.findall(r"in (\S+), .* on port ([\d and]+)\.", "\n".join(lines)))
+    assert closed == {first.context: "5432 and 6432", second.context: "6432"}
+
+
+def test_replica_that_lags_is_no_spare_and_is_waited_for(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    primary, behind, _latest = database.await_healthy()
+    started = primary.query("SELECT pg_postmaster_start_time()")
+    with lagging(database, primary, behind), monkeypatch.context() as patch:
+        (sample,) = wait_for(lambda: database.read_samples(behind), lambda found: "lags by" in found[0]["role"])
+        assert not sample["linearizable"]
+        patch.setattr(leader, "_CATCH_UP_SECONDS", 5.0)
+        with pytest.raises(ApiError, match="Nothing was stopped"):
+            switch_over(database, behind)
+        assert primary.query("SELECT pg_postmaster_start_time()") == started
+    switch_over(database, behind)
+    database.check_rows()
+
+
+def test_switchover_while_the_other_replica_is_down(database: LocalPostgreSQL) -> None:
+    old, new, down = database.await_healthy()
+    with stopped(down.member):
+        switch_over(database, new)
+        database.await_writes(old, new)
+    database.check_rows()
+
+
+def test_switchover_that_fails_is_taken_back(database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Patroni writes its key, and then hangs."""
+    primary, target, _other = database.await_healthy()
+    key = f"{database.setup.prefix}failover"
+    with ExitStack() as stack:
+
+        def hang(client: LocalCluster, *_arguments: Any) -> None:
+            stack.enter_context(frozen(primary.member, "patroni"))
+            target.etcd.etcdctl("put", key, f'{{"leader": "{primary.member.name}", "member": "{target.member.name}"}}')
+            raise ApiError(client.context, "send", "the request", "it does not respond")
+
+        monkeypatch.setattr(leader, "send", hang)
+        move = Switchover(database.clients, database.database, requested=target.member.name)
+        choice = move.choose()
+        assert choice.leader and choice.target
+        with pytest.raises(ApiError, match="it does not respond"):
+            move.hand_over(choice.leader, choice.target)
+        assert target.etcd.etcdctl("get", key) == ""
+    database.await_writes()
+
+
+def test_last_member_goes_on_alone(unstarted: LocalPostgreSQL) -> None:
+    """One of the others gets a new volume, and the last one returns with its data after all."""
+    database = unstarted
+    database.start()
+    old, last, wiped = database.await_healthy()
+    assert not go_on_alone(database)["changed"]
+    writers = ExitStack()  # rows that the last member lacks would be lost
+    for each in database.clusters:
+        writers.enter_context(frozen(each.writer, "python3"))
+    database.check_rows()
+    with stopped(old.member):
+        with stopped(wiped.member):
+            first = read_offer(database, f"postgresql.alone={last.member.name}")
+            assert go_on_alone(database, first)["source"] == last.member.name
+            assert not go_on_alone(database, first)["changed"]
+            restart(last.member)
+            last.await_role("standby")
+            second = read_offer(database, first)
+            assert second != first and go_on_alone(database, second)["changed"]
+        wipe_disk(wiped.member)
+        last.query("CREATE TABLE afterwards ()")
+    writers.close()
+    assert database.await_healthy()[0] is last
+    database.await_writes()
+    database.check_rows()
+
+
+def test_copy_of_another_volume_takes_no_part(database: LocalPostgreSQL) -> None:
+    _primary, original, copy = database.await_healthy()
+    with stopped(original.member, copy.member):
+        source, target = (each.member.find_volume("data") for each in (original, copy))
+        shutil.rmtree(target / "pgroot")
+        subprocess.run(["cp", "-a", f"{source}/.", str(target)], check=True)
+    copy.await_role("standby")
+    database.await_writes()
+    assert [each["role"] for each in database.read_samples(copy)] == ["has data, but no vote of its own"]
+    wipe_disk(copy.member)
+    database.check_rows()
+
+
+def test_member_starts_while_its_etcd_member_hangs(database: LocalPostgreSQL) -> None:
+    """Without help, Patroni would wait for the first one in its list."""
+    replica = database.await_healthy()[1]
+    with frozen(replica.etcd, "etcd"):
+        restart(replica.member)
+        database.await_healthy()
+    own = f"Selected new etcd server http://{replica.etcd.name}."
+    wait_until(
+        lambda: own in re.findall(r"Selected new etcd server .*", replica.read_log())[-1], "it returns to its own"
+    )
+
+
+def test_patch_that_does_not_fit_stops_the_start(database: LocalPostgreSQL) -> None:
+    member = database.clusters[0].member.containers[POSTGRESQL]
+    start = "import patroni.dcs.etcd3, patroni.ha, pod.start_patroni; del patroni.ha.Ha.check_failsafe_topology"
+    code, output = member.execute(["python3", "-c", f"{start}; pod.start_patroni.main()"], TIMEOUT, "") or (0, "")
+    assert code == 1 and "cannot patch this Patroni: Ha has no function check_failsafe_topology" in output
