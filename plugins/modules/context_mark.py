@@ -147,6 +147,11 @@ newly_marked:
   returned: when O(state=marked)
   type: list
   elements: str
+undecided:
+  description: A line for each context that was not marked because it has no certain verdict. Empty with O(names).
+  returned: when O(state=marked)
+  type: list
+  elements: str
 unmarked:
   description: Contexts whose mark is removed, or would be in check mode.
   returned: when O(state=unmarked)

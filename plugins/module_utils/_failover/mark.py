@@ -9,7 +9,7 @@ from typing import Any
 
 from .._contexts import Contexts
 from .._health.observe import format_verdicts
-from .._health.rules.verdict import UNKNOWN
+from .._health.rules.verdict import OBSERVER_ISOLATED, UNKNOWN
 from .._kube.cluster_info import note_response
 from .._kube.errors import ModuleError
 from .._kube.objects import Change, Removal
@@ -79,6 +79,16 @@ def _require_verdicts(plan: FailoverPlan) -> None:
             "cannot check whether clusters are dead, because no command can be run in any member from this host. "
             f"Nothing was written. Repair that first, or name the dead clusters in failover_names:\n{lines}"
         )
+
+
+def list_undecided(plan: FailoverPlan) -> list[str]:
+    """A line for each context that may be dead, if this run was to find out which are."""
+    return [
+        f"{context}: {verdict.verdict}: {verdict.message}"
+        for context, verdict in plan.health.verdicts.items()
+        if verdict.verdict in (UNKNOWN, OBSERVER_ISOLATED)
+        and not (plan.module.params["names"] or context in plan.marked_after)
+    ]
 
 
 def _warn_of_unverified(plan: FailoverPlan, lines: Sequence[str]) -> None:
@@ -212,6 +222,7 @@ def _report(plan: FailoverPlan, refusals: Sequence[Finding], method: UpdateMetho
         "changed": False,
         "marked": list(marked),
         "newly_marked": list(plan.to_mark),
+        "undecided": list_undecided(plan),
         "verdicts": {context: asdict(verdict) for context, verdict in health.verdicts.items()},
         "quorums": quorums,
         "refusals": [refusal.as_dict() for refusal in refusals],

@@ -25,6 +25,14 @@ def test_isolated_observer_marks_nothing(lab: Lab) -> None:
     assert have_marks(lab)
 
 
+def test_failover_without_a_verdict_fails(lab: Lab) -> None:
+    """This host reaches only half of the clusters."""
+    with inject_faults(lab, faults.Fault("k8s-2", "api"), faults.Fault("k8s-3", "api")):
+        result = run_with_short_window(lab, "failover", **MESH)
+    assert result.code != 0 and "cannot tell whether these clusters are dead" in result.joined_output, result.output
+    assert have_marks(lab)
+
+
 def test_lost_disk(lab: Lab) -> None:
     run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "put", "before", "it")
     context, pod = "k8s-3", "etcd-etcd-2"

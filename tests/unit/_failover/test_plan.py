@@ -7,7 +7,10 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.mark import _require_verdicts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.mark import (
+    _require_verdicts,
+    list_undecided,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.operator_state import OperatorState
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.plan import require_valid_options
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import UNKNOWN, Verdict
@@ -46,3 +49,15 @@ def test_host_that_can_ask_no_member() -> None:
     check([], "k8s-1")
     with pytest.raises(ModuleError, match="no command can be run in any member from this host"):
         check([], "k8s-1", "k8s-2")
+
+
+def test_contexts_without_a_verdict() -> None:
+    names = ("ALIVE", "API_DOWN", "DATA_DOWN", "DEAD", "UNKNOWN", "OBSERVER_ISOLATED")
+    health = SimpleNamespace(verdicts={name.lower(): Verdict(name, "why") for name in names})
+
+    def find(requested: list[str], marked: list[str]) -> list[str]:
+        plan: Any = SimpleNamespace(health=health, module=Module({"names": requested}), marked_after=marked)
+        return list_undecided(plan)
+
+    assert find([], ["dead"]) == ["unknown: UNKNOWN: why", "observer_isolated: OBSERVER_ISOLATED: why"]
+    assert find([], ["unknown", "observer_isolated"]) == find(["dead"], ["dead"]) == []

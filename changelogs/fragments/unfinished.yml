@@ -1,0 +1,3 @@
+---
+bugfixes:
+  - failover - ended without an error if it could not tell whether a cluster is dead.
