@@ -112,6 +112,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import MEMBERS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_options
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import get_setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
     POSTGRESQL,
 )
@@ -190,6 +191,12 @@ def _complete(module: Module, cluster: Mapping[str, Any], *, is_new: bool) -> di
         raise ModuleError(
             f"{database.key} does not work after {members['waited']} s: {'; '.join(members['problems'])}. Check the logs "
             "and events of these Pods, then run again. The run continues from here."
+        )
+    settings = settings or apply_settings(module, clients, cluster)
+    if settings is None:
+        raise ModuleError(
+            f"{database.key}: cannot compare its parameters: no member reaches {get_setup(cluster).etcd}. Run status, "
+            "and run again when that works."
         )
     opened = [open_to_clients(module, client, database) for client in clients.values()]
     return join_results({"changed": was_helped}, copies, settings, *opened)

@@ -156,10 +156,14 @@ def _await_owners(
     timeout = 0 if module.check_mode else _OPERATOR_SECONDS
     missing = wait_until(find_missing, timeout, module.display, subject="waiting for")
     if missing and not module.check_mode:
-        module.warn(
+        message = (
             f"{control.context}: the operator has not created {', '.join(missing)} within {_OPERATOR_SECONDS:g} s. "
             "Check its log, then run again."
         )
+        # Other databases may need an addon that the new control plane does not have yet.
+        if (expected - owners.keys()) & rules.list_expected_owners(databases.supported):
+            raise ModuleError(message)
+        module.warn(message)
     return owners
 
 

@@ -165,13 +165,12 @@ def _plan(client: Client, desired: Sequence[dict[str, Any]]) -> list[tuple[Clien
     return [(client, change) for change in plan_changes(observed, desired)]
 
 
-def apply_settings(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> dict[str, Any]:
-    """Patroni's dynamic configuration, which reaches all members through etcd."""
+def apply_settings(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> dict[str, Any] | None:
+    """Patroni's dynamic configuration, which reaches all members through etcd. None if no member returns it."""
     database = parse_database(cluster, POSTGRESQL)
     report = next((each for each in read_reports(clients, database).values() if each.settings), None)
     if report is None:
-        module.warn(f"{database.key}: its parameters were not compared, because no member has returned them.")
-        return {"changed": False}
+        return None
     patch = make_patch(report.settings, get_setup(cluster).settings)
     if patch and not module.check_mode:
         send(clients[database.get_context(report.pod)], database.namespace, report.pod, "PATCH config", patch)

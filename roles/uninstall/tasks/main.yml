@@ -13,3 +13,9 @@
     record: "{{ uninstall_record }}"
   register: uninstall_result
   tags: [uninstall]
+
+- name: Stop if a cluster is left
+  ansible.builtin.fail:
+    msg: "not finished: {{ uninstall_result.left | join(', ') }} could not be cleaned. Run again when it is back."
+  when: uninstall_result.left | length > 0
+  tags: [uninstall]
