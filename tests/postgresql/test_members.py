@@ -6,7 +6,7 @@ import time
 from contextlib import ExitStack
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
-from helpers.local_faults import cut, dropped, frozen, full_disk, kill, restart, set_leader_key, wipe_disk
+from helpers.local_faults import cut, cut_off, dropped, frozen, full_disk, kill, restart, set_leader_key, wipe_disk
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 
@@ -81,3 +81,20 @@ def test_new_database_acknowledges_nothing_before_the_first_copy(unstarted: Loca
         restart(first.member)
         wait_until(lambda: "selected new timeline ID: 2" in first.read_log(), "its election")
     unstarted.await_healthy()[0].query("CREATE TABLE together ()")
+
+
+def test_member_restarts_between_its_copy_and_its_first_start(database: LocalPostgreSQL) -> None:
+    """The copy looks like a primary that has crashed. A recovery as one would put it ahead of all commits."""
+    old, copied, latest = database.await_healthy()
+    data = copied.member.find_volume("data") / "pgroot/data"
+    wipe_disk(copied.member)
+    wait_until((data / "global/pg_control").exists, "the copy", pause=0.005)
+    copied.member.stop()
+    with ExitStack() as lost:
+        with dropped([copied.member], [old.member], PORT):
+            copied.member.start()
+            copied.await_role("standby")
+            database.await_writes(old)
+            lost.enter_context(cut_off(database, old))
+        database.await_writes(copied, latest)
+    database.check_rows()

@@ -16,6 +16,7 @@ from helpers.local_faults import (
     list_other_pods,
     restart,
     set_leader_key,
+    slow_link,
     stopped,
     wipe_disk,
 )
@@ -137,4 +138,31 @@ def test_guards_are_killed_during_an_election(database: LocalPostgreSQL) -> None
         for each in others:
             kill(each.member, "guard")
         database.await_writes(*others)
+    database.check_rows()
+
+
+def test_member_restarts_during_its_copy(database: LocalPostgreSQL) -> None:
+    copied = database.await_healthy()[1]
+    with slow_link(database, copied):
+        wipe_disk(copied.member)
+        wait_until(lambda: [*copied.member.find_volume("data").glob("pgroot/*/base/*/*")], "the first files")
+        restart(copied.member)
+    database.check_rows()
+
+
+def test_member_restarts_during_its_rewind(database: LocalPostgreSQL) -> None:
+    """Its data has pages of two timelines. It must not vote with that, also if nobody else can."""
+    old, *others = database.await_healthy()
+    with ExitStack() as slow:
+        with cut_off(database, old):
+            database.await_writes(*others)
+            slow.enter_context(slow_link(database, old))
+        marker = old.member.find_volume("data") / "pgroot/rewinding"
+        wait_until(marker.exists, "the rewind")
+        old.member.stop()
+        with stopped(*(each.member for each in others)):
+            old.member.start()
+            assert old.await_role("empty", "standby").role == "empty"
+            slow.close()
+    database.await_writes()
     database.check_rows()

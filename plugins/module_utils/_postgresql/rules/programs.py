@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import inspect
 from functools import cache
+from pathlib import Path
 
 from ..pod import (
     candidacy,
@@ -21,19 +22,28 @@ from ..pod import (
     server,
     start_patroni,
     start_patronictl,
+    wrappers,
 )
 
 # Ansible only takes files along that a module imports.
 _MODULES = (
     *(candidacy, election, files, guard, keys, member, patroni_api, peers, places, server),
-    *(launcher, patches, start_patroni, start_patronictl),
+    *(launcher, patches, start_patroni, start_patronictl, wrappers),
 )
 START = ["python3", "-m", f"{places.PROGRAMS.name}.launcher"]
-_PATRONICTL = f'#!/bin/sh\nexec python3 -m {places.PROGRAMS.name}.start_patronictl "$@"\n'
+# For Patroni's setting bin_name.
+WRAPPERS = {name: str(places.PROGRAMS / f"guarded-{name}") for name in wrappers.WRAPPERS}
+_COMMANDS = {
+    "patronictl": "start_patronictl",
+    **{Path(path).name: f"wrappers {name}" for name, path in WRAPPERS.items()},
+}
 
 
 @cache
 def read_programs() -> dict[str, str]:
     """File name → content."""
     sources = {f"{module.__name__.rpartition('.')[2]}.py": inspect.getsource(module) for module in _MODULES}
-    return {**sources, "__init__.py": "", "patronictl": _PATRONICTL}
+    commands = {
+        name: f'#!/bin/sh\nexec python3 -m {places.PROGRAMS.name}.{words} "$@"\n' for name, words in _COMMANDS.items()
+    }
+    return {"__init__.py": "", **sources, **commands}

@@ -19,6 +19,7 @@ from ..pod.places import (
     TEMPORARY,
     make_standby_names,
 )
+from .programs import WRAPPERS
 
 POSTGRESQL = "postgresql"  # name of the engine
 ETCD_PORT = 2379
@@ -121,6 +122,7 @@ def make_file(version: int, settings: Mapping[str, Any], pod: str) -> str:
             "listen": f"0.0.0.0:{PORT}",
             "data_dir": str(DATA),
             "bin_dir": get_programs(version),
+            "bin_name": WRAPPERS,
             "pgpass": str(STREAM_PASSWORD),  # without a password, Patroni only names it for the WAL receiver
             "pre_promote": shlex.join(make_guard_request("POST", "promote")),
             "use_unix_socket": True,
@@ -129,7 +131,7 @@ def make_file(version: int, settings: Mapping[str, Any], pod: str) -> str:
                 "unix_socket_directories": str(TEMPORARY),
                 "synchronous_standby_names": make_standby_names(pod),
             },
-            "basebackup": [{"checkpoint": "fast"}, "no-password"],  # or it would ask for one for ever
+            "basebackup": [{"checkpoint": "fast"}],
         },
     }
     return json.dumps(content).replace("$", "\\u0024")  # Kubernetes would replace $(NAME) and $$

@@ -122,7 +122,7 @@ def test_image() -> None:
 
 def test_members_get_all_programs() -> None:
     files = {path.name for path in Path(patches.__file__).parent.glob("*.py")}
-    assert read_programs().keys() == {*files, "patronictl"}
+    assert {name for name in read_programs() if name.endswith(".py")} == files
     assert "$" not in read_programs()["patches.py"], "Kubernetes would change it in the command of a Pod"
     for name in files:
         ast.parse(read_programs()[name], feature_version=(3, 10))  # as in Spilo
