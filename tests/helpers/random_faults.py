@@ -18,8 +18,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
+import pytest
+
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import read_programs
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers import local_faults as faults
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL, make_postgresql
@@ -59,6 +63,7 @@ KINDS: dict[str, tuple[int, Cause]] = {
     WIPE: (2, lambda _database, one, _other: faults.wipe_disk(one.member)),
     RESTORE: (1, lambda database, _one, _other: faults.restore_etcd(database)),
 }
+_ROUNDS_PER_CHECK = 10  # a check waits until all members work
 _WITH_RESTORE = ("freeze it", "stop its Pod", "freeze its Patroni", "block the WAL from it")  # it needs etcd's members
 
 
@@ -138,7 +143,7 @@ def _sort_by_role(database: LocalPostgreSQL) -> list[LocalCluster]:
     return sorted(database.clusters, key=lambda each: each.member.network.address != server)
 
 
-def run_faults(database: LocalPostgreSQL, seed: int, number: int, check_every: int = 10) -> Tally:
+def run_faults(database: LocalPostgreSQL, seed: int, number: int) -> Tally:
     """Raises AssertionError if a row is lost, if writes do not return, or if a member does not."""
     generator, tally = random.Random(seed), Tally()  # noqa: S311 - not for cryptography
     faults.create_load_tables(database.await_healthy()[0])
@@ -146,15 +151,23 @@ def run_faults(database: LocalPostgreSQL, seed: int, number: int, check_every: i
         plan, has_load = plan_round(generator), generator.random() < 0.2
         print(time.strftime("%T"), tally.kinds.total(), "with load" if has_load else "", *map(tuple, plan), flush=True)
         run_round(database, plan, tally, has_load=has_load)
-        if len(tally.recoveries) % check_every == 0:
+        if len(tally.recoveries) % _ROUNDS_PER_CHECK == 0:
             database.check_rows()
     database.check_rows()
     return tally
 
 
 @contextmanager
-def start_on_disks(folder: Path) -> Iterator[LocalPostgreSQL]:
-    with make_postgresql(folder, storage_class="disk", storage="4Gi", parameters={"max_wal_size": "256MB"}) as database:
+def start_on_disks(folder: Path, *, is_control: bool = False) -> Iterator[LocalPostgreSQL]:
+    """``is_control``: the winner of an election need not have the WAL of its voter, so rows must get lost."""
+    programs, rule = read_programs(), " and own.position >= voter"
+    assert rule in programs["election.py"]
+    options = {"storage_class": "disk", "storage": "4Gi", "parameters": {"max_wal_size": "256MB"}}
+    with ExitStack() as stack:
+        if is_control:
+            changed = programs | {"election.py": programs["election.py"].replace(rule, "")}
+            stack.enter_context(pytest.MonkeyPatch.context()).setattr(objects, "read_programs", lambda: changed)
+        database = stack.enter_context(make_postgresql(folder, **options))
         database.start()
         yield database
 
@@ -163,9 +176,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--faults", type=int, default=250, help="about ten in a minute; at most 500")
+    parser.add_argument("--control", action="store_true", help="take a rule out of the guard: it must then fail")
     options, folder = parser.parse_args(), Path(tempfile.mkdtemp(prefix="random-faults-"))
     print(f"seed {options.seed}. If it fails, the logs stay in {folder}", flush=True)
-    with start_on_disks(folder) as database:
+    with start_on_disks(folder, is_control=options.control) as database:
         tally = run_faults(database, options.seed, options.faults)
         rows, timeline = len(database.read_rows()), database.await_healthy()[0].await_role("primary").number
     shutil.rmtree(folder)

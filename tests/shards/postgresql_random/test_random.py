@@ -6,23 +6,20 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import read_programs
-from helpers.random_faults import run_faults, start_on_disks
+from helpers.random_faults import Fault, Tally, run_faults, run_round, start_on_disks
 
-SEED = 1
+# The first replica lags, and gets the leader key.
+ROUND = [Fault("block the WAL from it", 0, 1, 0, 8), Fault("give the leader key away", 0, 1, 3, 4)]
 
 
 def test_no_row_is_lost(tmp_path: Path) -> None:
     with start_on_disks(tmp_path) as database:
-        run_faults(database, seed=SEED, number=30)
+        run_round(database, ROUND, Tally(), has_load=False)
+        run_faults(database, seed=1, number=30)
 
 
-def test_rows_are_lost_without_a_rule(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The same faults, but the winner of an election need not have the WAL of its voter."""
-    programs, rule = read_programs(), " and own.position >= voter"
-    assert rule in programs["election.py"]
-    changed = programs | {"election.py": programs["election.py"].replace(rule, "")}
-    monkeypatch.setattr(objects, "read_programs", lambda: changed)
-    with start_on_disks(tmp_path) as database, pytest.raises(AssertionError, match="acknowledged rows are lost"):
-        run_faults(database, seed=SEED, number=30, check_every=1)
+def test_rows_are_lost_without_a_rule(tmp_path: Path) -> None:
+    with start_on_disks(tmp_path, is_control=True) as database:
+        run_round(database, ROUND, Tally(), has_load=False)
+        with pytest.raises(AssertionError, match="acknowledged rows are lost"):
+            database.check_rows()

@@ -129,8 +129,8 @@ class LocalHandler(Handler):
 class _Threads(socketserver.ThreadingMixIn, socketserver.BaseServer):
     daemon_threads, block_on_close = True, False
 
-    def handle_error(self, _request: Any, address: Any) -> None:
-        _logger.debug("no answer for %s", address, exc_info=True)  # as a rule, the caller has given up
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        _logger.debug("no answer for %s", client_address, exc_info=True)  # as a rule, the caller has given up
 
 
 class PeerServer(_Threads, socketserver.TCPServer):
