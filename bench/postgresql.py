@@ -35,7 +35,7 @@ from lab import faults
 from lab.settings import Lab
 
 LAB = Lab("tpg", range=5)
-LOSS_TARGET, SWITCHOVER_TARGET = 25, 4  # seconds
+LOSS_TARGET, SWITCHOVER_TARGET = 6, 4  # seconds
 
 
 def measure_gap(contexts: Collection[str], since: float, address: str = LOCAL) -> float:

@@ -12,6 +12,7 @@ Every decision is made by the functions that the guard uses. The model adds what
 
 from __future__ import annotations
 
+import sys
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -188,7 +189,9 @@ class Model:
             follower = member if vote == member.vote else self._cast(member, vote)
             follower = follower._replace(may_copy=other.name)
             yield f"{member.name} follows {other.name}", world.change(follower)
-            if member.role == STANDBY and election.is_on_history(describe(member).position, describe(other)):
+            # It may have said that at any time, so with any position on its timeline.
+            said = describe(other)._replace(position=describe(other).position._replace(lsn=sys.maxsize))
+            if member.role == STANDBY and election.is_on_history(describe(member).position, said):
                 follower = follower._replace(vote=vote._replace(is_new=False), may_stream=other.name)
                 yield f"{member.name} may stream from {other.name}", world.change(follower)
 

@@ -71,11 +71,14 @@ def test_voter_loses_its_disk_and_meets_only_the_old_primary(database: LocalPost
 
 
 def test_new_database_acknowledges_nothing_before_the_first_copy(unstarted: LocalPostgreSQL) -> None:
-    """Its creator then restarts, and needs the vote of a member without data."""
+    """Its creator restarts during initdb. After the next restart, it needs the vote of a member without data."""
     first, *others = unstarted.clusters
     with dropped([each.member for each in others], [first.member], PORT):
         unstarted.start_members()
+        wait_until((first.member.find_volume("data") / "pgroot/data/global/pg_control").exists, "initdb", pause=0.01)
+        restart(first.member)
         wait_until(lambda: "initialized a new cluster" in first.read_log(), "the first member")
+        wait_until(lambda: first.await_role("primary").number == 1, "its vote")
         assert "CREATE TABLE" not in first.run("sh", "-c", "timeout -s KILL 3 psql -c 'CREATE TABLE alone ()'; true")
         assert first.query("SELECT query FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "CREATE TABLE alone ()"
         restart(first.member)

@@ -103,15 +103,17 @@ def test_patroni_of_the_primary_hangs(database: LocalPostgreSQL, second: str) ->
     old, first, other = database.await_healthy()
     with frozen(old.member, "patroni"):
         with ExitStack() as faults:
-            if second != "a link breaks":
-                faults.enter_context(cut([other.member], database.etcd.pods))
-            if second != "a replica has no etcd":
-                faults.enter_context(cut([old.member], [first.member]))
-            if second == "the key is deleted":
-                set_leader_key(first, None)
-            await_leader_key(first, other)
-            poll(lambda: is_primary(first) or is_primary(other), timeout=4)
-            time.sleep(1)  # in which the old primary could acknowledge commits
+            # Nothing is written during the election, so that neither replica is behind.
+            with frozen(old.writer, "python3"):
+                wait_until(lambda: time.time() - max(row.ended for row in database.read_rows(last=5)) > 1, "a pause")
+                if second != "a link breaks":
+                    faults.enter_context(cut([other.member], database.etcd.pods))
+                if second != "a replica has no etcd":
+                    faults.enter_context(cut([old.member], [first.member]))
+                if second == "the key is deleted":
+                    set_leader_key(first, None)
+                wait_until(lambda: is_primary(first) or is_primary(other), "a new primary")
+            time.sleep(2)  # in which the old primary could acknowledge commits
         database.await_writes(first, other)
     database.check_rows()
 

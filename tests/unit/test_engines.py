@@ -14,7 +14,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
         ("etcd", "", "", "etcd"),
         ("etcd", "", "our-etcd-3", "etcd"),
         ("store", "store", "etcd-3-1.0.2", "etcd"),
-        ("postgresql", "", "multicluster-patroni-1-18-0", "postgresql"),
+        ("postgresql", "", "multicluster-patroni-2-18-0", "postgresql"),
         ("postgresql", "", "postgresql-14-1.0.2", None),
         ("redis", "redis", "redis-7", None),
     ],

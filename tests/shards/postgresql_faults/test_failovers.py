@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from contextlib import ExitStack
 
 import pytest
@@ -165,4 +166,33 @@ def test_member_restarts_during_its_rewind(database: LocalPostgreSQL) -> None:
             assert old.await_role("empty", "standby").role == "empty"
             slow.close()
     database.await_writes()
+    database.check_rows()
+
+
+def test_replica_lags_through_two_failovers(database: LocalPostgreSQL) -> None:
+    """It has heard of the second timeline, which is not in the history of the third."""
+    first, behind, second = database.await_healthy()
+    with ExitStack() as second_is_away:
+        with lagging(database, first, behind):
+            with cut_off(database, first):
+                history = f"pgroot/data/pg_wal/{second.await_role('primary').number:08X}.history"
+                wait_until((behind.member.find_volume("data") / history).exists, "it has heard of it")
+                second_is_away.enter_context(cut_off(database, second))
+            restart(first.member)
+            first.await_role("standby")
+        database.await_writes(first, behind)
+    database.check_rows()
+
+
+def test_source_of_a_rewind_is_lost_for_long(database: LocalPostgreSQL) -> None:
+    """The rewind gives up by itself. The source has forgotten the connection when it is back."""
+    old, *others = database.await_healthy()
+    with ExitStack() as slow:
+        with cut_off(database, old):
+            database.await_writes(*others)
+            slow.enter_context(slow_link(database, old))
+        wait_until(lambda: old.member.network.list_processes("pg_rewind"), "the rewind")
+        time.sleep(1)
+        with cut_off(database, old):
+            wait_until(lambda: not old.member.network.list_processes("pg_rewind"), "its end", timeout=90)
     database.check_rows()

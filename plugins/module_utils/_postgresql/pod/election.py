@@ -128,7 +128,7 @@ def follow(own: State, primary: State) -> Vote | None:
 def is_on_history(position: Position, primary: State) -> bool:
     """Only then may a standby stream. Otherwise it would confirm commits with the position of other WAL."""
     if position.timeline == primary.position.timeline:
-        return True
+        return position.lsn <= primary.position.lsn
     is_ancestor = any(fork.timeline == position.timeline for fork in primary.forks)
     return is_ancestor and all(position.lsn <= fork.lsn for fork in primary.forks if fork.timeline >= position.timeline)
 

@@ -20,17 +20,19 @@ import time
 from collections.abc import Callable, Mapping
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
+from io import BufferedIOBase
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from . import election
 from .candidacy import Candidacy
 from .keys import Etcd
 from .member import Member
-from .peers import MAX_BYTES, PROBE_SECONDS, SIGNATURE, Peers, format_state, is_signed, sign
+from .peers import PROBE_SECONDS, SIGNATURE, Peers, format_state, is_signed, sign
 from .places import GUARD_PORT, GUARD_SOCKET, get_name
 from .server import ServerError
 
+_REQUEST_BYTES = 2048
 _STEP_SECONDS = 0.15
 _logger = logging.getLogger(__name__)
 
@@ -61,6 +63,24 @@ class Guard:
             time.sleep(pause)
 
 
+class _LimitedReader:
+    """Python accepts megabytes of headers from anybody, before the signature is checked."""
+
+    def __init__(self, file: BufferedIOBase) -> None:
+        self._file, self._left = file, _REQUEST_BYTES
+        self.close = file.close
+
+    def _count(self, data: bytes) -> bytes:
+        self._left -= len(data)
+        return data
+
+    def read(self, size: int) -> bytes:
+        return self._count(self._file.read(min(size, self._left)))
+
+    def readline(self, size: int) -> bytes:
+        return self._count(self._file.readline(min(size, self._left)))
+
+
 class Handler(BaseHTTPRequestHandler):
     guard: Guard
     timeout = 5
@@ -78,9 +98,13 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class PeerHandler(Handler):
+    def setup(self) -> None:
+        super().setup()
+        self.rfile = cast("BufferedIOBase", _LimitedReader(self.rfile))
+
     def do_POST(self) -> None:
         length = self.headers.get("Content-Length", "")
-        request = self.rfile.read(min(int(length), MAX_BYTES)) if length.isdecimal() else b""
+        request = self.rfile.read(int(length)) if length.isdecimal() else b""
         if not is_signed(self.headers.get(SIGNATURE, ""), b"request", request):
             self.answer(HTTPStatus.UNAUTHORIZED)
             return
@@ -111,7 +135,7 @@ class LocalHandler(Handler):
             elif command == "alone" and number.isdecimal():
                 is_done = self.guard.member.go_on_alone(int(number))
             elif is_done := command == "cancel-switchover":
-                self.guard.etcd.cancel_switchover()
+                self.guard.etcd.delete("failover")  # Patroni's API only does that if it is scheduled
         except (OSError, ServerError) as problem:
             self.answer(HTTPStatus.SERVICE_UNAVAILABLE, str(problem).encode())
         else:

@@ -58,9 +58,8 @@ class Etcd:
         put = {"request_put": {"key": key, "value": _encode(member), "lease": lease}}
         return bool(self._call("kv/txn", {"compare": [compare], "success": [put]}).get("succeeded"))
 
-    def cancel_switchover(self) -> None:
-        """Patroni's API only does that for one that is scheduled."""
-        self._call("kv/deleterange", {"key": _get_key("failover")})
+    def delete(self, name: str) -> None:
+        self._call("kv/deleterange", {"key": _get_key(name)})
 
     def _call(self, method: str, request: Mapping[str, Any]) -> Any:
         """The etcd member in this cluster is asked first, and none in a cluster whose guard does not answer."""

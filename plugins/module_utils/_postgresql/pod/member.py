@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from . import election, files, patroni_api, server
 from .election import EMPTY, PRIMARY, STANDBY, STARTING, STOPPED, Position, State, Vote
 from .peers import Peers
-from .places import DEFAULT_FAILOVER_SECONDS, STREAM_PASSWORD, TEMPORARY, get_name
+from .places import COPY_PASSWORD, DEFAULT_FAILOVER_SECONDS, STREAM_PASSWORD, TEMPORARY, get_name
 from .server import Observation, Server, ServerError
 
 # The number that this member has won, until it has that timeline. Like a promotion, it outlives the guard.
@@ -20,6 +20,7 @@ _WON = TEMPORARY / "won"
 _REPLAY_SECONDS = 1.0  # for one attempt to read the final position
 _HUNG_SECONDS = 5.0  # after which PostgreSQL counts as stopped if it does not answer
 _BLOCKED_SECONDS = 10.0  # after which a primary counts as unreachable if it does not let this member stream
+_RESTART_SECONDS = 12.0  # after which a standby that does not stream is restarted, once for each primary
 _STUCK_SECONDS = 30.0  # after which a standby that cannot start is copied again
 _logger = logging.getLogger(__name__)
 
@@ -33,7 +34,7 @@ class Member:
         self._vote = files.read_vote(files.get_owner())
         self._observation = self._server.observe()
         self._observed = self._streamed = self._starting = time.monotonic()
-        self._next_look = 0.0
+        self._next_look, self._was_restarted = 0.0, False
 
     def describe(self) -> State:
         """Without waiting for PostgreSQL. The vote is always the present one."""
@@ -83,7 +84,7 @@ class Member:
         if self._vote is None or vote[:2] != self._vote[:2]:
             files.take_passwords()
             self._streamed = self._starting = time.monotonic()
-            self._next_look = 0.0
+            self._next_look, self._was_restarted = 0.0, False
             _logger.info("voting for %s as timeline %d", vote.member or "nobody", vote.number)
         if vote != self._vote:
             files.write_vote(vote)
@@ -107,6 +108,11 @@ class Member:
                 self._follow(own, primary, vote)
             if not (primary and own.role == STANDBY and STREAM_PASSWORD.exists() and self._observation.quiet is None):
                 self._streamed = time.monotonic()
+            elif time.monotonic() - self._streamed > _RESTART_SECONDS and not self._was_restarted:
+                # While it runs, it holds on to a timeline that it has heard of, also if the primary's goes another way.
+                _logger.warning("restarting this standby: it does not stream from %s", primary.name)
+                self._was_restarted = True
+                server.stop_as_standby()
 
     def _lead(self, own: State, vote: Vote, others: list[State]) -> None:
         if election.must_step_down(own, others):
@@ -114,7 +120,7 @@ class Member:
             server.stop_as_standby()
         elif vote.is_new:
             first = election.make_creators_vote(own, others) if vote.number == 0 else vote._replace(is_new=False)
-            if first and self._server.prepare_database(is_first_timeline=vote.number == 0):
+            if first and self._server.prepare_database():
                 self._cast(first)
         elif vote.is_alone and any(each.number == vote.number for each in others):
             self._cast(vote._replace(is_alone=False))  # it is no longer the only one that knows the last vote
@@ -154,7 +160,8 @@ class Member:
         """Its final position. None if it refuses, or does not know that yet."""
         with self._decide() as own:
             vote = election.grant_vote(own, number, candidate)
-            if vote is None:
+            # If it already follows this candidate, the request is an old one, and would only end the stream.
+            if vote is None or (vote == own.vote and COPY_PASSWORD.exists()):
                 return None
             self._cast(vote)
             return self._read_final_position() if own.role == STANDBY else Position()

@@ -22,9 +22,8 @@ from .election import Position, State, Vote
 from .places import GUARD_PORT, GUARDED, get_host, get_name, list_siblings
 
 PROBE_SECONDS = 0.25  # between two questions to each other guard
-MAX_BYTES = 2**20  # of a request or an answer
 SIGNATURE = "Signature"
-_ANSWER_SECONDS = 3.0
+_ANSWER_SECONDS, _ANSWER_BYTES = 3.0, 2**20
 _RECENT_PROBES = 6
 
 
@@ -55,7 +54,7 @@ def ask(member: str, question: str, **values: Any) -> Any:
         with closing(HTTPConnection(get_host(member), GUARD_PORT, timeout=_ANSWER_SECONDS)) as connection:
             connection.request("POST", "/", request, {SIGNATURE: sign(b"request", request)})
             response = connection.getresponse()
-            answer = response.read(MAX_BYTES)
+            answer = response.read(_ANSWER_BYTES)
     except (OSError, HTTPException):
         return None
     return json.loads(answer) if is_signed(response.getheader(SIGNATURE, ""), b"answer", request, answer) else None

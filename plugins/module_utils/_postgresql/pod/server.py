@@ -21,11 +21,13 @@ from .places import DATA, GUARDED, PORT, TEMPORARY, get_name, make_standby_names
 _WAL = DATA / "pg_wal"
 _SEGMENT_BYTES = 2**24
 _UNUSED = "# No member has written this timeline, as far as this one knows.\n"
+# A receiver that the primary turns away is also streaming for a moment.
 _OBSERVE = """
-SELECT pg_is_in_recovery(), status = 'streaming', extract(epoch FROM clock_timestamp() - last_msg_receipt_time),
+SELECT pg_is_in_recovery(), status = 'streaming' AND backend_start < now() - interval '1 s',
+  extract(epoch FROM clock_timestamp() - last_msg_receipt_time),
   CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END,
   CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) END
-FROM (SELECT) AS always LEFT JOIN pg_stat_wal_receiver ON true
+FROM (SELECT) AS always LEFT JOIN (pg_stat_wal_receiver JOIN pg_stat_activity USING (pid)) ON true
 """
 # pg_stat_wal_receiver lacks one that is still connecting.
 _RECEIVERS = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walreceiver'"
@@ -144,14 +146,12 @@ class Server:
                 write_file(_get_history(unused), _UNUSED)
         self.query("SELECT pg_promote(true, 10)")
 
-    def prepare_database(self, *, is_first_timeline: bool) -> bool:
+    def prepare_database(self) -> bool:
         """Set what Patroni must not know or change. False if it has to create its role first."""
         from psycopg2.extensions import encrypt_password
 
         if not self.query("SELECT 1 FROM pg_roles WHERE rolname = 'replicator'"):
-            if is_first_timeline:
-                return False
-            self.query("CREATE ROLE replicator LOGIN REPLICATION")
+            return False
         for account in ("postgres", "replicator"):
             password = os.environ[GUARDED[account]]
             self.query(

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import signal
 import socket
 import sys
@@ -19,9 +20,10 @@ from typing import Any
 from . import election, patches
 from .election import EMPTY, State
 from .files import write_file
+from .keys import Etcd
 from .patroni_api import answers
-from .peers import parse_state
-from .places import COPY_PASSWORD, GUARD_SOCKET, PATRONI_FILE, list_etcd_hosts
+from .peers import Peers, parse_state
+from .places import COPY_PASSWORD, DATA, GUARD_SOCKET, PATRONI_FILE, list_etcd_hosts
 
 _PAUSE = 0.1
 
@@ -60,6 +62,19 @@ def _await_data_or_source() -> State:
         time.sleep(_PAUSE)
 
 
+def _begin_creation() -> None:
+    """An interrupted one has left data that nobody has copied, and a key with which Patroni would not begin again."""
+    shutil.rmtree(DATA, ignore_errors=True)
+    while True:
+        try:
+            Etcd(Peers()).delete("initialize")
+        except OSError as problem:
+            sys.stderr.write(f"{problem}\n")
+            time.sleep(1)
+        else:
+            return
+
+
 def _end_creation(configuration: Mapping[str, Any]) -> None:
     while not ((own := _ask_guard()) and own.number):
         time.sleep(_PAUSE)
@@ -75,9 +90,10 @@ def main() -> None:
     whole = json.loads(os.environ["CONFIGURATION"])
     without_creation = {name: value for name, value in whole.items() if name != "bootstrap"}
     own = _await_data_or_source()
-    is_creator = own.role == EMPTY and election.may_create(own)
+    is_creator = election.may_create(own)
     write_file(PATRONI_FILE, json.dumps(whole if is_creator else without_creation))
     if is_creator:
+        _begin_creation()
         threading.Thread(target=_end_creation, args=[without_creation], daemon=True).start()
     order_etcd_hosts()
     from patroni.__main__ import main as run_patroni

@@ -17,6 +17,8 @@ from .files import sync_folder, write_file
 from .places import COPY_PASSWORD, DATA
 
 _PARTIAL = DATA.with_name("partial")  # data that is not whole
+# Otherwise they would wait for two hours if their source is lost.
+_TIMEOUTS = " connect_timeout=10 keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000"
 _REWINDING = DATA.with_name("rewinding")
 
 
@@ -40,7 +42,9 @@ def run_rewind(arguments: Sequence[str]) -> int:
     if _set_aside_half_rewound_data():
         return 1
     write_file(_REWINDING, "")
-    done = subprocess.run(["pg_rewind", "--progress", *arguments], stderr=subprocess.PIPE, text=True, check=False)
+    *options, source = arguments
+    command = ["pg_rewind", "--progress", *options, source + _TIMEOUTS]
+    done = subprocess.run(command, stderr=subprocess.PIPE, text=True, check=False)
     sys.stderr.write(done.stderr)
     # It says this before it changes the first file.
     if done.returncode == 0 or (done.returncode > 0 and "need to copy" not in done.stderr):
@@ -71,6 +75,7 @@ def run_copy(arguments: Sequence[str]) -> int:
         return 1
     shutil.rmtree(_PARTIAL, ignore_errors=True)
     others = [each for each in arguments if not each.startswith("--pgdata=")]
+    others = [each + _TIMEOUTS if each.startswith("--dbname=") else each for each in others]
     code = subprocess.run(["pg_basebackup", f"--pgdata={_PARTIAL}", "--no-password", *others], check=False).returncode
     if code == 0:
         _end_rewind()

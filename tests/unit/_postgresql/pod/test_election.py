@@ -40,7 +40,15 @@ def test_commit_is_lost_without_a_rule(rule: str) -> None:
 
 @pytest.mark.parametrize(
     ("position", "expected"),
-    [((4, 950), True), ((3, 300), True), ((3, 301), False), ((1, 100), True), ((2, 50), False), ((5, 50), False)],
+    [
+        ((4, 900), True),
+        ((4, 901), False),
+        ((3, 300), True),
+        ((3, 301), False),
+        ((1, 100), True),
+        ((2, 50), False),
+        ((5, 50), False),
+    ],
 )
 def test_history(position: tuple[int, int], expected: bool) -> None:
     assert election.is_on_history(Position(*position), LEADER) == expected
