@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import base64
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import ETCD_PORT
 from helpers.local_faults import (
     cut_off,
     dropped,
@@ -15,6 +18,7 @@ from helpers.local_faults import (
     kill,
     lagging,
     list_other_pods,
+    replace_etcd,
     restart,
     set_leader_key,
     slow_link,
@@ -195,4 +199,29 @@ def test_source_of_a_rewind_is_lost_for_long(database: LocalPostgreSQL) -> None:
         time.sleep(1)
         with cut_off(database, old):
             wait_until(lambda: not old.member.network.list_processes("pg_rewind"), "its end", timeout=90)
+    database.check_rows()
+
+
+def test_tokens_of_an_earlier_etcd(unstarted: LocalPostgreSQL) -> None:
+    """A restored etcd does not refuse them. It waits until it has as many entries in its log as the earlier one had."""
+    database, etcd = unstarted, unstarted.etcd.pods
+    password = base64.b64decode(database.secret["data"]["etcd"]).decode()
+
+    def enable_authentication() -> None:
+        for name, secret in (("root", "of-root"), (database.setup.scope, password)):
+            etcd[0].etcdctl("user", "add", f"{name}:{secret}")
+            etcd[0].etcdctl("user", "grant-role", name, "root")
+        etcd[0].etcdctl("auth", "enable")
+
+    with ThreadPoolExecutor(4) as pool:
+        assert len([*pool.map(lambda _number: etcd[0].etcdctl("put", "x", "y"), range(200))]) == 200
+    enable_authentication()
+    database.start()
+    with dropped([each.member for each in database.clusters], etcd, ETCD_PORT):
+        replace_etcd(database.etcd)
+        enable_authentication()
+    wait_until(lambda: all((report := database.read_report(each)) and report.settings for each in database.clusters))
+    old, *others = database.await_healthy()
+    with cut_off(database, old):
+        database.await_writes(*others)
     database.check_rows()

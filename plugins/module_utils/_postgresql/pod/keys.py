@@ -68,6 +68,7 @@ class Etcd:
             try:
                 return self._call_host(host, method, request)
             except OSError as problem:
+                self._token = ""  # a restored etcd does not answer to one of the earlier etcd
                 problems.append(f"{host}: {problem}")
         raise ConnectionError(f"cannot call {method} of etcd: {'; '.join(problems)}")
 

@@ -51,6 +51,24 @@ def fix_etcd_errors() -> None:
         etcd3.Etcd3Client.lease_keepalive = _get_function(etcd3, "_handle_auth_errors", "func")(renew)
 
 
+def drop_token_after_errors() -> None:
+    """A restored etcd does not refuse a token of the earlier one. Each request with it runs into its timeout."""
+    from patroni.dcs.etcd3 import Etcd3, Etcd3Client
+
+    read = _get_function(Etcd3, "get_cluster", "self")
+    if "_token" not in _get_function(Etcd3Client, "authenticate", "self").__code__.co_names:
+        raise SystemExit("cannot patch this Patroni: it keeps its token elsewhere. Use an image with another version.")
+
+    def read_or_drop(self: Any) -> Any:
+        try:
+            return read(self)
+        except Exception:
+            self._client._token = None
+            raise
+
+    Etcd3.get_cluster = read_or_drop
+
+
 def return_to_etcd_member(host: str, is_healthy: Callable[[str], bool]) -> None:
     """After one error, Patroni stays with another etcd member. If that is lost with the primary, seconds pass."""
     from patroni.dcs.etcd3 import Etcd3, PatroniEtcd3Client
@@ -80,6 +98,7 @@ if __name__ == "__main__":
     import sys
 
     fix_etcd_errors()
+    drop_token_after_errors()
     return_to_etcd_member("", bool)
     widen_failsafe(bool)
     sys.stdout.write(f"{FITS}\n")

@@ -85,6 +85,7 @@ def _end_creation(configuration: Mapping[str, Any]) -> None:
 def main() -> None:
     Path("/proc/self/comm").write_text("patroni")
     patches.fix_etcd_errors()
+    patches.drop_token_after_errors()
     patches.return_to_etcd_member(next(iter(list_etcd_hosts())), lambda host: answers(host, "/health", 0.5))
     patches.widen_failsafe(_hears_a_member)
     whole = json.loads(os.environ["CONFIGURATION"])
