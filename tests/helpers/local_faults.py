@@ -21,6 +21,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.database import RestoredDatabase
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.from_backup import restore_backup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import get_programs
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.containers import Pod
 from helpers.local_control_plane import CLUSTER_UID, NAMESPACE
@@ -113,7 +114,8 @@ def create_load_tables(primary: LocalCluster) -> None:
 @contextmanager
 def under_load(cluster: LocalCluster, clients: int) -> Iterator[None]:
     """By pgbench, whose tables must exist, through the address in this cluster. It begins again after an error."""
-    script = f"touch load; while [ -e load ]; do pgbench -h db -U postgres -n -c {clients} -T 60; sleep 0.2; done"
+    pgbench = f"{get_programs(18)}/pgbench -h db -U postgres -n -c {clients} -T 60 postgres"
+    script = f"touch load; while [ -e load ]; do {pgbench}; sleep 0.2; done"
     writer = cluster.writer.containers["writer"]
     assert writer.execute(["sh", "-c", f"cd /tmp; ({script}) >/dev/null 2>&1 &"], TIMEOUT, "") == (0, "")
     try:

@@ -83,6 +83,7 @@ class Tally:
 
     kinds: Counter[str] = field(default_factory=Counter)
     under_load: int = 0
+    transactions: int = 0
     recoveries: list[float] = field(default_factory=list)
 
 
@@ -154,6 +155,8 @@ def run_faults(database: LocalPostgreSQL, seed: int, number: int) -> Tally:
         if len(tally.recoveries) % _ROUNDS_PER_CHECK == 0:
             database.check_rows()
     database.check_rows()
+    tally.transactions = int(database.await_healthy()[0].query("SELECT count(*) FROM pgbench_history"))
+    assert tally.transactions or not tally.under_load, "pgbench has not run"
     return tally
 
 
@@ -185,7 +188,8 @@ def main() -> None:
     shutil.rmtree(folder)
     print(", ".join(f"{kind} {count}" for kind, count in tally.kinds.most_common()))
     print(
-        f"{tally.kinds.total()} faults in {len(tally.recoveries)} rounds, {tally.under_load} under load, up to "
+        f"{tally.kinds.total()} faults in {len(tally.recoveries)} rounds, {tally.under_load} of the faults during "
+        f"{tally.transactions} transactions of pgbench, up to "
         f"timeline {timeline}. {rows} rows acknowledged, and each member has all. Writes returned after a median of "
         f"{statistics.median(tally.recoveries):.1f} s, at most {max(tally.recoveries):.1f} s."
     )

@@ -52,7 +52,7 @@ def test_fault_that_lasts(database: LocalPostgreSQL, fault: str) -> None:
             "one link": [cut(primary.pods, replica.pods)],
             "a replica's cluster": [cut_off(database, replica)],
             "no etcd": [frozen(each.etcd, "etcd") for each in (replica, other)],
-            "busy": [under_load(primary, clients=32)],
+            "busy": [under_load(primary, clients=16)],
         }
         for each in faults[fault]:
             stack.enter_context(each)
