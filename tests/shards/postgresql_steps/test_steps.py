@@ -162,6 +162,18 @@ def test_last_member_goes_on_alone(unstarted: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
+def test_no_empty_database_takes_the_place_of_three_lost_volumes(unstarted: LocalPostgreSQL) -> None:
+    unstarted.start_members()
+    unstarted.await_healthy()
+    with stopped(*(each.member for each in unstarted.clusters)):
+        for each in unstarted.clusters:
+            shutil.rmtree(each.member.find_volume("data") / "pgroot")
+            (each.member.find_volume("data") / "vote.json").unlink()
+    first = unstarted.clusters[0]
+    wait_until(lambda: "waiting for leader to bootstrap" in first.read_log(), "it waits")
+    assert first.read_log().count("trying to bootstrap a new cluster") == 1
+
+
 def test_copy_of_another_volume_takes_no_part(database: LocalPostgreSQL) -> None:
     _primary, original, copy = database.await_healthy()
     with stopped(original.member, copy.member):

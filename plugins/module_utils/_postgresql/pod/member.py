@@ -26,7 +26,7 @@ _logger = logging.getLogger(__name__)
 
 
 class Member:
-    """For several threads. ``failover_seconds``: the seconds after which it gives up a primary."""
+    """For several threads. ``failover_seconds``: without a response, after which it gives up a primary."""
 
     def __init__(self, peers: Peers) -> None:
         self.failover_seconds: float = DEFAULT_FAILOVER_SECONDS
@@ -43,10 +43,8 @@ class Member:
         return State(get_name(), self._vote, role, seen.position, seen.forks, self._list_unreachable(seen))
 
     def _list_unreachable(self, seen: Observation) -> tuple[str, ...]:
-        unreachable, primary = (
-            {*self._peers.list_unreachable(self.failover_seconds)},
-            self._vote.member if self._vote else "",
-        )
+        unreachable = {*self._peers.list_unreachable(self.failover_seconds)}
+        primary = self._vote.member if self._vote else ""
         # Without commits, a primary speaks every 2.5 s.
         if seen.quiet is not None and seen.quiet < max(self.failover_seconds, DEFAULT_FAILOVER_SECONDS):
             unreachable.discard(primary)
@@ -106,13 +104,16 @@ class Member:
                 self._lead(own, own.vote, known)
             elif primary and (vote := election.follow(own, primary)):
                 self._follow(own, primary, vote)
-            if not (primary and own.role == STANDBY and STREAM_PASSWORD.exists() and self._observation.quiet is None):
-                self._streamed = time.monotonic()
-            elif time.monotonic() - self._streamed > _RESTART_SECONDS and not self._was_restarted:
-                # While it runs, it holds on to a timeline that it has heard of, also if the primary's goes another way.
-                _logger.warning("restarting this standby: it does not stream from %s", primary.name)
-                self._was_restarted = True
-                server.stop_as_standby()
+            self._watch_stream(may_stream=primary is not None and own.role == STANDBY and STREAM_PASSWORD.exists())
+
+    def _watch_stream(self, *, may_stream: bool) -> None:
+        if not may_stream or self._observation.quiet is not None:
+            self._streamed = time.monotonic()
+        elif time.monotonic() - self._streamed > _RESTART_SECONDS and not self._was_restarted:
+            # While it runs, it holds on to a timeline that it has heard of, also if the primary's goes another way.
+            _logger.warning("restarting this standby, because it does not stream")
+            self._was_restarted = True
+            server.stop_as_standby()
 
     def _lead(self, own: State, vote: Vote, others: list[State]) -> None:
         if election.must_step_down(own, others):

@@ -62,17 +62,18 @@ def _await_data_or_source() -> State:
         time.sleep(_PAUSE)
 
 
-def _begin_creation() -> None:
-    """An interrupted one has left data that nobody has copied, and a key with which Patroni would not begin again."""
-    shutil.rmtree(DATA, ignore_errors=True)
-    while True:
+def _undo_interrupted_creation() -> None:
+    """It has left data that nobody has copied, and a key with which Patroni does not begin again.
+
+    Without such data the key stays: if all three volumes are lost, no empty database must take their place.
+    """
+    while DATA.exists():
         try:
             Etcd(Peers()).delete("initialize")
+            shutil.rmtree(DATA)
         except OSError as problem:
             sys.stderr.write(f"{problem}\n")
             time.sleep(1)
-        else:
-            return
 
 
 def _end_creation(configuration: Mapping[str, Any]) -> None:
@@ -94,7 +95,7 @@ def main() -> None:
     is_creator = election.may_create(own)
     write_file(PATRONI_FILE, json.dumps(whole if is_creator else without_creation))
     if is_creator:
-        _begin_creation()
+        _undo_interrupted_creation()
         threading.Thread(target=_end_creation, args=[without_creation], daemon=True).start()
     order_etcd_hosts()
     from patroni.__main__ import main as run_patroni
