@@ -31,7 +31,9 @@ def test_control_plane_is_cleaned_when_it_returns(empty_lab: Lab, before: set[st
         refused = run(empty_lab, UNINSTALL)
         assert refused.code != 0 and "-e uninstall_databases=etcd/etcd" in refused.output, refused.output
         removed = run(empty_lab, UNINSTALL, uninstall_databases="etcd/etcd")
-        assert removed.code != 0 and "control is not cleaned" in removed.joined_output, removed.output
+        assert removed.code != 0 and "not finished: control could not be cleaned" in removed.joined_output, (
+            removed.output
+        )
         await_same_objects(empty_lab, before, ["k8s-1", "k8s-2", "k8s-3"])
     finished = run(empty_lab, UNINSTALL, uninstall_databases="etcd/etcd")
     assert finished.code == 0, finished.output

@@ -24,7 +24,7 @@ def test_nothing_is_left_of_a_postgresql(lab: Lab) -> None:
         uninstall_databases="postgresql/db",
         kubeblocks_credentials_secret="root",  # noqa: S106 - its name
     )
-    assert deleted.code != 0 and "k8s-3 is not cleaned" in deleted.joined_output, deleted.output
+    assert deleted.code != 0 and "not finished: k8s-3 could not be cleaned" in deleted.joined_output, deleted.output
     await_no_postgresql(lab, ["control", "k8s-1", "k8s-2"])
 
 
@@ -32,7 +32,7 @@ def test_uninstall_with_a_dead_cluster(lab: Lab, before: set[str]) -> None:
     kubectl(lab, "control", "delete", "secret", "-n", "etcd", "root")
     kill_run(lab, "Remove what site has created", "8", "-e", "uninstall_databases=etcd/etcd", playbook=UNINSTALL)
     removed = run(lab, UNINSTALL, uninstall_databases="etcd/etcd")
-    assert removed.code != 0 and "not finished: k8s-3" in removed.joined_output, removed.output
+    assert removed.code != 0 and "not finished: k8s-3 could" in removed.joined_output, removed.output
     await_same_objects(lab, before, ["control", "k8s-1", "k8s-2"])
     record = json.loads((lab.inventory / ".uninstall-hosts.yml.json").read_text())
     assert (record["left"], record["databases"]) == (["k8s-3"], ["etcd/etcd", "postgresql/db"])
