@@ -35,11 +35,11 @@ def get_owner() -> str:
     return f"{os.environ['PATRONI_SCOPE']}/{get_name()}"
 
 
-def read_vote(owner: str) -> Vote | None:
+def read_vote() -> Vote | None:
     """None if the volume has none of this member."""
     try:
         content = json.loads(VOTE.read_text())
-        return Vote(**content["vote"]) if content["owner"] == owner else None
+        return Vote(**content["vote"]) if content["owner"] == get_owner() else None
     except (FileNotFoundError, ValueError, LookupError, TypeError):
         return None
 

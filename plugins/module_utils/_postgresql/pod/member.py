@@ -31,7 +31,7 @@ class Member:
     def __init__(self, peers: Peers) -> None:
         self.failover_seconds: float = DEFAULT_FAILOVER_SECONDS
         self._peers, self._server, self._lock = peers, Server(), threading.Lock()
-        self._vote = files.read_vote(files.get_owner())
+        self._vote = files.read_vote()
         self._observation = self._server.observe()
         self._observed = self._streamed = self._starting = time.monotonic()
         self._next_look, self._was_restarted = 0.0, False
