@@ -10,7 +10,6 @@ import secrets
 import sys
 import time
 from collections.abc import Collection
-from itertools import pairwise
 
 from figures import RUNS, format_median, machine, warn_if_busy
 from helpers.etcd_repairs import run
@@ -31,6 +30,7 @@ from helpers.postgresql import (
     read_rows,
     start_writers,
 )
+from helpers.written_rows import find_longest_gap
 from lab import faults
 from lab.settings import Lab
 
@@ -39,10 +39,7 @@ LOSS_TARGET, SWITCHOVER_TARGET = 6, 4  # seconds
 
 
 def measure_gap(contexts: Collection[str], since: float, address: str = LOCAL) -> float:
-    """The longest time between two acknowledged rows, in the cluster where it is worst."""
-    rows = [row for row in read_rows(LAB, contexts, 3000) if row.address == address]
-    pairs = [(one, other) for one, other in pairwise(rows) if one.context == other.context and other.ended > since]
-    return max(other.ended - one.ended for one, other in pairs)
+    return find_longest_gap(read_rows(LAB, contexts, 3000), since, address)
 
 
 def lose_cluster(*, with_leader_of_etcd: bool) -> float:

@@ -10,12 +10,18 @@ import argparse
 import random
 import sys
 import time
+from dataclasses import replace
 
 from chaos import ROWS, table
-from fault_matrix import rows
+from chaos.actions import repair
+from chaos.day import run_day
+from chaos.testbed import Testbed, open_testbed
+from fault_matrix import postgresql, rows
+from fault_matrix import testbed as matrix
+from fault_matrix.runs import make_origin
 from figures import machine
 
-STEPS, DAYS = 10, 20
+STEPS, DAYS, POSTGRESQL_DAYS = 10, 20, 3
 _MAX_SEED = 10_000
 
 
@@ -23,7 +29,8 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description="Run days of random steps on a lab, and check after each step.")
     parser.add_argument("--seed", type=int, metavar="N", help="run only this day, again if it exists")
     parser.add_argument("--steps", type=int, default=STEPS, metavar="K", help=f"steps in a day (default: {STEPS})")
-    parser.add_argument("--days", type=int, default=DAYS, metavar="N", help=f"number of rows (default: {DAYS})")
+    parser.add_argument("--postgresql", action="store_true", help="on a lab that has a PostgreSQL too")
+    parser.add_argument("--days", type=int, metavar="N", help=f"number of rows ({DAYS}, or {POSTGRESQL_DAYS} of those)")
     parser.add_argument("--minutes", type=float, default=float("inf"), metavar="M", help="start no day after M minutes")
     parser.add_argument("--table", action="store_true", help="write the table and exit")
     return parser.parse_args()
@@ -35,23 +42,22 @@ def choose_seed(existing: list[rows.Row]) -> int:
     return random.choice([seed for seed in range(_MAX_SEED) if seed not in used])  # noqa: S311 - not for cryptography
 
 
-def run_days(options: argparse.Namespace) -> int:
-    from chaos.actions import repair
-    from chaos.day import run_day
-    from chaos.testbed import open_testbed
-    from fault_matrix.runs import make_origin
-    from fault_matrix.testbed import LAB, SITE, log, prepare_lab
+def prepare_testbed(*, has_postgresql: bool) -> Testbed:
+    lab = postgresql if has_postgresql else matrix
+    repair(lab.LAB)
+    return replace(open_testbed(lab.LAB, lab.prepare_lab(), lab.SITE), has_postgresql=has_postgresql)
 
-    began = time.monotonic()
-    repair(LAB)
-    testbed = open_testbed(LAB, prepare_lab(), SITE)
+
+def run_days(options: argparse.Namespace) -> int:
+    began, testbed = time.monotonic(), prepare_testbed(has_postgresql=options.postgresql)
+    days = options.days or (POSTGRESQL_DAYS if options.postgresql else DAYS)
     while True:
-        existing = rows.read(ROWS)
-        is_complete = options.seed is None and len(existing) >= options.days
+        existing = table.select_days(rows.read(ROWS), has_postgresql=options.postgresql)
+        is_complete = options.seed is None and len(existing) >= days
         if is_complete or time.monotonic() - began > 60 * options.minutes:
             return 0
         seed = choose_seed(existing) if options.seed is None else options.seed
-        row = run_day(testbed, seed, options.steps, log)
+        row = run_day(testbed, seed, options.steps, matrix.log)
         rows.append({**make_origin(), **row}, ROWS)
         if row["problem"]:
             sys.stderr.write(f"chaos: day {seed} failed. The lab is left as it is. The next run repairs it.\n")

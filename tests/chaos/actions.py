@@ -9,6 +9,7 @@ from typing import Any
 
 from chaos import plan
 from chaos.plan import State, Step
+from chaos.postgresql import put_primary_in_the_way
 from chaos.testbed import (
     CLUSTERS,
     COMPONENT,
@@ -33,7 +34,9 @@ from helpers.failover import (
 )
 from helpers.load_balancers import ETCD
 from helpers.playbooks import PlaybookResult, kubectl
+from helpers.postgresql import MEMBERS, NAMESPACE
 from helpers.waiting import poll
+from helpers.written_rows import WRITER_LABEL
 from lab import faults
 from lab.settings import Lab, load
 
@@ -45,6 +48,8 @@ _OTHER_RUN = ("[lease.held=", "another run held the Lease")
 
 def execute(testbed: Testbed, state: State, step: Step) -> None:
     """``state``: before the step."""
+    if testbed.has_postgresql:
+        put_primary_in_the_way(testbed.lab, state, step)
     if step.action in plan.PLAYBOOKS:
         _run_playbook(testbed, state, step)
     else:
@@ -66,7 +71,7 @@ def _discard(_text: str) -> None:
 def _drain(testbed: Testbed, state: State, context: str) -> None:
     """In an unmarked context KubeBlocks replaces the Pods, and the new ones wait for a node."""
     options = ("--ignore-daemonsets", "--delete-emptydir-data", "--force", f"--timeout={TIMEOUT:.0f}s")
-    kubectl(testbed.lab, context, "drain", *_ALL_NODES, *options)
+    kubectl(testbed.lab, context, "drain", *_ALL_NODES, *options, f"--pod-selector=!{WRITER_LABEL}")
     if context not in state.marked:
         pod = testbed.list_pods([context])[0]
         words = ("get", "pods", "-n", ETCD["namespace"], pod, "--ignore-not-found", "-o", "jsonpath={.status.phase}")
@@ -84,6 +89,8 @@ def _heal(testbed: Testbed, state: State, context: str) -> None:
 def _delete_pod(testbed: Testbed, _state: State, context: str) -> None:
     pod = testbed.list_pods([context])[0]
     kubectl(testbed.lab, context, "delete", "pod", "-n", ETCD["namespace"], pod)
+    if testbed.has_postgresql:
+        kubectl(testbed.lab, context, "delete", "pod", "-n", NAMESPACE, MEMBERS[context])
 
 
 def _restart_operator(testbed: Testbed, _state: State, _context: str) -> None:

@@ -6,6 +6,7 @@ import subprocess
 import time
 from collections.abc import Callable
 
+from chaos import postgresql
 from chaos.actions import execute
 from chaos.plan import State, Step, apply_step, plan_day
 from chaos.testbed import (
@@ -18,6 +19,7 @@ from chaos.testbed import (
 )
 from fault_matrix.rows import Row
 from helpers.etcd_clients import Writer, etcdctl
+from helpers.postgresql import start_writers
 from lab.settings import LabError
 
 Log = Callable[[str], None]
@@ -32,6 +34,8 @@ def run_day(testbed: Testbed, seed: int, number: int, log: Log) -> Row:
     addresses, prefix = ",".join(testbed.addresses.values()), f"day/{seed}/"
     steps = plan_day(seed, number, testbed.members)
     log(f"seed {seed}: {', '.join(map(str, steps))}")
+    if testbed.has_postgresql:
+        start_writers(testbed.lab, _PAUSE)
     with Writer(addresses, prefix, _PAUSE) as writer:
         done, problem = _run_steps(testbed, steps, writer, log)
         problem = problem or compare_with_beginning(testbed, beginning)
@@ -52,6 +56,7 @@ def run_day(testbed: Testbed, seed: int, number: int, log: Log) -> Row:
         "duration": round(time.monotonic() - began, 1),
         "problem": shorten(problem),
         "cause": "",  # of a problem, to be added by hand
+        **({"postgresql": {} if problem else postgresql.count_rows(testbed.lab)} if testbed.has_postgresql else {}),
     }
 
 
@@ -87,6 +92,8 @@ def check(testbed: Testbed, state: State, writer: Writer) -> str:
     """What must be true after every step. Returns the first difference."""
     if problem := compare_marks(testbed, state) or compare_histories(testbed, state):
         return problem
+    if testbed.has_postgresql:
+        postgresql.check(testbed.lab, state)
     before = len(writer.acknowledged)
     if not wait_until_equal(lambda: len(writer.acknowledged) > before, True):
         return "writes: expected more, observed none"

@@ -9,12 +9,18 @@ from fault_matrix.rows import Row
 from fault_matrix.table import PAGE, describe_origin, format_markdown, replace_section
 
 BEGIN, END = "<!-- days: made by make chaos -->", "<!-- end of days -->"
+POSTGRESQL_BEGIN, POSTGRESQL_END = "<!-- days of PostgreSQL: made by make chaos -->", "<!-- end of these days -->"
 _HEADER = ("seed", "steps", "minutes", "longest write gap", "writes acknowledged, lost", "result")
 
 
 def replace_table(text: str, rows: Sequence[Row]) -> str:
-    """The page with a new table."""
-    return replace_section(text, BEGIN, END, format_table(rows))
+    """The page with new tables."""
+    text = replace_section(text, BEGIN, END, format_table(select_days(rows, has_postgresql=False)))
+    return replace_section(text, POSTGRESQL_BEGIN, POSTGRESQL_END, format_table(select_days(rows, has_postgresql=True)))
+
+
+def select_days(rows: Sequence[Row], *, has_postgresql: bool) -> list[Row]:
+    return [row for row in rows if ("postgresql" in row) == has_postgresql]
 
 
 def format_table(rows: Sequence[Row]) -> str:
@@ -25,12 +31,13 @@ def format_table(rows: Sequence[Row]) -> str:
 
 def _format_day(row: Row) -> Sequence[str]:
     steps = [entry["step"] for entry in row["steps"][: row["number"]]]
+    writes = row.get("postgresql", row)  # empty if such a day has failed
     return (
         str(row["seed"]),
         ", ".join(steps),
         f"{row['duration'] / 60:.0f}",
-        f"{row['write_gap']:.1f} s",
-        f"{row['acknowledged']}, {row['lost']}",
+        f"{writes['write_gap']:.1f} s" if writes else "-",
+        f"{writes['acknowledged']}, {writes['lost']}" if writes else "-",
         f"failed: {row['cause'] or 'not examined yet'}" if row["problem"] else "as in the beginning",
     )
 

@@ -41,6 +41,7 @@ class Testbed:
     variables: Mapping[str, Any]
     contexts: Mapping[str, str]
     addresses: Mapping[str, str]
+    has_postgresql: bool = False
 
     @property
     def members(self) -> dict[str, int]:

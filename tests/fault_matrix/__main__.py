@@ -12,10 +12,14 @@ import time
 from fault_matrix import kinds, rows, table
 from figures import machine
 
+Missing = tuple[str, str, float]  # kind of row, fault, window
+
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description="Measure the missing rows of the fault matrix.")
-    parser.add_argument("--only", metavar="FAULT", choices=list(kinds.BY_NAME), help="measure only this fault")
+    names = sorted({kind.name for kind in (*kinds.KINDS, *kinds.POSTGRESQL_KINDS)})
+    parser.add_argument("--postgresql", action="store_true", help="measure the rows of PostgreSQL, not those of etcd")
+    parser.add_argument("--only", metavar="FAULT", choices=names, help="measure only this fault")
     parser.add_argument("--rows", type=int, metavar="N", help="number of rows of each kind")
     parser.add_argument("--minutes", type=float, default=float("inf"), metavar="M", help="start no row after M minutes")
     parser.add_argument("--defaults", action="store_true", help="measure only with the default window")
@@ -25,33 +29,46 @@ def parse_options() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def list_missing(options: argparse.Namespace, existing: list[rows.Row]) -> list[tuple[str, str, float]]:
-    """(Kind of row, fault, window) in the order in which they are measured."""
+def list_missing(options: argparse.Namespace, existing: list[rows.Row]) -> list[Missing]:
+    """In the order in which they are measured."""
+    missing = (_list_for_postgresql if options.postgresql else _list_for_etcd)(options, existing)
+    return [key for key in missing if options.only in (None, key[1])]
+
+
+def _list_for_etcd(options: argparse.Namespace, existing: list[rows.Row]) -> list[Missing]:
     windows = [kinds.DEFAULT] if options.defaults else [kinds.SHORT, kinds.DEFAULT]
-    missing: list[tuple[str, str, float]] = []
+    missing: list[Missing] = []
     for window in [] if options.verdicts else windows:
         required = kinds.get_required_rows(window, options.rows or kinds.ROWS_BY_WINDOW[window])
         missing += [(rows.FAULT, *key) for key in rows.list_missing(existing, required)]
     if not options.defaults:
         outages = {(fault, kinds.SHORT): options.rows or kinds.ROWS_BY_OUTAGE for fault in kinds.FALSE_VERDICTS}
         missing += [(rows.VERDICT, *key) for key in rows.list_missing(existing, outages, rows.VERDICT)]
-    return [key for key in missing if options.only in (None, key[1])]
+    return missing
+
+
+def _list_for_postgresql(options: argparse.Namespace, existing: list[rows.Row]) -> list[Missing]:
+    required = {(kind.name, kinds.SHORT): options.rows or kinds.POSTGRESQL_ROWS for kind in kinds.POSTGRESQL_KINDS}
+    return [(rows.POSTGRESQL, *key) for key in rows.list_missing(existing, required, rows.POSTGRESQL)]
 
 
 def measure(options: argparse.Namespace) -> int:
-    from fault_matrix import runs, testbed
+    from fault_matrix import postgresql, runs, testbed
 
-    began, inventory = time.monotonic(), testbed.prepare_lab()
+    began, inventory = time.monotonic(), (postgresql if options.postgresql else testbed).prepare_lab()
     while missing := list_missing(options, existing := rows.read()):
         if time.monotonic() - began > 60 * options.minutes:
             break
         kind, fault, window = missing[0]
-        is_fault = kind == rows.FAULT
-        number = sum(1 for row in existing if row["kind"] == kind)
-        row = runs.measure_fault(fault, window, inventory) if is_fault else runs.measure_verdicts(fault, number)
+        if kind == rows.VERDICT:
+            row = runs.measure_verdicts(fault, sum(1 for row in existing if row["kind"] == kind))
+        else:
+            row = (
+                postgresql.measure_fault(fault) if options.postgresql else runs.measure_fault(fault, window, inventory)
+            )
         rows.append(row)
         testbed.log(format_row(row))
-        if is_fault and not row["state"].startswith(testbed.HEALTHY):
+        if kind != rows.VERDICT and not row["state"].startswith(testbed.HEALTHY):
             sys.stderr.write(f"bench: the lab is not healthy after {fault}: {row['state']}\n")
             return 1
     return 0
@@ -60,7 +77,8 @@ def measure(options: argparse.Namespace) -> int:
 def format_row(row: rows.Row) -> str:
     if row["kind"] == rows.VERDICT:
         return f"{row['fault']} in {row['context']}: {row['verdicts']}"
-    expected = kinds.BY_NAME[row["fault"]].verdict
+    candidates = kinds.POSTGRESQL_KINDS if row["kind"] == rows.POSTGRESQL else kinds.KINDS
+    (expected,) = [kind.verdict for kind in candidates if kind.name == row["fault"]]
     difference = "" if row["verdict"] == expected else f", EXPECTED {expected}"
     return (
         f"{row['fault']} ({row['window']:.0f} s): {row['verdict']}{difference}; {'; '.join(row['actions'])}; "

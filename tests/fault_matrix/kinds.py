@@ -11,7 +11,7 @@ OBSERVER = "observer"
 ALIVE, API_DOWN, DATA_DOWN, DEAD, ISOLATED = "ALIVE", "API_DOWN", "DATA_DOWN", "DEAD", "OBSERVER_ISOLATED"
 SHORT, DEFAULT = 10.0, 60.0  # values of failover_window, in seconds
 ROWS_BY_WINDOW = {SHORT: 5, DEFAULT: 2}
-ROWS_BY_OUTAGE = 30
+ROWS_BY_OUTAGE, POSTGRESQL_ROWS = 30, 2
 
 
 @dataclass(frozen=True)
@@ -84,6 +84,13 @@ KINDS = (
     ),
 )
 BY_NAME = {kind.name: kind for kind in KINDS}
+# Each fault that the lab has.
+POSTGRESQL_KINDS = (
+    *KINDS[: KINDS.index(BY_NAME[OBSERVER]) + 1],
+    Kind("wiped", "its disks are emptied", DATA_DOWN, ((VICTIM, "wipe", ""),)),
+    Kind("full", "its disks are full", DATA_DOWN, ((VICTIM, "full", ""),)),
+    Kind("rebuilt", "an empty cluster takes its place", DEAD, ((VICTIM, "rebuild", ""),)),
+)
 # Fault → verdicts that are false during it, on any context.
 FALSE_VERDICTS = {"api": (DEAD,), OBSERVER: (DEAD, DATA_DOWN)}
 

@@ -16,7 +16,7 @@ from typing import Any
 from fault_matrix import ROOT
 
 ROWS = ROOT / "tests" / "fault_matrix" / "rows.jsonl"
-FAULT, VERDICT = "fault", "verdict"  # kinds of rows
+FAULT, VERDICT, POSTGRESQL = "fault", "verdict", "postgresql"  # kinds of rows
 
 Row = dict[str, Any]
 

@@ -7,12 +7,13 @@ import os
 import platform
 import subprocess
 import time
+from collections.abc import Mapping
 from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
 from fault_matrix import ROOT, testbed
-from fault_matrix.kinds import BY_NAME, INTACT, OBSERVER, SECOND_VICTIM, SHORT, VICTIM
+from fault_matrix.kinds import BY_NAME, INTACT, OBSERVER, SECOND_VICTIM, SHORT, VICTIM, Kind
 from fault_matrix.outcome import describe_outcome
 from fault_matrix.procedures import PROCEDURES, FaultRun
 from fault_matrix.rows import FAULT, VERDICT, Row
@@ -73,10 +74,9 @@ def measure_fault(name: str, window: float, inventory: Path) -> Row:
     lost = writer.find_lost(endpoint)
     etcdctl(endpoint, "del", "--prefix", prefix)
     verdicts = run.row.pop("verdicts", {})
-    relevant = [verdicts.get(context, "none") for context in kind.contexts] or sorted(set(verdicts.values()))
     return {
         **make_origin(kind=FAULT, fault=name, window=window),
-        "verdict": ", ".join(dict.fromkeys(relevant)) or "none",
+        "verdict": describe_verdicts(kind, verdicts),
         "verdicts": verdicts,
         "actions": run.actions,
         **run.row,
@@ -89,6 +89,12 @@ def measure_fault(name: str, window: float, inventory: Path) -> Row:
         "state": state,
         "duration": round(time.monotonic() - began, 1),
     }
+
+
+def describe_verdicts(kind: Kind, verdicts: Mapping[str, str]) -> str:
+    """Those on the contexts with a fault, or else on all."""
+    relevant = [verdicts.get(context, "none") for context in kind.contexts] or sorted(set(verdicts.values()))
+    return ", ".join(dict.fromkeys(relevant)) or "none"
 
 
 def _recover(run: FaultRun) -> str:

@@ -8,17 +8,20 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from fault_matrix import ROOT
-from fault_matrix.kinds import DEFAULT, FALSE_VERDICTS, KINDS, SHORT, Kind
-from fault_matrix.rows import FAULT, VERDICT, Row, get_percentile
+from fault_matrix.kinds import DEFAULT, FALSE_VERDICTS, KINDS, POSTGRESQL_KINDS, SHORT, Kind
+from fault_matrix.rows import FAULT, POSTGRESQL, VERDICT, Row, get_percentile
 
 PAGE = ROOT / "docs" / "faults.md"
 BEGIN, END = "<!-- rows: made by make faults -->", "<!-- end of rows -->"
+POSTGRESQL_BEGIN, POSTGRESQL_END = "<!-- PostgreSQL: made by make faults -->", "<!-- end of PostgreSQL -->"
 _NONE = "-"
 
 
 def replace_tables(text: str, rows: Sequence[Row]) -> str:
     """The page with new tables."""
-    return replace_section(text, BEGIN, END, format_tables(rows))
+    text = replace_section(text, BEGIN, END, format_tables([row for row in rows if row["kind"] != POSTGRESQL]))
+    section = format_postgresql([row for row in rows if row["kind"] == POSTGRESQL])
+    return replace_section(text, POSTGRESQL_BEGIN, POSTGRESQL_END, section)
 
 
 def replace_section(text: str, begin: str, end: str, section: str) -> str:
@@ -32,6 +35,41 @@ def format_tables(rows: Sequence[Row]) -> str:
         return "Nothing was measured yet."
     faults, verdicts = ([row for row in rows if row["kind"] == kind] for kind in (FAULT, VERDICT))
     return "\n\n".join([describe_origin(rows), _format_faults(faults), _format_verdicts(verdicts)])
+
+
+def format_postgresql(rows: Sequence[Row]) -> str:
+    if not rows:
+        return "Nothing was measured yet."
+    header = (
+        "fault",
+        "verdict",
+        "what `failover` did",
+        "new primaries",
+        "write gap",
+        "acknowledged, lost",
+        "well again",
+        "after the repair",
+    )
+    by_kind = {kind: [row for row in rows if row["fault"] == kind.name] for kind in POSTGRESQL_KINDS}
+    lines = [_format_postgresql_fault(kind, matching) for kind, matching in by_kind.items() if matching]
+    return f"{describe_origin(rows)}\n\n{format_markdown([header, *lines])}"
+
+
+def _format_postgresql_fault(kind: Kind, rows: Sequence[Row]) -> Sequence[str]:
+    return (
+        f"**{kind.name}**: {kind.description}",
+        _count_values(row["verdict"] for row in rows),
+        _count_values("; ".join(row["actions"]) for row in rows),
+        ", ".join(str(row["primaries"] - 1) for row in rows),
+        ", ".join(f"{row['write_gap']:.1f} s" for row in rows),
+        _format_writes(rows),
+        _format_median([row["recovery"] for row in rows]),
+        _count_values(row["state"] for row in rows),
+    )
+
+
+def _format_writes(rows: Sequence[Row]) -> str:
+    return f"{sum(row['acknowledged'] for row in rows)}, {sum(row['lost'] for row in rows)}"
 
 
 def describe_origin(rows: Sequence[Row]) -> str:
@@ -83,7 +121,7 @@ def _format_fault(kind: Kind, rows: Sequence[Row]) -> Sequence[str]:
         _format_median([row["seconds"].get("leader") for row in rows]),
         _format_medians([row["observed"] for row in rows], [row["served"] for row in rows]),
         _format_percentiles([row["write_gap"] for row in rows]),
-        f"{sum(row['acknowledged'] for row in rows)}, {sum(row['lost'] for row in rows)}",
+        _format_writes(rows),
         _format_median([row["recovery"] for row in rows]),
         _count_values(row["state"] for row in rows),
     )

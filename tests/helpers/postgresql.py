@@ -111,7 +111,9 @@ def move_leader(lab: Lab, context: str, database: Mapping[str, str] = DATABASE, 
 
 
 def start_writers(lab: Lab, pause: float = 0.5) -> None:
-    """``pause``: seconds between two rows of each. A short one takes processor time from the clusters."""
+    """``pause``: seconds between two rows of each. A short one takes processor time from the clusters. Earlier
+    writers are deleted, with their records."""
+    stop_writers(lab)
     query(lab, await_leader(lab), written_rows.CREATE_TABLE)
     for context, pod in MEMBERS.items():
         kubectl(lab, context, "apply", "-f", "-", stdin=json.dumps(written_rows.make_writer(pod, pause)))
@@ -136,8 +138,14 @@ def await_writes(lab: Lab, contexts: Collection[str]) -> None:
     wait_until(lambda: written_rows.have_written(read_rows(lab, contexts, 30), contexts, since))
 
 
+def list_keys(lab: Lab) -> str:
+    """Of the primary, as the client in the first cluster reaches it. The other members need not work."""
+    command = ("psql", f"postgresql://postgres@{LOCAL}/postgres", "-XAtc", written_rows.LIST_KEYS)
+    return kubectl(lab, "k8s-1", "exec", "-n", NAMESPACE, "writer", "--", *command)
+
+
 def find_lost_rows(lab: Lab, rows: Sequence[written_rows.Row]) -> set[str]:
-    return written_rows.find_missing_rows(rows, query(lab, await_leader(lab), written_rows.LIST_KEYS))
+    return written_rows.find_missing_rows(rows, list_keys(lab))
 
 
 def check_rows(lab: Lab) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Sequence
-from itertools import combinations, product
+from itertools import combinations, pairwise, product
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -12,6 +12,7 @@ from lab.build.postgresql import IMAGES
 
 NAMESPACE = "postgresql"
 LOCAL, POOL = "db.postgresql.svc:5432", "db.postgresql.svc:6432"
+WRITER_LABEL = "lab.invalid/writer"
 CREATE_TABLE = "CREATE TABLE IF NOT EXISTS written (key text PRIMARY KEY)"
 LIST_KEYS = "SELECT key FROM written"
 
@@ -35,7 +36,8 @@ def make_writer(member: str, pause: float = 0.1) -> dict[str, Any]:
     command = ["python3", "-uc", script, str(pause), LOCAL, POOL, f"{member}:5432"]
     container = {"name": "writer", "image": IMAGES[0].reference, "command": command, "env": [password]}
     spec = {"containers": [container], "restartPolicy": "Never", "terminationGracePeriodSeconds": 0}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": NAMESPACE, "name": "writer"}, "spec": spec}
+    metadata = {"namespace": NAMESPACE, "name": "writer", "labels": {WRITER_LABEL: ""}}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 
 
 def parse_rows(context: str, log: str) -> list[Row]:
@@ -45,6 +47,12 @@ def parse_rows(context: str, log: str) -> list[Row]:
 def have_written(rows: Sequence[Row], contexts: Collection[str], since: float) -> bool:
     """Whether both proxies of each of these clusters have acknowledged a row that was sent after this time."""
     return {*product(contexts, (LOCAL, POOL))} <= {row[:2] for row in rows if row.began > since}
+
+
+def find_longest_gap(rows: Sequence[Row], since: float, address: str = LOCAL) -> float:
+    """Seconds between two rows that this address acknowledged, in the cluster where it is worst."""
+    pairs = pairwise(row for row in rows if row.address == address)
+    return max(other.ended - one.ended for one, other in pairs if one.context == other.context and other.ended > since)
 
 
 def find_missing_rows(rows: Sequence[Row], keys: str) -> set[str]:
