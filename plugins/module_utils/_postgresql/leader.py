@@ -36,15 +36,21 @@ class Switchover(LeaderMove):
 
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
         """Patroni chooses if that does not matter. With a named one, the other members follow two seconds later."""
-        unwanted = {*self.avoided, *self.marked} & {*self.database.placement} - {leader.context}
-        body = {"leader": leader.pod} | ({"candidate": target.pod} if self.requested or unwanted else {})
         self._await_candidate(leader, target)
+        body = {"leader": leader.pod} | ({} if self._are_replicas_equal(leader) else {"candidate": target.pod})
         try:
             send(self.clients[leader.context], self.database.namespace, leader.pod, "POST switchover", body)
             return self._await_promotion(leader) or target
         except ApiError:
             self._take_back()
             raise
+
+    def _are_replicas_equal(self, leader: Candidate) -> bool:
+        """Whether each of them is as welcome, and as ready."""
+        if self.requested or {*self.avoided, *self.marked} & {*self.database.placement} - {leader.context}:
+            return False
+        healthy = {pod for pod, report in read_reports(self.clients, self.database).items() if report.is_healthy}
+        return healthy == {*self.database.pods}
 
     def _await_candidate(self, leader: Candidate, target: Candidate) -> None:
         """Writes would stop until it has all of the WAL."""

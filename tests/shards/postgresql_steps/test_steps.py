@@ -90,6 +90,17 @@ def test_status_tries_the_address_in_each_cluster(database: LocalPostgreSQL) -> 
     assert closed == {first.context: "5432 and 6432", second.context: "6432"}
 
 
+def test_switchover_avoids_the_replica_that_lags(database: LocalPostgreSQL) -> None:
+    primary, behind, latest = database.await_healthy()
+    known = len(primary.read_log())
+    with lagging(database, primary, behind):
+        move = Switchover(database.clients, database.database, avoided=[primary.context])
+        leader = move.apply(move.choose()).leader
+        assert leader and leader.pod == latest.member.name
+        assert f"candidate={latest.member.name}" in primary.read_log()[known:]
+    database.check_rows()
+
+
 def test_replica_that_lags_is_no_spare_and_is_waited_for(
     database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
 ) -> None:
