@@ -13,6 +13,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair import given_up
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules import cluster_object
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover import takeover
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import save_copy
@@ -85,6 +86,14 @@ def find_risks(message: str) -> list[str]:
 def test_database_without_pods_is_taken_over(lab: Lab) -> None:
     leave(lab, "drained")
     assert f"{NAMESPACE}/drained" in plan(lab, "cluster_takeover", "drained")["created"]
+
+
+def test_takeover_fails_if_the_operator_does_not_do_its_part(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = make_cluster(NAMESPACE, "orphan", componentSpecs=[{"name": "etcd", "componentDef": "etcd-3"}])
+    left = {"k8s-1": [make_part("PersistentVolumeClaim", "data-orphan-etcd-0", "orphan", "k8s-1")]}
+    monkeypatch.setattr(takeover, "_OPERATOR_SECONDS", 0.1)
+    with create_objects(lab, "control", cluster), pytest.raises(ModuleError, match="has not created Component earlier"):
+        takeover.replace_owners(Module({}), make_client(lab), {}, left)
 
 
 def test_copy_of_one_data_plane_must_be_accepted(lab: Lab) -> None:

@@ -34,10 +34,11 @@ ask "$1" || { sleep 2; ask "$1"; } || echo "closed $1"
 
 
 def find_closed_addresses(clients: Mapping[str, Client], database: Database) -> list[str]:
-    """A line for each cluster in which clients do not reach the primary. None for one that cannot be asked."""
-    found = query_all(clients, lambda context: list_closed_ports(clients[context], database), 2 * _SECONDS)[0]
-    return [
-        f"in {context}, {database.name}.{database.namespace}.svc does not lead to the primary on port "
+    """A line for each cluster in which clients do not reach the primary, or in which that could not be tried."""
+    found, errors = query_all(clients, lambda context: list_closed_ports(clients[context], database), 2 * _SECONDS)
+    host = f"{database.name}.{database.namespace}.svc"
+    return [f"in {context}, {host} could not be tried: {error}" for context, error in errors.items()] + [
+        f"in {context}, {host} does not lead to the primary on port "
         f"{' and '.join(map(str, ports))}. Check the Pods of Deployment {database.name}-proxy there, or run site"
         for context, ports in found.items()
         if ports

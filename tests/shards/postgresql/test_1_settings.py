@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
+import os
 import shlex
+import signal
 import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.addresses import find_closed_addresses
 from helpers.etcd_repairs import run
+from helpers.kubeblocks import make_client
+from helpers.labs import inject_faults
+from helpers.load_balancers import ETCD
 from helpers.playbooks import (
     SITE,
     AuditLog,
@@ -19,6 +28,7 @@ from helpers.postgresql import (
     DATABASE,
     LOCAL,
     MEMBERS,
+    NAMESPACE,
     apply_postgresql,
     await_leader,
     call_for,
@@ -28,6 +38,8 @@ from helpers.postgresql import (
     start_writers,
 )
 from helpers.waiting import wait_for, wait_until
+from lab.cluster import cgroups
+from lab.faults import Fault
 from lab.settings import Lab
 
 
@@ -102,6 +114,31 @@ def test_refusals(lab: Lab, tmp_path: Path) -> None:
     assert not any(audit.writes().values())
     image = apply_postgresql(lab, name="other", image="lab.invalid/lab/busybox:1")["msg"]
     assert "Patroni 4.0.7 or newer" in image and "[postgresql.image]" in image, image
+
+
+def test_address_that_cannot_be_tried(lab: Lab) -> None:
+    clients = {context: make_client(lab, context) for context in MEMBERS}
+    database = Database(NAMESPACE, "db", "postgresql", [*MEMBERS], replicas=3)
+    with inject_faults(lab, Fault("k8s-2", "api")):
+        (line,) = find_closed_addresses(clients, database)
+    assert line.startswith("in k8s-2, db.postgresql.svc could not be tried: ")
+
+
+@contextmanager
+def frozen_etcd(lab: Lab) -> Iterator[None]:
+    with ExitStack() as stack:
+        for pid in (pid for node in lab.nodes[1:] for pid in cgroups.processes(f"{node.cgroup}/kubepods")):
+            with suppress(FileNotFoundError, ProcessLookupError):  # it has ended
+                if Path(f"/proc/{pid}/comm").read_text() == "etcd\n":
+                    os.kill(pid, signal.SIGSTOP)
+                    stack.callback(os.kill, pid, signal.SIGCONT)
+        yield
+
+
+def test_site_fails_while_it_cannot_compare_the_parameters(lab: Lab) -> None:
+    with frozen_etcd(lab):
+        wait_for(lambda: apply_postgresql(lab), lambda result: "cannot compare its parameters" in result.get("msg", ""))
+    await_leader(lab, ETCD)
 
 
 def test_parameters_and_unsafe_settings(lab: Lab) -> None:
