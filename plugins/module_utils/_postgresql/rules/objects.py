@@ -78,7 +78,8 @@ def get_setup(body: Mapping[str, Any]) -> Setup:
     except (LookupError, TypeError, ValueError) as problem:
         raise ModuleError(
             f"{metadata['namespace']}/{metadata['name']}: cannot work on this Cluster: it has no valid annotation "
-            f"{ANNOTATION}. If it is another database, set another postgresql_name."
+            f"{ANNOTATION}. It is another database, or one from an earlier version of this collection. Set "
+            "another postgresql_name."
         ) from problem
 
 
