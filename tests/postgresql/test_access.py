@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import base64
+import hmac
 import json
+from itertools import product
 from pathlib import Path
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
@@ -40,6 +42,32 @@ def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:
     assert [asking.run(*STATUS, *words) for words in requests] == ["401", "401", "401"]
     assert asking.run(*STATUS, f"{url}/state") == "501"
     assert asked.await_role("standby").vote == before
+
+
+def sign_request(database: LocalPostgreSQL, request: str) -> str:
+    """The header that a guard would send with it."""
+    password = base64.b64decode(database.secret["data"]["guard"])
+    return "Signature: " + hmac.new(password, f"request\n{request}".encode(), "sha256").hexdigest()
+
+
+def test_guard_reads_only_small_requests(database: LocalPostgreSQL) -> None:
+    """Also with the right signature, which it can only check afterwards."""
+    asked, asking, _other = database.clusters
+    for size, is_answered in ((100, True), (3000, False)):
+        request = json.dumps({"to": asked.member.name, "question": "state", "nonce": size * "x"})
+        words = ("-d", request, "-H", sign_request(database, request), f"{asked.member.name}:{GUARD_PORT}")
+        assert (asking.run("sh", "-c", '"$@"; true', "sh", *STATUS, *words) == "200") == is_answered
+
+
+def test_recorded_request_for_a_vote_changes_nothing(database: LocalPostgreSQL) -> None:
+    """Somebody sends those of the earlier elections again, to each member."""
+    clusters = database.await_healthy()
+    before = [each.await_role("primary", "standby").vote for each in clusters]
+    for asked, candidate, number in product(clusters, clusters[1:], {1, clusters[0].await_role("primary").number}):
+        vote = {"to": asked.member.name, "question": "vote", "number": number, "candidate": candidate.member.name}
+        words = ("-d", json.dumps(vote), "-H", sign_request(database, json.dumps(vote)))
+        assert candidate.run("curl", "-s", *words, f"{asked.member.name}:{GUARD_PORT}") == "null"
+    assert [each.await_role("primary", "standby").vote for each in clusters] == before
 
 
 def test_only_the_guard_has_passwords_for_other_members(database: LocalPostgreSQL) -> None:

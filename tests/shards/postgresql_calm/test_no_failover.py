@@ -93,3 +93,15 @@ def test_locks_of_a_lost_cluster_end(database: LocalPostgreSQL) -> None:
         wait_until(lambda: primary.query(locks) == "2", "the locks")
         with cut_off(database, lost):
             wait_until(lambda: primary.query(locks) == "0", "the end of the sessions", timeout=90)
+
+
+def test_client_that_reads_nothing_is_ended(database: LocalPostgreSQL) -> None:
+    """The price of that, as docs/postgresql.md says. The other client has changed the setting, and stays."""
+    with staying(database) as (primary, client, _other):
+        names = "SELECT application_name FROM pg_stat_activity WHERE application_name IN ('usual', 'patient')"
+        copy = "COPY (SELECT repeat(chr(120), 1000) FROM generate_series(1, 200000)) TO STDOUT"
+        for name, first in (("patient", "SET tcp_user_timeout = 0"), ("usual", "SELECT 1")):
+            psql = f"PGAPPNAME={name} PGPASSWORD=$POSTGRES_PASSWORD psql -h db -c '{first}' -c '{copy}'"
+            client.run("sh", "-c", f"({psql} | sleep 120) >/dev/null 2>&1 &")
+        wait_until(lambda: len(primary.query(names).split()) == 2, "the sessions")
+        wait_until(lambda: primary.query(names) == "patient", "the end of one session", timeout=90)
