@@ -32,6 +32,7 @@ from helpers.written_rows import LIST_KEYS, find_missing_rows
 from lab.build.programs import program
 
 Pods = Collection[Pod | LocalPod]
+MEMBER_PROGRAMS = ("guard", "patroni", "postgres")
 
 
 @contextmanager

@@ -67,6 +67,11 @@ def signal_member(lab: Lab, context: str, signal: str) -> None:
     run_in_postgresql(lab, context, "bash", "-c", f"kill -s {signal} -- -1")
 
 
+def delete_volume(lab: Lab, context: str, *words: str) -> None:
+    """Of the member in this cluster, with its Pod. ``words``: more objects, or options of kubectl."""
+    kubectl(lab, context, "delete", "-n", NAMESPACE, f"pvc/data-{MEMBERS[context]}", f"pod/{MEMBERS[context]}", *words)
+
+
 def enable_authentication(lab: Lab) -> None:
     """In etcd. The Secret root in the control plane has its user."""
     script = "etcdctl user add root:of-root && etcdctl user grant-role root root && etcdctl auth enable"

@@ -30,7 +30,6 @@ from helpers.local_postgresql import LocalCluster, LocalPostgreSQL, make_postgre
 
 Cause = Callable[[LocalPostgreSQL, LocalCluster, LocalCluster], AbstractContextManager[None] | None]
 WIPE, RESTORE = "wipe its volume", "restore etcd"
-ALL = ("guard", "patroni", "postgres")
 # What is done to one cluster, perhaps with another one → how often, compared with the others, and how.
 KINDS: dict[str, tuple[int, Cause]] = {
     "cut it off": (6, lambda database, one, _other: faults.cut_off(database, one)),
@@ -47,7 +46,7 @@ KINDS: dict[str, tuple[int, Cause]] = {
     "block the WAL from it": (4, lambda _database, one, other: faults.dropped([other.member], [one.member], PORT)),
     "block its guard": (2, lambda _database, one, other: faults.dropped([other.member], [one.member], GUARD_PORT)),
     "cut it from etcd": (2, lambda database, one, _other: faults.cut([one.member], database.etcd.pods)),
-    "freeze it": (3, lambda _database, one, _other: faults.frozen(one.member, *ALL)),
+    "freeze it": (3, lambda _database, one, _other: faults.frozen(one.member, *faults.MEMBER_PROGRAMS)),
     "freeze its guard": (2, lambda _database, one, _other: faults.frozen(one.member, "guard")),
     "freeze its Patroni": (2, lambda _database, one, _other: faults.frozen(one.member, "patroni")),
     "freeze its PostgreSQL": (2, lambda _database, one, _other: faults.frozen(one.member, "postgres")),

@@ -7,12 +7,19 @@ from contextlib import ExitStack
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import ETCD_PORT
-from helpers.local_faults import back_up_etcd, cut, dropped, frozen, replace_etcd, restore_etcd, wipe_disk
+from helpers.local_faults import (
+    MEMBER_PROGRAMS,
+    back_up_etcd,
+    cut,
+    dropped,
+    frozen,
+    replace_etcd,
+    restore_etcd,
+    wipe_disk,
+)
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import LIST_KEYS, find_missing_rows
-
-ALL = ("guard", "patroni", "postgres")
 
 
 def test_etcd_is_deleted_and_created_again(database: LocalPostgreSQL) -> None:
@@ -50,10 +57,10 @@ def test_old_primary_returns_first_to_a_restored_etcd(database: LocalPostgreSQL)
     old, *others = database.await_healthy()
     back_up_etcd(database)
     with ExitStack() as old_is_away, ExitStack() as new_is_away:
-        old_is_away.enter_context(frozen(old.member, *ALL))
+        old_is_away.enter_context(frozen(old.member, *MEMBER_PROGRAMS))
         database.await_writes(*others)
         replica, new = sorted(others, key=lambda each: each.query("SELECT pg_is_in_recovery()") == "f")
-        new_is_away.enter_context(frozen(new.member, *ALL))
+        new_is_away.enter_context(frozen(new.member, *MEMBER_PROGRAMS))
         # The replica hears nothing of the old primary's guard, and Patroni tells it to follow that one.
         with dropped([old.member], [replica.member], GUARD_PORT), dropped([replica.member], [old.member], GUARD_PORT):
             restore_etcd(database)

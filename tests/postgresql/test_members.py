@@ -6,7 +6,18 @@ import time
 from contextlib import ExitStack
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
-from helpers.local_faults import cut, cut_off, dropped, frozen, full_disk, kill, restart, set_leader_key, wipe_disk
+from helpers.local_faults import (
+    MEMBER_PROGRAMS,
+    cut,
+    cut_off,
+    dropped,
+    frozen,
+    full_disk,
+    kill,
+    restart,
+    set_leader_key,
+    wipe_disk,
+)
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 
@@ -56,7 +67,7 @@ def test_voter_loses_its_disk_and_meets_only_the_old_primary(database: LocalPost
     """It has forgotten its vote. The old primary still runs, and has the leader key."""
     old, *others = database.await_healthy()
     with ExitStack() as new_is_away:
-        with frozen(old.member, "guard", "patroni", "postgres"):
+        with frozen(old.member, *MEMBER_PROGRAMS):
             database.await_writes(*others)
             voter, new = sorted(others, key=lambda each: each.query("SELECT pg_is_in_recovery()") == "f")
             new_is_away.enter_context(cut([new.member], [old.member, voter.member, *database.etcd.pods]))

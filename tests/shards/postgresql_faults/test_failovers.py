@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import base64
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import ETCD_PORT
 from helpers.local_faults import (
+    MEMBER_PROGRAMS,
     cut_off,
     dropped,
     frozen,
@@ -25,7 +27,7 @@ from helpers.local_faults import (
     stopped,
     wipe_disk,
 )
-from helpers.local_postgresql import LocalPostgreSQL
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import LIST_KEYS, find_missing_rows
 
@@ -45,7 +47,7 @@ def test_primary_is_lost_in_another_way(database: LocalPostgreSQL, fault: str) -
     faults = {
         "nothing leaves it": dropped(old.pods, list_other_pods(database, old)),
         "nothing reaches it": dropped(list_other_pods(database, old), old.pods),
-        "all is frozen": frozen(old.member, "guard", "patroni", "postgres"),
+        "all is frozen": frozen(old.member, *MEMBER_PROGRAMS),
         "PostgreSQL is frozen": frozen(old.member, "postgres"),
     }
     with faults[fault]:
@@ -155,13 +157,20 @@ def test_member_restarts_during_its_copy(database: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
+@contextmanager
+def rewind_slowly(database: LocalPostgreSQL, primary: LocalCluster) -> Iterator[ExitStack]:
+    """It is replaced, and returns with a slow link. Closing the result makes the link fast again."""
+    with ExitStack() as slow:
+        with cut_off(database, primary):
+            database.await_writes(*(each for each in database.clusters if each is not primary))
+            slow.enter_context(slow_link(database, primary))
+        yield slow
+
+
 def test_member_restarts_during_its_rewind(database: LocalPostgreSQL) -> None:
     """Its data has pages of two timelines. It must not vote with that, also if nobody else can."""
     old, *others = database.await_healthy()
-    with ExitStack() as slow:
-        with cut_off(database, old):
-            database.await_writes(*others)
-            slow.enter_context(slow_link(database, old))
+    with rewind_slowly(database, old) as slow:
         marker = old.member.find_volume("data") / "pgroot/rewinding"
         wait_until(marker.exists, "the rewind")
         old.member.stop()
@@ -190,11 +199,8 @@ def test_replica_lags_through_two_failovers(database: LocalPostgreSQL) -> None:
 
 def test_source_of_a_rewind_is_lost_for_long(database: LocalPostgreSQL) -> None:
     """The rewind gives up by itself. The source has forgotten the connection when it is back."""
-    old, *others = database.await_healthy()
-    with ExitStack() as slow:
-        with cut_off(database, old):
-            database.await_writes(*others)
-            slow.enter_context(slow_link(database, old))
+    old = database.await_healthy()[0]
+    with rewind_slowly(database, old):
         wait_until(lambda: old.member.network.list_processes("pg_rewind"), "the rewind")
         time.sleep(1)
         with cut_off(database, old):

@@ -14,6 +14,7 @@ from helpers.postgresql import (
     await_leader,
     await_writes,
     check_rows,
+    delete_volume,
     move_leader,
 )
 from lab.settings import Lab
@@ -35,26 +36,9 @@ def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
 def test_replica_gets_a_new_volume(lab: Lab) -> None:
     """As docs/postgresql.md says. Like a new cluster, its cluster also lacks what the operator creates only once."""
     context = max(MEMBERS.keys() - {await_leader(lab)})
-    kubectl(
-        lab,
-        context,
-        "patch",
-        "-n",
-        NAMESPACE,
-        "configmap/db-postgresql-env",
-        "-p",
-        '{"metadata": {"finalizers": null}}',
-    )
-    kubectl(
-        lab,
-        context,
-        "delete",
-        "-n",
-        NAMESPACE,
-        "configmap/db-postgresql-env",
-        f"pvc/data-{MEMBERS[context]}",
-        f"pod/{MEMBERS[context]}",
-    )
+    settings = "configmap/db-postgresql-env"
+    kubectl(lab, context, "patch", "-n", NAMESPACE, settings, "-p", '{"metadata": {"finalizers": null}}')
+    delete_volume(lab, context, settings)
     succeed(lab, "site", "--tags", "postgresql")
     move_leader(lab, context)
     check_rows(lab)

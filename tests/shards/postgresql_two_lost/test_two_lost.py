@@ -10,14 +10,13 @@ import pytest
 from helpers.etcd_repairs import MESH, RISKS, run, succeed
 from helpers.failover import retry_until_unmarked, run_with_short_window
 from helpers.labs import inject_faults
-from helpers.playbooks import kubectl
 from helpers.postgresql import (
     MEMBERS,
-    NAMESPACE,
     await_leader,
     await_writes,
     call_for,
     check_rows,
+    delete_volume,
     query,
     signal_member,
     stop_writers,
@@ -56,16 +55,7 @@ def test_two_volumes_are_lost_with_the_primary(lab: Lab) -> None:
     for context in MEMBERS.keys() - {last}:
         signal_member(lab, context, "STOP")
     for context in MEMBERS.keys() - {last}:
-        kubectl(
-            lab,
-            context,
-            "delete",
-            "-n",
-            NAMESPACE,
-            f"pvc/data-{MEMBERS[context]}",
-            f"pod/{MEMBERS[context]}",
-            "--grace-period=1",
-        )
+        delete_volume(lab, context, "--grace-period=1")
     restore = partial(run, lab, "playbooks/restore.yml", kubeblocks_database="postgresql/db")
     refused = wait_for(restore, lambda result: "[postgresql.alone=" in result.output)
     accepted = restore(restore_accept=re.findall(r"postgresql\.alone=[\w.-]+", refused.output)[0])
