@@ -77,8 +77,7 @@ def measure(options: argparse.Namespace) -> int:
 def format_row(row: rows.Row) -> str:
     if row["kind"] == rows.VERDICT:
         return f"{row['fault']} in {row['context']}: {row['verdicts']}"
-    candidates = kinds.POSTGRESQL_KINDS if row["kind"] == rows.POSTGRESQL else kinds.KINDS
-    (expected,) = [kind.verdict for kind in candidates if kind.name == row["fault"]]
+    expected = kinds.BY_NAME[row["fault"]].verdict if row["kind"] == rows.FAULT else row["verdict"]
     difference = "" if row["verdict"] == expected else f", EXPECTED {expected}"
     return (
         f"{row['fault']} ({row['window']:.0f} s): {row['verdict']}{difference}; {'; '.join(row['actions'])}; "

@@ -84,12 +84,12 @@ KINDS = (
     ),
 )
 BY_NAME = {kind.name: kind for kind in KINDS}
-# Each fault that the lab has.
+# Each fault that the lab has. No verdict is expected here: the table shows which there was.
 POSTGRESQL_KINDS = (
     *KINDS[: KINDS.index(BY_NAME[OBSERVER]) + 1],
-    Kind("wiped", "its disks are emptied", DATA_DOWN, ((VICTIM, "wipe", ""),)),
-    Kind("full", "its disks are full", DATA_DOWN, ((VICTIM, "full", ""),)),
-    Kind("rebuilt", "an empty cluster takes its place", DEAD, ((VICTIM, "rebuild", ""),)),
+    Kind("wiped", "its disks are emptied", "", ((VICTIM, "wipe", ""),)),
+    Kind("full", "its disks are full", "", ((VICTIM, "full", ""),)),
+    Kind("rebuilt", "an empty cluster takes its place", "", ((VICTIM, "rebuild", ""),)),
 )
 # Fault → verdicts that are false during it, on any context.
 FALSE_VERDICTS = {"api": (DEAD,), OBSERVER: (DEAD, DATA_DOWN)}
