@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import shlex
-import signal
 import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -14,10 +12,10 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.addresses import find_closed_addresses
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import ETCD_PORT
 from helpers.etcd_repairs import run
 from helpers.kubeblocks import make_client
 from helpers.labs import inject_faults
-from helpers.load_balancers import ETCD
 from helpers.playbooks import (
     SITE,
     AuditLog,
@@ -125,20 +123,23 @@ def test_address_that_cannot_be_tried(lab: Lab) -> None:
 
 
 @contextmanager
-def frozen_etcd(lab: Lab) -> Iterator[None]:
+def cut_from_etcd(lab: Lab) -> Iterator[None]:
+    """Only the Pods of the members. The collection still reaches it."""
+    rule = ["OUTPUT", "-p", "tcp", "--dport", str(ETCD_PORT), "-j", "DROP"]
     with ExitStack() as stack:
         for pid in (pid for node in lab.nodes[1:] for pid in cgroups.processes(f"{node.cgroup}/kubepods")):
             with suppress(FileNotFoundError, ProcessLookupError):  # it has ended
-                if Path(f"/proc/{pid}/comm").read_text() == "etcd\n":
-                    os.kill(pid, signal.SIGSTOP)
-                    stack.callback(os.kill, pid, signal.SIGCONT)
+                if Path(f"/proc/{pid}/comm").read_text() == "guard\n":
+                    iptables = ["nsenter", "--net", f"--target={pid}", "iptables", "--wait"]
+                    subprocess.run([*iptables, "--append", *rule], check=True)
+                    stack.callback(subprocess.run, [*iptables, "--delete", *rule], check=True)
         yield
 
 
 def test_site_fails_while_it_cannot_compare_the_parameters(lab: Lab) -> None:
-    with frozen_etcd(lab):
+    with cut_from_etcd(lab):
         wait_for(lambda: apply_postgresql(lab), lambda result: "cannot compare its parameters" in result.get("msg", ""))
-    await_leader(lab, ETCD)
+    wait_for(lambda: apply_postgresql(lab), lambda result: not result.get("failed"))
 
 
 def test_parameters_and_unsafe_settings(lab: Lab) -> None:
