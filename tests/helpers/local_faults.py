@@ -11,6 +11,7 @@ import signal
 import subprocess
 from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -150,10 +151,18 @@ def set_leader_key(through: LocalCluster, holder: LocalCluster | None) -> None:
 
 
 def request_switchover(primary: LocalCluster, candidate: LocalCluster) -> None:
-    """Past the checks of the collection, and without waiting for the result."""
-    body = json.dumps({"leader": primary.member.name, "candidate": candidate.member.name})
-    script = 'curl -s -m 2 -u "patroni:$PATRONI_RESTAPI_PASSWORD" -d "$0" 127.0.0.1:8008/switchover; true'
-    primary.run("sh", "-c", script, body)
+    """Past the checks of the collection."""
+    _tell_patroni(primary, "switchover", {"leader": primary.member.name, "candidate": candidate.member.name})
+
+
+def request_new_copy(replica: LocalCluster) -> None:
+    _tell_patroni(replica, "reinitialize", {"force": True})
+
+
+def _tell_patroni(cluster: LocalCluster, path: str, body: dict[str, Any]) -> None:
+    """Without waiting for the result."""
+    script = 'curl -s -m 2 -u "patroni:$PATRONI_RESTAPI_PASSWORD" -d "$0" "127.0.0.1:8008/$1"; true'
+    cluster.run("sh", "-c", script, json.dumps(body), path)
 
 
 def _send(processes: Collection[int], number: signal.Signals) -> None:
@@ -180,6 +189,22 @@ def frozen(pod: Pod | LocalPod, *programs: str) -> Iterator[None]:
         yield
     finally:
         _send(processes, signal.SIGCONT)
+
+
+@contextmanager
+def frozen_child(member: Pod, title: str) -> Iterator[None]:
+    """Of PostgreSQL. ``title``: startup, walreceiver, walsender or checkpointer."""
+    children = set()
+    for pid in member.network.list_processes("postgres"):
+        with suppress(OSError):  # it has ended
+            if title in Path(f"/proc/{pid}/cmdline").read_text():
+                children.add(pid)
+    assert children, f"{member.name} does not run {title}"
+    _send(children, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        _send(children, signal.SIGCONT)
 
 
 def kill(pod: Pod | LocalPod, *programs: str) -> None:

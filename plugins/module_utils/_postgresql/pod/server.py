@@ -19,7 +19,8 @@ from .files import write_file
 from .places import DATA, GUARDED, PORT, TEMPORARY, get_name, make_standby_names
 
 _WAL = DATA / "pg_wal"
-_SEGMENT_BYTES = 2**24
+_SEGMENT_BYTES, _HEADER_BYTES = 2**24, 40
+_END_OF_WAL = "could not find (a valid record|file)|error in WAL record"  # as pg_waldump says it
 _UNUSED = "# No member has written this timeline, as far as this one knows.\n"
 # A receiver that the primary turns away is also streaming for a moment.
 _OBSERVE = """
@@ -192,16 +193,24 @@ def remove_unused_histories() -> None:
 
 
 def has_record_after(position: Position) -> bool:
-    """In the files of this timeline, or of a later one that it was about to enter."""
+    """In the files of this timeline, or of a later one that it was about to enter. Raises ServerError if in doubt."""
     high, low = divmod(position.lsn, 2**32)
-    files = _WAL.glob(f"????????{high:08X}{low // _SEGMENT_BYTES:08X}")
-    for timeline in {int(path.name[:8], 16) for path in files} - {*range(position.timeline)}:
-        dump = _run("pg_waldump", f"--path={_WAL}", f"--timeline={timeline}", f"--start={high:X}/{low:X}", "--limit=1")
+    for first in _WAL.glob(f"????????{high:08X}{low // _SEGMENT_BYTES:08X}"):
+        if int(first.name[:8], 16) < position.timeline or _is_unwritten(first):
+            continue
+        # Without these names, it takes the size of a segment from any file, and gives up if that is still unwritten.
+        last = max(_WAL.glob(first.name[:8] + 16 * "?"))
+        dump = _run("pg_waldump", f"--start={high:X}/{low:X}", "--limit=1", str(first), str(last))
         if dump.stdout.startswith("rmgr:"):
             return True
-        if not re.search("could not find|error in WAL record|WAL segment size must be", dump.stderr):
+        if dump.returncode and not re.search(_END_OF_WAL, dump.stderr):
             raise ServerError(f"pg_waldump: {dump.stderr.strip()}")
     return False
+
+
+def _is_unwritten(segment: Path) -> bool:
+    with segment.open("rb") as file:
+        return not any(file.read(_HEADER_BYTES))
 
 
 def _read_pid_file() -> list[str]:
