@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import time
 from contextlib import ExitStack
+from pathlib import Path
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import COPY_PASSWORD, PORT
 from helpers.local_faults import (
     MEMBER_PROGRAMS,
     cut,
     cut_off,
     dropped,
     frozen,
+    frozen_child,
     full_disk,
     kill,
+    request_new_copy,
     restart,
     set_leader_key,
     wipe_disk,
@@ -111,4 +114,56 @@ def test_member_restarts_between_its_copy_and_its_first_start(database: LocalPos
             database.await_writes(old)
             lost.enter_context(cut_off(database, old))
         database.await_writes(copied, latest)
+    database.check_rows()
+
+
+def list_first(path: Path) -> None:
+    """Programs that read a folder get its files in the order of their last renaming, or in the opposite one."""
+    for entries in ([path], [each for each in path.parent.iterdir() if each != path]):
+        if next(path.parent.iterdir()) != path:
+            for each in entries:
+                each.rename(path.with_name("renamed")).rename(each)
+    assert next(path.parent.iterdir()) == path
+
+
+def test_voter_hangs_in_its_replay_and_has_an_unwritten_segment(database: LocalPostgreSQL) -> None:
+    """Only it has the last commits. It seems to wait for WAL, and pg_waldump stumbles over such a file."""
+    old, behind, latest = database.await_healthy()
+    waits = "SELECT wait_event = 'RecoveryWalStream' FROM pg_stat_activity WHERE backend_type = 'startup'"
+    with ExitStack() as lost, ExitStack() as hung:
+
+        def hangs_while_it_waits() -> bool:
+            hung.close()
+            hung.enter_context(frozen_child(latest.member, "startup"))
+            return latest.query(waits) == "t"
+
+        wait_until(hangs_while_it_waits)
+        wal = latest.member.find_volume("data") / "pgroot/data/pg_wal"
+        with frozen(latest.member, "guard"), frozen_child(latest.member, "walreceiver"):
+            unwritten = wal / f"{1:08X}{255:08X}{0:08X}"
+            unwritten.write_bytes(bytes(2**24))
+            lost.callback(unwritten.unlink, missing_ok=True)
+            list_first(unwritten)
+        database.await_writes(old)
+        with dropped([old.member], [behind.member]):
+            database.await_writes(old)
+            lost.enter_context(cut_off(database, old))
+        wait_until(lambda: behind.read_leader_key() == behind.member.name, "it stands")
+        database.check_no_writes(4)
+        hung.close()
+        database.await_writes(behind, latest)
+    database.check_rows()
+
+
+def test_patroni_deletes_the_data_in_one_step(database: LocalPostgreSQL) -> None:
+    """Half of it could start, and vote. That Patroni only removes a link is not in its documentation."""
+    copied = database.await_healthy()[1]
+    folder, copies = copied.member.find_volume("data") / "pgroot", count_copies(copied)
+    with frozen(copied.member, "guard"):
+        copied.run("rm", str(COPY_PASSWORD))  # so the copy does not begin
+        before, known = {*folder.glob("files/base/*/PG_VERSION")}, len(copied.read_log())
+        request_new_copy(copied)
+        wait_until(lambda: "not run: the guard knows no" in copied.read_log()[known:], "the attempt to copy")
+        assert before and {*folder.glob("files/base/*/PG_VERSION")} == before and not (folder / "data").exists()
+    wait_until(lambda: count_copies(copied) > copies, "a new copy")
     database.check_rows()

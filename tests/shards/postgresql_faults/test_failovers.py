@@ -17,6 +17,7 @@ from helpers.local_faults import (
     cut_off,
     dropped,
     frozen,
+    frozen_child,
     kill,
     lagging,
     list_other_pods,
@@ -97,7 +98,7 @@ def test_replica_restarts_with_wal_that_it_has_not_replayed(database: LocalPostg
     old, behind, latest = database.await_healthy()
     with ExitStack() as lost:
         with dropped([behind.member], [old.member], PORT):
-            latest.run("kill", "-STOP", latest.query("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'"))
+            lost.enter_context(frozen_child(latest.member, "startup"))
             old.query("CREATE TABLE bulk AS SELECT generate_series(1, 1000000); DROP TABLE bulk")
             database.await_writes(old)
             assert find_missing_rows(database.read_rows(last=30), latest.query(LIST_KEYS))
@@ -171,8 +172,7 @@ def test_member_restarts_during_its_rewind(database: LocalPostgreSQL) -> None:
     """Its data has pages of two timelines. It must not vote with that, also if nobody else can."""
     old, *others = database.await_healthy()
     with rewind_slowly(database, old) as slow:
-        marker = old.member.find_volume("data") / "pgroot/rewinding"
-        wait_until(marker.exists, "the rewind")
+        wait_until(lambda: old.member.network.list_processes("pg_rewind"), "the rewind")
         old.member.stop()
         with stopped(*(each.member for each in others)):
             old.member.start()

@@ -1,14 +1,15 @@
 # Private to this collection.
-"""The vote of this member, and the passwords that follow from it."""
+"""The vote of this member, the passwords that follow from it, and the link to its data."""
 
 from __future__ import annotations
 
 import json
 import os
+import shutil
 from pathlib import Path
 
 from .election import Vote
-from .places import COPY_PASSWORD, GUARDED, STREAM_PASSWORD, VOTE, get_host, get_name
+from .places import COPY_PASSWORD, DATA, FILES, GUARDED, STREAM_PASSWORD, VOTE, get_host, get_name
 
 
 def write_file(path: Path, text: str) -> None:
@@ -28,6 +29,24 @@ def sync_folder(path: Path) -> None:
         os.fsync(folder)
     finally:
         os.close(folder)
+
+
+def link_data() -> None:
+    DATA.symlink_to(FILES.name)
+    sync_folder(DATA.parent)
+
+
+def unlink_data() -> None:
+    """From now on the member counts as empty, also if the power fails."""
+    DATA.parent.mkdir(exist_ok=True)
+    DATA.unlink(missing_ok=True)
+    sync_folder(DATA.parent)
+
+
+def delete_data() -> None:
+    unlink_data()
+    if FILES.exists():
+        shutil.rmtree(FILES)
 
 
 def get_owner() -> str:

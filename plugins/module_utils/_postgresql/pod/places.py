@@ -11,7 +11,8 @@ from .election import MEMBERS
 PORT, API_PORT, GUARD_PORT = 5432, 8008, 8009
 TEMPORARY = Path("/tmp")  # noqa: S108 - in a container, and gone with it
 VOLUME = Path("/home/postgres/pgdata")
-DATA = VOLUME / "pgroot/data"
+# Patroni and PostgreSQL only know DATA, a link to FILES. It exists while these are whole: see wrappers.py.
+DATA, FILES = VOLUME / "pgroot/data", VOLUME / "pgroot/files"
 VOTE = VOLUME / "vote.json"  # outside of the data, which is copied from other members
 PROGRAMS = Path("/opt/kubeblocks/pod")
 PATRONI_FILE = TEMPORARY / "patroni.yml"

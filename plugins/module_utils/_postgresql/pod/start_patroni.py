@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import json
 import os
-import shutil
 import signal
 import socket
 import sys
@@ -19,11 +18,11 @@ from typing import Any
 
 from . import election, patches
 from .election import EMPTY, State
-from .files import write_file
+from .files import delete_data, link_data, write_file
 from .keys import Etcd
 from .patroni_api import answers
 from .peers import Peers, parse_state
-from .places import COPY_PASSWORD, DATA, GUARD_SOCKET, PATRONI_FILE, list_etcd_hosts
+from .places import COPY_PASSWORD, FILES, GUARD_SOCKET, PATRONI_FILE, list_etcd_hosts
 
 _PAUSE = 0.1
 
@@ -62,18 +61,21 @@ def _await_data_or_source() -> State:
         time.sleep(_PAUSE)
 
 
-def _undo_interrupted_creation() -> None:
-    """It has left data that nobody has copied, and a key with which Patroni does not begin again.
+def _prepare_creation() -> None:
+    """An interrupted one has left data that nobody has copied, and a key with which Patroni does not begin again.
 
     Without such data the key stays: if all three volumes are lost, no empty database must take their place.
     """
-    while DATA.exists():
+    while any(FILES.glob("*")):
         try:
             Etcd(Peers()).delete("initialize")
-            shutil.rmtree(DATA)
+            delete_data()
         except OSError as problem:
             sys.stderr.write(f"{problem}\n")
             time.sleep(1)
+    delete_data()
+    FILES.mkdir()
+    link_data()
 
 
 def _end_creation(configuration: Mapping[str, Any]) -> None:
@@ -95,7 +97,7 @@ def main() -> None:
     is_creator = election.may_create(own)
     write_file(PATRONI_FILE, json.dumps(whole if is_creator else without_creation))
     if is_creator:
-        _undo_interrupted_creation()
+        _prepare_creation()
         threading.Thread(target=_end_creation, args=[without_creation], daemon=True).start()
     order_etcd_hosts()
     from patroni.__main__ import main as run_patroni

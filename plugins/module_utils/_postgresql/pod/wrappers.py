@@ -2,24 +2,22 @@
 """What Patroni runs in place of three programs of PostgreSQL, by its setting ``bin_name``.
 
 A position is only worth a vote if the data is whole, and if its WAL was written by the winner of that timeline.
+Data that is being copied or rewound has no link, so nobody starts it. To delete data, Patroni only removes the link.
 """
 
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Sequence
 from typing import NoReturn
 
-from .files import sync_folder, write_file
-from .places import COPY_PASSWORD, DATA
+from .files import delete_data, link_data, unlink_data
+from .places import COPY_PASSWORD, DATA, FILES
 
-_PARTIAL = DATA.with_name("partial")  # data that is not whole
 # Otherwise they would wait for two hours if their source is lost.
 _TIMEOUTS = " connect_timeout=10 keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000"
-_REWINDING = DATA.with_name("rewinding")
 
 
 def _become(program: str, arguments: Sequence[str]) -> NoReturn:
@@ -31,41 +29,23 @@ def run_postgres(arguments: Sequence[str]) -> int:
         # On a new copy, it would add WAL to the timeline of the primary, and that would look like the latest commits.
         sys.stderr.write("not run: PostgreSQL recovers as a standby instead, which writes no WAL\n")
         return 1
-    if arguments[0] == "-D" and "-C" not in arguments and _set_aside_half_rewound_data():
-        return 1
     _become("postgres", arguments)
 
 
 def run_rewind(arguments: Sequence[str]) -> int:
     if "-D" not in arguments:  # Patroni only asks whether it exists
         _become("pg_rewind", arguments)
-    if _set_aside_half_rewound_data():
+    if not DATA.exists():
         return 1
-    write_file(_REWINDING, "")
-    *options, source = arguments
+    unlink_data()
+    *options, source = (str(FILES) if each == str(DATA) else each for each in arguments)
     command = ["pg_rewind", "--progress", *options, source + _TIMEOUTS]
     done = subprocess.run(command, stderr=subprocess.PIPE, text=True, check=False)
     sys.stderr.write(done.stderr)
-    # It says this before it changes the first file.
+    # It says this before it changes the first file. After that, the data has pages of two timelines.
     if done.returncode == 0 or (done.returncode > 0 and "need to copy" not in done.stderr):
-        _end_rewind()
+        link_data()
     return done.returncode
-
-
-def _set_aside_half_rewound_data() -> bool:
-    """It might start, with pages of two timelines. Without it, Patroni makes a new copy."""
-    if not _REWINDING.exists():
-        return False
-    sys.stderr.write(f"a rewind was interrupted: moving the data to {_PARTIAL}, until a new copy begins\n")
-    shutil.rmtree(_PARTIAL, ignore_errors=True)
-    DATA.rename(_PARTIAL)
-    _end_rewind()
-    return True
-
-
-def _end_rewind() -> None:
-    _REWINDING.unlink(missing_ok=True)
-    sync_folder(DATA.parent)
 
 
 def run_copy(arguments: Sequence[str]) -> int:
@@ -73,14 +53,12 @@ def run_copy(arguments: Sequence[str]) -> int:
     if not COPY_PASSWORD.exists():
         sys.stderr.write("not run: the guard knows no elected primary\n")
         return 1
-    shutil.rmtree(_PARTIAL, ignore_errors=True)
+    delete_data()
     others = [each for each in arguments if not each.startswith("--pgdata=")]
     others = [each + _TIMEOUTS if each.startswith("--dbname=") else each for each in others]
-    code = subprocess.run(["pg_basebackup", f"--pgdata={_PARTIAL}", "--no-password", *others], check=False).returncode
+    code = subprocess.run(["pg_basebackup", f"--pgdata={FILES}", "--no-password", *others], check=False).returncode
     if code == 0:
-        _end_rewind()
-        _PARTIAL.replace(DATA)
-        sync_folder(DATA.parent)
+        link_data()
     return code
 
 
