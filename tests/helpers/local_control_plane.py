@@ -59,4 +59,10 @@ class LocalControlPlane:
         self.apply(path, body)
 
     def patch(self, path: str, body: dict[str, Any]) -> None:
-        self.apply(path, {**self.objects[path], **body})
+        self.apply(path, _merge(self.objects[path], body))
+
+
+def _merge(old: Any, patch: Any) -> Any:
+    if not (isinstance(old, dict) and isinstance(patch, dict)):
+        return patch
+    return old | {key: _merge(old.get(key), value) for key, value in patch.items()}

@@ -59,6 +59,12 @@ def test_guard_reads_only_small_requests(database: LocalPostgreSQL) -> None:
         assert (asking.run("sh", "-c", '"$@"; true', "sh", *STATUS, *words) == "200") == is_answered
 
 
+def test_guard_ends_slow_requests(database: LocalPostgreSQL) -> None:
+    asked, asking, _other = database.clusters
+    script = 'exec 3<>"/dev/tcp/$0/$1"; trap "" PIPE; for n in {1..60}; do printf P >&3 || break; sleep 0.5; done'
+    assert "Broken pipe" in asking.run("bash", "-c", script, asked.member.name, str(GUARD_PORT))
+
+
 def test_recorded_request_for_a_vote_changes_nothing(database: LocalPostgreSQL) -> None:
     """Somebody sends those of the earlier elections again, to each member."""
     clusters = database.await_healthy()

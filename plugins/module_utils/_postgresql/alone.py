@@ -17,7 +17,8 @@ from .._kubeblocks.rules.database import Database
 from .._module import Module
 from .._run_lock import hold_lock
 from .patroni import read_reports, tell_guard
-from .rules.alone import list_offers, list_remaining
+from .pod.election import choose_lone_number
+from .rules.alone import USED_NUMBER, get_used_number, list_offers, list_remaining
 from .rules.members import Report
 from .rules.objects import get_setup
 
@@ -30,8 +31,8 @@ def restore(module: Module, database: Database) -> dict[str, Any]:
     if module.params["backup"] or module.params["give_up"]:
         raise ModuleError(f"{database.key}: restore_backup and restore_give_up are only for etcd. Leave them out.")
     control, clients = module.client(), Contexts(module.params).clients()
-    setup = get_setup(control.get(cluster_path(database.namespace, database.name), missing_ok=False))
-    reports = read_reports(clients, database)
+    cluster = control.get(cluster_path(database.namespace, database.name), missing_ok=False)
+    setup, reports = get_setup(cluster), read_reports(clients, database)
     remaining = list_remaining(reports)
     if len(remaining) > 1:
         if not any(each.is_primary for each in reports.values()):
@@ -44,14 +45,17 @@ def restore(module: Module, database: Database) -> dict[str, Any]:
     if last and last.is_primary:
         return _make_result("", f"{last.pod} goes on alone already. {_NEXT}")
     is_begun = bool(last and last.guard and last.timeline < (last.guard.number or 0))
-    last = last if last and is_begun else _choose(module, database, reports, setup.scope)
+    last = last if last and is_begun else _choose(module, database, reports, cluster)
     if not module.check_mode:
-        _promote(module, clients[database.get_context(last.pod)], database, last, is_begun=is_begun)
+        client = clients[database.get_context(last.pod)]
+        if not is_begun:
+            _begin(module, client, database, last)
+        _await_promotion(module, client, database, last)
     return _make_result(last.pod, f"{last.pod} {'would go' if module.check_mode else 'goes'} on alone. {_NEXT}")
 
 
-def _choose(module: Module, database: Database, reports: Mapping[str, Report], scope: str) -> Report:
-    offers = list_offers(reports, scope)
+def _choose(module: Module, database: Database, reports: Mapping[str, Report], cluster: Mapping[str, Any]) -> Report:
+    offers = list_offers(reports, get_setup(cluster).scope, get_used_number(cluster))
     accepted = [pod for pod, finding in offers.items() if finding.id in module.params["accept"]]
     if len(accepted) == 1:
         return reports[accepted[0]]
@@ -59,14 +63,20 @@ def _choose(module: Module, database: Database, reports: Mapping[str, Report], s
     raise ModuleError("\n  ".join([f"{database.key}: not restored, and nothing was changed.", *lines]))
 
 
-def _promote(module: Module, client: Client, database: Database, last: Report, *, is_begun: bool) -> None:
+def _begin(module: Module, client: Client, database: Database, last: Report) -> None:
+    """The control plane knows the new number before the member uses it."""
     control, namespace = module.client(), module.params["operator_namespace"]
-    if last.guard and not is_begun:
-        with hold_lock(module, control, namespace, []):
-            recorded = (read_record(control, namespace) or {}).get(client.context, {})
-            require_cluster_uid(client, recorded.get("uid", ""), "restore a database")
-            tell_guard(client, database.namespace, last.pod, f"alone/{last.guard.number or 0}")
+    path, number = cluster_path(database.namespace, database.name), (last.guard and last.guard.number) or 0
+    with hold_lock(module, control, namespace, []):
+        recorded = (read_record(control, namespace) or {}).get(client.context, {})
+        require_cluster_uid(client, recorded.get("uid", ""), "restore a database")
+        used = get_used_number(control.get(path, missing_ok=False))
+        annotations = {USED_NUMBER: str(choose_lone_number(number, last.timeline, used))}
+        control.patch(path, {"metadata": {"annotations": annotations}})
+        tell_guard(client, database.namespace, last.pod, f"alone/{number}/{used}")
 
+
+def _await_promotion(module: Module, client: Client, database: Database, last: Report) -> None:
     def find_missing() -> list[str]:
         now = read_reports({client.context: client}, database).get(last.pod)
         is_done = now and now.guard and now.is_primary and now.is_healthy and now.timeline == now.guard.number

@@ -173,6 +173,32 @@ def test_last_member_goes_on_alone(unstarted: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
+def test_member_that_went_on_alone_is_given_up_and_returns(unstarted: LocalPostgreSQL) -> None:
+    """It has more WAL than the one that went on after it, and both began on the same timeline."""
+    database = unstarted
+    database.start()
+    wiped, first, second = database.await_healthy()
+    writers = ExitStack()
+    for each in database.clusters:
+        writers.enter_context(frozen(each.writer, "python3"))
+    database.check_rows()
+    with stopped(wiped.member, second.member):
+        go_on_alone(database, read_offer(database))
+        for _segment in range(3):
+            first.run("psql", "-c", "CHECKPOINT", "-c", "SELECT pg_switch_wal()")
+        first.member.stop()
+        wiped.member.find_volume("data").joinpath("vote.json").unlink()
+        shutil.rmtree(wiped.member.find_volume("data") / "pgroot")
+    go_on_alone(database, read_offer(database))
+    writers.close()
+    database.await_writes(wiped, second)
+    first.member.start()
+    assert database.await_healthy()[0] is second
+    with stopped(second.member):
+        database.await_writes(wiped, first)
+    database.check_rows()
+
+
 def test_no_empty_database_takes_the_place_of_three_lost_volumes(unstarted: LocalPostgreSQL) -> None:
     unstarted.start_members()
     unstarted.await_healthy()

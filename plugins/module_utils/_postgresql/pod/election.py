@@ -140,9 +140,15 @@ def must_step_down(own: State, others: Sequence[State]) -> bool:
     return not is_winner(own) or any(each.number > own.number for each in others)
 
 
-def make_lone_vote(own: State) -> Vote:
+def choose_lone_number(*known: int) -> int:
+    """``known``: the member's own numbers, and the highest that was used for going on alone. A member that has done
+    that earlier and returns must be behind, and only the control plane remembers it."""
+    return max(known) + _UNKNOWN_NUMBERS
+
+
+def make_lone_vote(own: State, used: int) -> Vote:
     """With which a member is promoted without a second one. Commits that it lacks are lost."""
-    return Vote(max(own.number, own.position.timeline) + _UNKNOWN_NUMBERS, own.name, is_alone=True)
+    return Vote(choose_lone_number(own.number, own.position.timeline, used), own.name, is_alone=True)
 
 
 def may_promote_alone(own: State) -> bool:

@@ -5,7 +5,8 @@ The other guards ask it on its port. Programs in its own container ask it on a U
 
 - ``GET /state``: what it tells the others, with the last answers of those that it reaches in ``others``.
 - ``POST /promote``: Patroni's hook ``pre_promote``. The answer comes when this member is the primary.
-- ``POST /alone/NUMBER``: go on without the other members, if NUMBER is that of the present vote.
+- ``POST /alone/NUMBER/USED``: go on without the other members, if NUMBER is that of the present vote. USED is the
+  highest number with which any member has done that.
 - ``POST /cancel-switchover``.
 """
 
@@ -14,15 +15,16 @@ from __future__ import annotations
 import json
 import logging
 import select
+import socket
 import socketserver
 import threading
 import time
 from collections.abc import Callable, Mapping
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
-from io import BufferedIOBase
+from io import BufferedReader, RawIOBase
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 from . import election
 from .candidacy import Candidacy
@@ -32,7 +34,7 @@ from .peers import PROBE_SECONDS, SIGNATURE, Peers, format_state, is_signed, sig
 from .places import GUARD_PORT, GUARD_SOCKET, get_name
 from .server import ServerError
 
-_REQUEST_BYTES = 2048
+_REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
 _STEP_SECONDS = 0.15
 _logger = logging.getLogger(__name__)
 
@@ -63,27 +65,26 @@ class Guard:
             time.sleep(pause)
 
 
-class _LimitedReader:
-    """Python accepts megabytes of headers from anybody, before the signature is checked."""
+class _LimitedReader(RawIOBase):
+    """Python accepts megabytes of headers from anybody, as slowly as they like, before the signature is checked."""
 
-    def __init__(self, file: BufferedIOBase) -> None:
-        self._file, self._left = file, _REQUEST_BYTES
-        self.close = file.close
+    def __init__(self, connection: socket.socket) -> None:
+        self._connection, self._left, self._end = connection, _REQUEST_BYTES, time.monotonic() + _REQUEST_SECONDS
 
-    def _count(self, data: bytes) -> bytes:
-        self._left -= len(data)
-        return data
+    def readable(self) -> bool:
+        return True
 
-    def read(self, size: int) -> bytes:
-        return self._count(self._file.read(min(size, self._left)))
-
-    def readline(self, size: int) -> bytes:
-        return self._count(self._file.readline(min(size, self._left)))
+    def readinto(self, buffer: Any) -> int:
+        if not self._left or time.monotonic() > self._end:
+            return 0
+        size = self._connection.recv_into(buffer, min(len(buffer), self._left))
+        self._left -= size
+        return size
 
 
 class Handler(BaseHTTPRequestHandler):
     guard: Guard
-    timeout = 5
+    timeout = _REQUEST_SECONDS
     wbufsize = -1  # an answer in one packet
 
     def answer(self, status: HTTPStatus, body: bytes = b"", headers: Mapping[str, str] | None = None) -> None:
@@ -100,7 +101,8 @@ class Handler(BaseHTTPRequestHandler):
 class PeerHandler(Handler):
     def setup(self) -> None:
         super().setup()
-        self.rfile = cast("BufferedIOBase", _LimitedReader(self.rfile))
+        self.rfile.close()
+        self.rfile = BufferedReader(_LimitedReader(self.connection))
 
     def do_POST(self) -> None:
         length = self.headers.get("Content-Length", "")
@@ -128,12 +130,12 @@ class LocalHandler(Handler):
         self.answer(HTTPStatus.OK, json.dumps({**format_state(member.describe()), "others": others}).encode())
 
     def do_POST(self) -> None:
-        command, _slash, number = self.path[1:].partition("/")
+        command, *numbers = self.path[1:].split("/")
         try:
             if command == "promote":
                 is_done = self._await_promotion()
-            elif command == "alone" and number.isdecimal():
-                is_done = self.guard.member.go_on_alone(int(number))
+            elif command == "alone" and len(numbers) == 2:
+                is_done = self.guard.member.go_on_alone(*map(int, numbers))
             elif is_done := command == "cancel-switchover":
                 self.guard.etcd.delete("failover")  # Patroni's API only does that if it is scheduled
         except (OSError, ServerError) as problem:
@@ -144,7 +146,9 @@ class LocalHandler(Handler):
     def _await_promotion(self) -> bool:
         """Or until Patroni cancels the hook. False if PostgreSQL stops: Patroni does not start it while it waits."""
         began, member, pause = time.monotonic(), self.guard.member, 0.0
-        while member.describe().role == election.STANDBY and not select.select([self.connection], [], [], pause)[0]:
+        hook = select.poll()  # select() fails if strangers have opened a thousand connections
+        hook.register(self.connection, select.POLLIN)
+        while member.describe().role == election.STANDBY and not hook.poll(1000 * pause):
             self.guard.attempt(self.guard.candidacy.try_election, time.monotonic() - began)
             pause = _STEP_SECONDS
         return election.is_winner(member.describe())

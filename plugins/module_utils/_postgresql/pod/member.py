@@ -190,13 +190,14 @@ class Member:
             if election.may_promote_alone(own) and self._read_final_position():
                 self._promote(own.number)
 
-    def go_on_alone(self, number: int) -> bool:
-        """``number``: of the vote that a person has seen. Returns whether that is still the present one."""
+    def go_on_alone(self, number: int, used: int) -> bool:
+        """``number``: of the vote that a person has seen. Returns whether that is still the present one.
+        ``used``: see ``choose_lone_number``."""
         with self._decide() as own:
             if own.number != number or own.role not in (PRIMARY, STANDBY):
                 return False
             _logger.warning("going on without the other members, as a person has accepted")
-            self._cast(election.make_lone_vote(own))
+            self._cast(election.make_lone_vote(own, used))
             return True
 
     def _promote(self, number: int) -> None:

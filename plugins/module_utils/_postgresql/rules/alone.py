@@ -4,13 +4,21 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Any
 
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding
 from ..pod.election import EMPTY, PRIMARY, STANDBY
 from .members import Report
+from .objects import ANNOTATION
 
 ALONE = "postgresql.alone"  # a risk
+USED_NUMBER = f"{ANNOTATION}-alone"  # an annotation of the Cluster
+
+
+def get_used_number(cluster: Mapping[str, Any]) -> int:
+    """The highest number with which a member may have gone on alone. 0 if none has."""
+    return int(cluster["metadata"]["annotations"].get(USED_NUMBER, 0))
 
 
 def list_remaining(reports: Mapping[str, Report]) -> list[str]:
@@ -23,8 +31,9 @@ def list_remaining(reports: Mapping[str, Report]) -> list[str]:
     return sorted(own | unguarded | heard)
 
 
-def list_offers(reports: Mapping[str, Report], scope: str) -> dict[str, Finding]:
-    """By Pod. The ID of each changes with the vote of its member, so an acceptance counts once.
+def list_offers(reports: Mapping[str, Report], scope: str, used: int) -> dict[str, Finding]:
+    """By Pod. The ID of each changes with the vote of its member, so an acceptance counts once. For a member without
+    a vote it changes with ``used``, from ``get_used_number``.
 
     A copy of a volume is only offered if no member has data of its own.
     """
@@ -37,8 +46,9 @@ def list_offers(reports: Mapping[str, Report], scope: str) -> dict[str, Finding]
             and report.scope == scope
             and remaining in ([], [pod])
         ):
+            moment = f"after {used}" if report.guard.number is None else report.guard.number
             offers[pod] = Finding(
-                f"{ALONE}={pod}.{make_id(f'{scope} {report.guard.number}')[:8]}",
+                f"{ALONE}={pod}.{make_id(f'{scope} {moment}')[:8]}",
                 pod,
                 "no other member with its data responds",
                 "if it goes on alone, commits that only the others have are lost, also if they return",

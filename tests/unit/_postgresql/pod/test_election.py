@@ -68,9 +68,10 @@ def test_step_down() -> None:
 
 
 def test_going_on_alone_counts_once() -> None:
-    accepted = REPLICA._replace(vote=election.make_lone_vote(REPLICA))
+    accepted = REPLICA._replace(vote=election.make_lone_vote(REPLICA, 0))
     assert election.may_promote_alone(accepted) and not election.may_promote_alone(REPLICA)
     assert not election.may_promote_alone(accepted._replace(position=Position(accepted.number, 0)))
+    assert election.make_lone_vote(REPLICA, accepted.number).number == accepted.number + 100
     new = State("m-2", None, EMPTY)
     assert election.make_first_vote(new, [accepted]) == Vote(accepted.number)
     assert election.make_first_vote(new, [REPLICA]) is None

@@ -68,8 +68,8 @@ def test_unsafe_parameters_of_the_running_server() -> None:
 
 
 def test_who_may_go_on_alone() -> None:
-    def offer(*reports: Report) -> list[str]:
-        return [each.id for each in list_offers({each.pod: each for each in reports}, "db-1").values()]
+    def offer(*reports: Report, used: int = 0) -> list[str]:
+        return [each.id for each in list_offers({each.pod: each for each in reports}, "db-1", used).values()]
 
     def make_other(guard: GuardReport | None) -> Report:
         return replace(REPLICA, pod="db-2", guard=guard)
@@ -84,6 +84,8 @@ def test_who_may_go_on_alone() -> None:
         assert offer(REPLICA, make_other(remaining)) == []
     assert offer(replace(REPLICA, guard=GuardReport("standby", 2, heard={"db-0": True}))) == []
     assert offer(replace(REPLICA, scope="db-2")) == []
+    copy = replace(REPLICA, guard=GuardReport("standby", None))
+    assert offer(copy) != offer(copy, used=101) and offer(REPLICA, used=101) == [first]
 
 
 WARNINGS: dict[str, dict[str, Any]] = {
