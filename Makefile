@@ -6,8 +6,8 @@
 #: make killed  kill site at each step, on a new lab each time;   make soak  start ten labs, create thirty databases
 #: make bench bench-preflight bench-endpoints bench-lab bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move    measure, on an idle machine
 #: make versions  run the playbooks with all supported versions, and update docs/versions.md
-#: make faults  add missing rows to docs/faults.md (MORE="--only FAULT --rows N --minutes M --list")
-#: make chaos   add missing days of random steps to docs/faults.md (MORE="--minutes M --seed N --steps K")
+#: make faults  add missing rows to docs/faults.md (MORE="--postgresql --only FAULT --rows N --minutes M --list")
+#: make chaos   add missing days of random steps to docs/faults.md (MORE="--postgresql --minutes M --seed N --steps K")
 #: make random-faults  break a PostgreSQL of plain processes at random (MORE="--seed N --faults K")
 #: make clean   delete the virtual environment and the caches of this checkout
 SHELL := /bin/bash
