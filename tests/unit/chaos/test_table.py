@@ -36,6 +36,12 @@ def test_line_of_a_day() -> None:
     assert text.endswith("| 5 | cut k8s-3, failover twice | 5 | 2.1 s | 900, 0 | as in the beginning |")
 
 
+def test_day_with_postgresql_shows_its_figures() -> None:
+    days = [make_day(), make_day(postgresql={"acknowledged": 70, "lost": 1, "write_gap": 4.5})]
+    assert table.format_table(table.select_days(days, has_postgresql=True)).count("| 4.5 s | 70, 1 |") == 1
+    assert table.select_days(days, has_postgresql=False) == days[:1]
+
+
 def test_failed_day() -> None:
     days = [make_day(problem="heal: no"), make_day(problem="heal: no", cause="fixed")]
     lines = table.format_table(days).splitlines()

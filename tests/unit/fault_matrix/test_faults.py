@@ -210,6 +210,15 @@ def test_table_names_its_origin() -> None:
     assert "KubeBlocks 1.0.2, etcd 3.6.5" in text
 
 
+def test_line_of_postgresql_has_each_run() -> None:
+    runs = [
+        make_row(kind=rows.POSTGRESQL, primaries=2),
+        make_row(kind=rows.POSTGRESQL, primaries=1, write_gap=4, lost=1),
+    ]
+    cells = get_cells(table.format_postgresql(runs), "partition")
+    assert cells == ["DEAD", "marked k8s-3 by helm", "1, 0", "1.5 s, 4.0 s", "200, 1", "60 s", "healthy"]
+
+
 def test_table_without_rows() -> None:
     assert table.format_tables([]) == "Nothing was measured yet."
 
