@@ -49,7 +49,8 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     report = yield
     if report.failed:
         folder = cache_root() / "reports" / "logs" / re.sub(r"[^\w.]+", "-", item.nodeid)[:200]
-        shutil.rmtree(folder, ignore_errors=True)
+        if report.when != "teardown":  # the lab may be gone by then, and the test may have failed too
+            shutil.rmtree(folder, ignore_errors=True)
         save_logs(folder)
         fixtures = getattr(item, "funcargs", {})
         for temporary in filter(None, [fixtures.get("tmp_path"), getattr(fixtures.get("database"), "folder", None)]):
