@@ -21,6 +21,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd impo
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore import view
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.database import RestoredDatabase
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.from_backup import restore_backup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import get_programs
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
@@ -281,4 +282,9 @@ def restore_etcd(database: LocalPostgreSQL) -> None:
     etcd, prefixes = database.etcd, [database.setup.prefix]
     with _make_backup_module(database) as module:
         target = RestoredDatabase(module, control, etcd.clients, etcd.database, NAMESPACE, CLUSTER_UID, prefixes)
-        assert restore_backup(target)["changed"]
+        try:
+            assert restore_backup(target)["changed"]
+        except ModuleError as problem:  # etcd ends by itself if it looks for old files just while they are replaced
+            assert "Run again to continue it" in str(problem), problem
+            wait_until(lambda: all(pod.network.list_processes("etcd") for pod in etcd.pods), "etcd runs")
+            restore_backup(target)
