@@ -11,6 +11,7 @@ _FINDING_ID = re.compile(r"\[((?:failover|failback|identity)\.[a-z_]+)\]")
 _MARK_TASK = "Mark | Check, update the operator, and wait for it"
 # Message → what the table says. These errors are not findings, so they have no id.
 _ERRORS = {
+    r"cannot (tell|check) whether (these )?clusters are dead": "no certain verdict",
     r"the operator does not work with .* marked": "the operator does not work with the mark",
     r"(\S+): cannot .* does not respond": r"\1 does not respond",
 }
