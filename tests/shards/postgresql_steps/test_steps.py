@@ -94,6 +94,7 @@ def test_switchover_avoids_the_replica_that_lags(database: LocalPostgreSQL) -> N
     primary, behind, latest = database.await_healthy()
     known = len(primary.read_log())
     with lagging(database, primary, behind):
+        wait_for(lambda: database.read_samples(behind), lambda found: "lags by" in found[0]["role"])
         move = Switchover(database.clients, database.database, avoided=[primary.context])
         leader = move.apply(move.choose()).leader
         assert leader and leader.pod == latest.member.name
