@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import shutil
 import time
 from contextlib import ExitStack
 from pathlib import Path
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import COPY_PASSWORD, PORT
+from helpers.last_member import go_on_alone, read_offer
 from helpers.local_faults import (
     MEMBER_PROGRAMS,
     cut,
@@ -19,6 +21,7 @@ from helpers.local_faults import (
     request_new_copy,
     restart,
     set_leader_key,
+    stopped,
     wipe_disk,
 )
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
@@ -166,4 +169,30 @@ def test_patroni_deletes_the_data_in_one_step(database: LocalPostgreSQL) -> None
         wait_until(lambda: "not run: the guard knows no" in copied.read_log()[known:], "the attempt to copy")
         assert before and {*folder.glob("files/base/*/PG_VERSION")} == before and not (folder / "data").exists()
     wait_until(lambda: count_copies(copied) > copies, "a new copy")
+    database.check_rows()
+
+
+def test_member_that_went_on_alone_is_given_up_and_returns(unstarted: LocalPostgreSQL) -> None:
+    """It has more WAL than the one that went on after it, and both began on the same timeline."""
+    database = unstarted
+    database.start()
+    wiped, first, second = database.await_healthy()
+    writers = ExitStack()
+    for each in database.clusters:
+        writers.enter_context(frozen(each.writer, "python3"))
+    database.check_rows()
+    with stopped(wiped.member, second.member):
+        go_on_alone(database, read_offer(database))
+        for _segment in range(3):
+            first.run("psql", "-c", "CHECKPOINT", "-c", "SELECT pg_switch_wal()")
+        first.member.stop()
+        wiped.member.find_volume("data").joinpath("vote.json").unlink()
+        shutil.rmtree(wiped.member.find_volume("data") / "pgroot")
+    go_on_alone(database, read_offer(database))
+    writers.close()
+    database.await_writes(wiped, second)
+    first.member.start()
+    assert database.await_healthy()[0] is second
+    with stopped(second.member):
+        database.await_writes(wiped, first)
     database.check_rows()

@@ -6,15 +6,13 @@ import re
 import shutil
 import subprocess
 from contextlib import ExitStack
-from functools import partial
 from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import leader
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.addresses import find_closed_addresses
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.alone import restore
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.leader import Switchover
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
@@ -23,6 +21,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     find_member_warnings,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
+from helpers.last_member import go_on_alone, read_offer
 from helpers.local_faults import dropped, frozen, lagging, restart, stopped, wipe_disk
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_for, wait_until
@@ -32,22 +31,6 @@ def switch_over(database: LocalPostgreSQL, target: LocalCluster) -> None:
     move = Switchover(database.clients, database.database, requested=target.member.name)
     choice = move.apply(move.choose())
     assert choice.leader and choice.leader.pod == target.member.name, choice
-
-
-def go_on_alone(database: LocalPostgreSQL, *accept: str) -> dict[str, Any]:
-    return database.call(partial(restore, database=database.database), backup="", give_up=[], accept=accept)
-
-
-def read_offer(database: LocalPostgreSQL, *accept: str) -> str:
-    """The ID that a person has to accept."""
-
-    def read() -> list[str]:
-        with pytest.raises(ModuleError, match="nothing was changed") as refusal:
-            go_on_alone(database, *accept)
-        return re.findall(r"\[(postgresql.alone=.*)\]", str(refusal.value))
-
-    (offer,) = wait_for(read)
-    return offer
 
 
 @pytest.mark.parametrize("name", ["fsync", "synchronous_commit", "synchronous_standby_names"])
@@ -171,32 +154,6 @@ def test_last_member_goes_on_alone(unstarted: LocalPostgreSQL) -> None:
     writers.close()
     assert database.await_healthy()[0] is last
     database.await_writes()
-    database.check_rows()
-
-
-def test_member_that_went_on_alone_is_given_up_and_returns(unstarted: LocalPostgreSQL) -> None:
-    """It has more WAL than the one that went on after it, and both began on the same timeline."""
-    database = unstarted
-    database.start()
-    wiped, first, second = database.await_healthy()
-    writers = ExitStack()
-    for each in database.clusters:
-        writers.enter_context(frozen(each.writer, "python3"))
-    database.check_rows()
-    with stopped(wiped.member, second.member):
-        go_on_alone(database, read_offer(database))
-        for _segment in range(3):
-            first.run("psql", "-c", "CHECKPOINT", "-c", "SELECT pg_switch_wal()")
-        first.member.stop()
-        wiped.member.find_volume("data").joinpath("vote.json").unlink()
-        shutil.rmtree(wiped.member.find_volume("data") / "pgroot")
-    go_on_alone(database, read_offer(database))
-    writers.close()
-    database.await_writes(wiped, second)
-    first.member.start()
-    assert database.await_healthy()[0] is second
-    with stopped(second.member):
-        database.await_writes(wiped, first)
     database.check_rows()
 
 

@@ -1,0 +1,30 @@
+"""Lets the last member of a LocalPostgreSQL go on alone, as the playbook restore does."""
+
+from __future__ import annotations
+
+import re
+from functools import partial
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.alone import restore
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.waiting import wait_for
+
+
+def go_on_alone(database: LocalPostgreSQL, *accept: str) -> dict[str, Any]:
+    return database.call(partial(restore, database=database.database), backup="", give_up=[], accept=accept)
+
+
+def read_offer(database: LocalPostgreSQL, *accept: str) -> str:
+    """The ID that a person has to accept."""
+
+    def read() -> list[str]:
+        with pytest.raises(ModuleError, match="nothing was changed") as refusal:
+            go_on_alone(database, *accept)
+        return re.findall(r"\[(postgresql.alone=.*)\]", str(refusal.value))
+
+    (offer,) = wait_for(read)
+    return offer
