@@ -40,6 +40,7 @@ def test_replica_lags_and_the_other_restarts_when_the_primary_is_lost(database: 
         with lagging(database, old, behind), stopped(latest.member):
             database.check_no_writes(6, since=time.time() + 1)
             lost.enter_context(cut_off(database, old))
+            wait_until(lambda: database.etcd.can_read(behind.etcd), "etcd")  # it may have lost its leader too
             set_leader_key(behind, None)  # which would take 20 s
             await_leader_key(behind)
             assert not poll(lambda: is_primary(behind), timeout=3), "it is promoted without the newest commits"
@@ -84,6 +85,12 @@ def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
         patch = {"postgresql": {"parameters": {"archive_command": value}}}
         send(database.clients[others[0].context], NAMESPACE, others[0].member.name, "PATCH config", patch)
 
+    def is_started(cluster: LocalCluster) -> bool:
+        report = database.read_report(cluster)
+        return report is not None and report.state == "running"
+
+    # A member can stream before its Patroni knows that it has started. Until then, Patroni reloads no parameter.
+    wait_until(lambda: all(map(is_started, database.clusters)), "Patroni")
     set_archive_command("/bin/true\n")
     errors = "SELECT count(error) FROM pg_file_settings"
     wait_until(lambda: all(each.query(errors) != "0" for each in others), "the error")
