@@ -228,15 +228,19 @@ def full_disk(member: Pod) -> Iterator[None]:
         (volume / "filler").unlink(missing_ok=True)
 
 
-def wipe_disk(member: Pod) -> None:
-    """It starts again with an empty volume."""
-    member.stop()
+def empty_volume(member: Pod) -> None:
+    """Of a member that is stopped."""
     for path in member.find_volume("data").iterdir():
         if path.is_dir():
             shutil.rmtree(path)
         else:
             path.unlink()
-    member.start()
+
+
+def wipe_disk(member: Pod) -> None:
+    """It starts again with an empty volume."""
+    with stopped(member):
+        empty_volume(member)
 
 
 def replace_etcd(etcd: LocalPods) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import time
 from contextlib import ExitStack
 from pathlib import Path
@@ -14,6 +13,7 @@ from helpers.local_faults import (
     cut,
     cut_off,
     dropped,
+    empty_volume,
     frozen,
     frozen_child,
     full_disk,
@@ -186,8 +186,7 @@ def test_member_that_went_on_alone_is_given_up_and_returns(unstarted: LocalPostg
         for _segment in range(3):
             first.run("psql", "-c", "CHECKPOINT", "-c", "SELECT pg_switch_wal()")
         first.member.stop()
-        wiped.member.find_volume("data").joinpath("vote.json").unlink()
-        shutil.rmtree(wiped.member.find_volume("data") / "pgroot")
+        empty_volume(wiped.member)
     go_on_alone(database, read_offer(database))
     writers.close()
     database.await_writes(wiped, second)

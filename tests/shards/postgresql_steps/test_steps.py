@@ -22,7 +22,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers.last_member import go_on_alone, read_offer
-from helpers.local_faults import dropped, frozen, lagging, restart, stopped, wipe_disk
+from helpers.local_faults import dropped, empty_volume, frozen, lagging, restart, stopped, wipe_disk
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_for, wait_until
 
@@ -162,8 +162,7 @@ def test_no_empty_database_takes_the_place_of_three_lost_volumes(unstarted: Loca
     unstarted.await_healthy()
     with stopped(*(each.member for each in unstarted.clusters)):
         for each in unstarted.clusters:
-            shutil.rmtree(each.member.find_volume("data") / "pgroot")
-            (each.member.find_volume("data") / "vote.json").unlink()
+            empty_volume(each.member)
     first = unstarted.clusters[0]
     wait_until(lambda: "waiting for leader to bootstrap" in first.read_log(), "it waits")
     assert first.read_log().count("trying to bootstrap a new cluster") == 1
