@@ -1,4 +1,4 @@
-#: make demo    start four clusters, and create an etcd across three of them; make down stops them
+#: make demo    start four clusters with a PostgreSQL, and cut off its primary; make down stops them
 #: make test    run the linters and the tests of each change; single stages: lint unit sanity api etcd postgresql life roles
 #: make longer  run all other tests, which takes hours; SHARD=mesh runs one folder of tests/shards
 #: make build   build the programs and images of the lab
@@ -9,6 +9,7 @@
 #: make faults  add missing rows to docs/faults.md (MORE="--postgresql --only FAULT --rows N --minutes M --list")
 #: make chaos   add missing days of random steps to docs/faults.md (MORE="--postgresql --minutes M --seed N --steps K")
 #: make random-faults  break a PostgreSQL of plain processes at random (MORE="--seed N --faults K")
+#: make recording  draw the picture of the demo in the README, after make demo
 #: make clean   delete the virtual environment and the caches of this checkout
 SHELL := /bin/bash
 .ONESHELL:
@@ -23,8 +24,9 @@ SHARD ?= all
 # Ansible only finds collections in ansible_collections/NAMESPACE/NAME.
 TREE := $(ROOT)/.cache/tree
 COLLECTION := $(TREE)/ansible_collections/kubeblocks/multicluster
-# Benchmarks use the helpers of the tests.
-RUN = PYTHONPATH=$(TREE):$(ROOT)/tests:$(ROOT)/bench $(BIN)/python
+# The demo and the benchmarks use the helpers of the tests.
+IMPORTS := $(ROOT):$(TREE):$(ROOT)/tests:$(ROOT)/bench
+RUN = PYTHONPATH=$(IMPORTS) $(BIN)/python
 # Empty until the virtual environment exists.
 SITE_PACKAGES = $(shell $(BIN)/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))' 2>/dev/null)
 
@@ -36,7 +38,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 
-.PHONY: help setup demo test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move versions faults chaos random-faults down cold clean
+.PHONY: help setup demo recording test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move versions faults chaos random-faults down cold clean
 
 help:
 	@sed -n 's/^#: //p' Makefile
@@ -51,7 +53,10 @@ $(COLLECTION):
 	ln -sfn $(ROOT) $@
 
 demo:
-	@MAKE="$(MAKE)" bash lab/demo.sh
+	@MAKE="$(MAKE)" PYTHONPATH=$(IMPORTS) bash demo/run.sh
+
+recording: setup
+	@$(RUN) -m demo.recording
 
 test: setup
 	@$(RUN) -m stages

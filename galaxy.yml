@@ -30,6 +30,7 @@ build_ignore:
   - "*.egg-info"
   - bench
   - build
+  - demo
   - lab
   - molecule
   - tests

@@ -67,8 +67,8 @@ def save_input(folder: Path) -> None:
 
 
 def measure_pair(name: str) -> tuple[float, ...]:
-    """Time and processor time of site, and the same of the script."""
-    site = measure(make_command(LAB, "playbooks/site.yml", long_timeouts=False))
+    """Time and processor time of site, and the same of the script. Both leave the PostgreSQL of the demo out."""
+    site = measure(make_command(LAB, "playbooks/site.yml", "-e", "postgresql_name=", long_timeouts=False))
     with tempfile.TemporaryDirectory() as folder:
         save_input(Path(folder))
         command = ["bash", str(ROOT / "bench" / "by_hand.sh"), str(CHARTS), *DATA_PLANES]

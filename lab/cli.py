@@ -15,7 +15,7 @@ from lab.build import kubernetes
 from lab.build.everything import build_everything
 from lab.build.packages import tools
 from lab.build.store import Log
-from lab.settings import CILIUM, KUBERNETES, MAX_DATA_PLANES, ROUTES, Lab, LabError, load
+from lab.settings import CILIUM, KUBERNETES, MAX_DATA_PLANES, RANGE_VARIABLE, ROUTES, Lab, LabError, choose_name, load
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -40,7 +40,7 @@ def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="lab", description="Real Kubernetes clusters on this machine.")
     parser.add_argument(
         "--name",
-        default=os.environ.get("KUBEBLOCKS_LAB", "lab"),
+        default=choose_name(),
         help="name of the lab (default: $KUBEBLOCKS_LAB or lab)",
     )
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
@@ -88,7 +88,11 @@ def _add_cluster_options(command: argparse.ArgumentParser) -> None:
         help="pods: complete clusters; api: without Pods; servers: API servers only",
     )
     command.add_argument(
-        "--range", type=int, default=0, metavar="R", help="address range, 0 to 7; each lab needs its own"
+        "--range",
+        type=int,
+        default=os.environ.get(RANGE_VARIABLE, "0"),
+        metavar="R",
+        help=f"address range, 0 to 7; each lab needs its own (default: ${RANGE_VARIABLE} or 0)",
     )
     command.add_argument(
         "--network",

@@ -20,10 +20,16 @@ MAX_RANGE = 7
 # Network between the clusters: plain routes with a stand-in for global Services, or Cilium, installed by site.yml.
 ROUTES, CILIUM = "routes", "cilium"
 STATE_ROOT = Path("/var/lib/kubeblocks-lab")
+RANGE_VARIABLE = "KUBEBLOCKS_LAB_RANGE"
 
 
 class LabError(Exception):
     """A message for the user: what failed, why, and what to do. Printed without a traceback."""
+
+
+def choose_name() -> str:
+    """The lab that commands work on: ``KUBEBLOCKS_LAB`` or ``lab``."""
+    return os.environ.get("KUBEBLOCKS_LAB", "lab")
 
 
 def cache_root() -> Path:

@@ -20,9 +20,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from queue import Queue
 
-from helpers.labs import RANGE_VARIABLE
 from helpers.playbooks import ROOT, TREE
-from lab.settings import cache_root
+from lab.settings import RANGE_VARIABLE, cache_root
 
 COLLECTION = TREE / "ansible_collections" / "kubeblocks" / "multicluster"
 REPORTS = cache_root() / "reports"  # outlives this checkout
@@ -92,14 +91,14 @@ def locate_pass_mark(stage: Stage) -> Path:
 
 def make_lint() -> Stage:
     plugins = "ansible_collections.kubeblocks.multicluster.plugins"
-    scripts = [*ROOT.glob("lab/**/*.sh"), *ROOT.glob("tests/*.sh"), *ROOT.glob("bench/*.sh"), ROOT / ".ci" / "run"]
+    scripts = [path for folder in ("bench", "demo", "lab", "tests") for path in ROOT.glob(f"{folder}/**/*.sh")]
     commands = [
         Command(["ruff", "check", "."]),
         Command(["ruff", "format", "--check", "."]),
-        Command(["mypy", "lab", "bench", "tests"]),
+        Command(["mypy", "lab", "bench", "demo", "tests"]),
         Command(["mypy", "--config-file", str(ROOT / "pyproject.toml"), "-p", plugins], TREE),
         Command(["yamllint", "--strict", "."]),
-        *(Command(["bash", "-n", str(script)]) for script in scripts),
+        *(Command(["bash", "-n", str(script)]) for script in [*scripts, ROOT / ".ci" / "run"]),
         Command(["ansible-lint", "--offline", "--profile", "production"], COLLECTION),
         Command(["antsibull-changelog", "lint"]),
         Command(["antsibull-docs", "lint-collection-docs", "--plugin-docs", "--skip-rstcheck", str(COLLECTION)]),

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
+
 from lab.build import cilium, images, kubernetes, packages, postgresql
 from lab.build.charts import build_charts
 from lab.build.crds import KUBEBLOCKS, SNAPSHOTS
 from lab.build.oci import build_image
-from lab.build.programs import build_programs, has_only_demo
+from lab.build.programs import build_programs
 from lab.build.store import Log, reporting
 from lab.build.unpacked import unpack
 from lab.settings import CILIUM, KUBERNETES, ROUTES
@@ -25,10 +27,11 @@ def build_everything(log: Log, network: str = ROUTES, version: str = KUBERNETES,
         for needed in (packages.DNS, packages.KUBECTL, packages.clients()):
             needed.install(log)
     kubernetes.prepare(version, log)
-    build_programs(network, log, for_demo=for_demo)
-    if not has_only_demo():
+    with ThreadPoolExecutor() as pool:  # this mostly waits for downloads, while the compiler needs the processors
+        installed_postgresql = pool.submit(postgresql.install, log)
+        build_programs(network, log, for_demo=for_demo)
         with reporting(log, "installing PostgreSQL and Patroni", 30):
-            postgresql.install(log)
+            installed_postgresql.result()
     with reporting(log, "creating container images", 20):
         if network == CILIUM:
             cilium.build_sources(log)

@@ -52,10 +52,10 @@ ALL = (
         NOBODY,
         ("/dataprotection",),
     ),
+    *postgresql.IMAGES,
 )
 
 _NOT_IN_DEMO = (
-    *postgresql.IMAGES,
     Image(f"coreos/etcd:v{OLDER_ETCD_VERSION}", lambda: _etcd("etcd35")),
     Image(
         f"metallb/controller:v{METALLB_VERSION}",

@@ -1,6 +1,6 @@
 """Runs the missing days, and writes the table in docs/faults.md. Run: make chaos
 
-Uses the lab of the fault matrix. A second run at the same time needs its own lab: set KUBEBLOCKS_TEST_RANGE. Both
+Uses the lab of the fault matrix. A second run at the same time needs its own lab: set KUBEBLOCKS_LAB_RANGE. Both
 add to the same rows.
 """
 

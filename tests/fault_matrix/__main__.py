@@ -1,6 +1,6 @@
 """Measures the missing rows of the fault matrix, and writes the tables in docs/faults.md. Run: make faults
 
-A second run at the same time needs its own lab: set KUBEBLOCKS_TEST_RANGE. Both add to the same rows.
+A second run at the same time needs its own lab: set KUBEBLOCKS_LAB_RANGE. Both add to the same rows.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from typing import Any
 
 from helpers.load_balancers import ETCD
@@ -28,6 +29,13 @@ def succeed(lab: Lab, playbook: str, *words: str, **variables: Any) -> str:
 
 def run_in_member(lab: Lab, context: str, pod: str, *command: str, container: str = "etcd") -> str:
     return kubectl(lab, context, "exec", "-n", ETCD["namespace"], pod, "-c", container, "--", *command)
+
+
+def check_write_and_read(lab: Lab) -> None:
+    """A key that is written through the first of three members can be read through the last."""
+    value = f"written-{time.time_ns()}"
+    run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "put", "test", value)
+    assert run_in_member(lab, "k8s-3", "etcd-etcd-2", "etcdctl", "get", "test", "--print-value-only").strip() == value
 
 
 def lose_disk(lab: Lab, context: str, pod: str) -> None:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from helpers.etcd_repairs import check_write_and_read
 from helpers.playbooks import SITE, kubectl, run_playbook
-from lab.demo import write_and_read
 from lab.settings import Lab
 
 CALLBACKS = str(Path(__file__).parent / "callbacks")
@@ -28,7 +28,7 @@ def check_recovery(lab: Lab) -> None:
     """The next run succeeds, all members are one etcd, and another run changes nothing."""
     result = run_playbook(lab, SITE)
     assert result.code == 0, result.output
-    assert write_and_read(lab)
+    check_write_and_read(lab)
     path = "jsonpath={.items[*].metadata.labels.status}"
     statuses = kubectl(lab, "control", "get", "secrets", "-n", "kb-system", "-l", "owner=helm", "-o", path)
     assert set(statuses.split()) == {"deployed"}

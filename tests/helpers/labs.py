@@ -13,9 +13,8 @@ from typing import Any
 from lab import faults, lifecycle
 from lab.build.store import Log
 from lab.cluster import machine
-from lab.settings import Lab
+from lab.settings import RANGE_VARIABLE, Lab
 
-RANGE_VARIABLE = "KUBEBLOCKS_TEST_RANGE"
 StartLab = Callable[[Lab], Lab]  # the fixture start_lab
 _RUNNING: list[Lab] = []
 
@@ -75,12 +74,12 @@ def copy_logs(source: Path, target: Path) -> None:
 
 
 @contextmanager
-def inject_faults(lab: Lab, *injected: faults.Fault) -> Iterator[None]:
+def inject_faults(lab: Lab, *injected: faults.Fault, log: Log = print) -> Iterator[None]:
     """Faults that last until the ``with`` block ends. A cluster that was replaced before stays the new one."""
     rebuilt = [fault for fault in faults.active_faults(lab) if fault.how == "rebuild"]
     for fault in injected:
-        faults.fail(lab, fault, print)
+        faults.fail(lab, fault, log)
     try:
         yield
     finally:
-        faults.heal(lab, None, print, rebuilt)
+        faults.heal(lab, None, log, rebuilt)

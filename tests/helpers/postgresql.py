@@ -143,14 +143,14 @@ def await_writes(lab: Lab, contexts: Collection[str]) -> None:
     wait_until(lambda: written_rows.have_written(read_rows(lab, contexts, 30), contexts, since))
 
 
-def list_keys(lab: Lab) -> str:
-    """Of the primary, as the client in the first cluster reaches it. The other members need not work."""
+def list_keys(lab: Lab, context: str = "k8s-1") -> str:
+    """Of the primary, as the client in this cluster reaches it. The other members need not work."""
     command = ("psql", f"postgresql://postgres@{LOCAL}/postgres", "-XAtc", written_rows.LIST_KEYS)
-    return kubectl(lab, "k8s-1", "exec", "-n", NAMESPACE, "writer", "--", *command)
+    return kubectl(lab, context, "exec", "-n", NAMESPACE, "writer", "--", *command)
 
 
-def find_lost_rows(lab: Lab, rows: Sequence[written_rows.Row]) -> set[str]:
-    return written_rows.find_missing_rows(rows, list_keys(lab))
+def find_lost_rows(lab: Lab, rows: Sequence[written_rows.Row], context: str = "k8s-1") -> set[str]:
+    return written_rows.find_missing_rows(rows, list_keys(lab, context))
 
 
 def check_rows(lab: Lab) -> None:

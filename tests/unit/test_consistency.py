@@ -23,7 +23,7 @@ ROOT = Path(__file__).parents[2]
 COLLECTION = "ansible_collections.kubeblocks.multicluster.plugins"
 MODULES = sorted(path.stem for path in (ROOT / "plugins" / "modules").glob("*.py"))
 SOURCES = ("plugins", "lab", "roles", "playbooks", "tests")
-PYTHON_SOURCES = ("plugins", "lab", "tests", "bench")
+PYTHON_SOURCES = ("plugins", "lab", "tests", "bench", "demo")
 MAX_LINES = 500
 MAX_FUNCTION_LINES = 50
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import decode_secret
-from helpers.etcd_repairs import run
+from helpers.etcd_repairs import check_write_and_read, run
 from helpers.failover import (
     OPERATOR_NAMESPACE,
     get_object,
@@ -24,7 +24,6 @@ from helpers.playbooks import (
 from helpers.postgresql import (
     NAMESPACE,
 )
-from lab.demo import write_and_read
 from lab.settings import Lab
 
 
@@ -51,7 +50,7 @@ def site(lab: Lab) -> PlaybookResult:
 
 def test_site_creates_one_etcd(lab: Lab, site: PlaybookResult) -> None:
     assert site.code == 0, site.output
-    assert "is read through the member in k8s-3" in write_and_read(lab)
+    check_write_and_read(lab)
 
 
 def test_output_has_no_secrets(lab: Lab, site: PlaybookResult) -> None:

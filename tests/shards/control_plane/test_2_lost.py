@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
+from helpers.etcd_repairs import check_write_and_read
 from helpers.hostile import IMPOSTOR, MARK, attack, check_playbooks
 from helpers.killed_runs import kill_run
 from helpers.load_balancers import ETCD
 from helpers.playbooks import SITE, get_control_plane_uid, kubectl, run_playbook
 from helpers.postgresql import await_leader
 from lab import faults
-from lab.demo import write_and_read
 from lab.settings import Lab
 
 REPLACE = "playbooks/replace_control_plane.yml"
@@ -66,7 +66,7 @@ def test_databases_are_taken_over(lab: Lab, lost: str) -> None:
     assert replaced.code == 0, replaced.output
     assert "control ready - Cluster Running" in replaced.joined_output
     assert list_containers(lab) == containers
-    assert write_and_read(lab)
+    check_write_and_read(lab)
     kinds = "pods,configmaps,clusters.apps.kubeblocks.io"
     created = kubectl(lab, "control", "get", kinds, "-n", "etcd", "-o", "json")
     assert MARK not in created and "componentSpecs" in created

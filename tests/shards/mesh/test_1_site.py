@@ -7,10 +7,10 @@ from itertools import permutations
 
 import pytest
 
+from helpers.etcd_repairs import check_write_and_read
 from helpers.mesh import KUBE_SYSTEM, get_mesh_info, list_contexts, list_objects
 from helpers.playbooks import SITE, AuditLog, PlaybookResult, kubectl, run_playbook
 from helpers.waiting import wait_until
-from lab.demo import write_and_read
 from lab.settings import Lab
 
 
@@ -41,7 +41,7 @@ def test_mesh_of_all_clusters_with_etcd(lab: Lab, mesh_site: PlaybookResult) -> 
     assert all(link["nodes"] == 1 and link["last_contact"] is not None for link in links)
     phase = ("-n", "etcd", "etcd", "-o", "jsonpath={.status.phase}")
     wait_until(lambda: kubectl(lab, "control", "get", "clusters.apps.kubeblocks.io", *phase) == "Running")
-    assert write_and_read(lab)
+    check_write_and_read(lab)
     ca = ("get", "secret", "-n", KUBE_SYSTEM, "cilium-ca", "-o", "jsonpath={.data}")
     secrets = {context: json.loads(kubectl(lab, context, *ca)) for context in list_contexts(lab)}
     assert len({secret["ca.crt"] for secret in secrets.values()}) == 1

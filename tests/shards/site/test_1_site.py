@@ -7,9 +7,9 @@ import re
 from pathlib import Path
 from typing import Any
 
+from helpers.etcd_repairs import check_write_and_read
 from helpers.load_balancers import check_status_report
 from helpers.playbooks import SITE, AuditLog, PlaybookResult, copy_inventory, kubectl, run_playbook
-from lab.demo import write_and_read
 from lab.settings import Lab
 
 RENEWAL = "kubeblocks-token-renewal"
@@ -37,7 +37,7 @@ def test_progress_is_shown_while_waiting(site: PlaybookResult) -> None:
 
 
 def test_key_is_readable_in_another_cluster(lab: Lab) -> None:
-    assert "is read through the member in k8s-3" in write_and_read(lab)
+    check_write_and_read(lab)
 
 
 def test_second_run_changes_nothing(lab: Lab) -> None:

@@ -1,0 +1,111 @@
+"""Cuts off the cluster of the primary and the control plane, and shows second by second who writes."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Collection, Sequence
+from ipaddress import ip_address, ip_network
+
+from helpers import written_rows
+from helpers.labs import inject_faults
+from helpers.postgresql import (
+    LOCAL,
+    MEMBERS,
+    NAMESPACE,
+    await_leader,
+    await_writes,
+    find_lost_rows,
+    start_writers,
+    stop_writers,
+)
+from helpers.written_rows import Row
+from lab.faults import Fault
+from lab.settings import Lab, choose_name, load
+
+SECONDS_AROUND = 3  # that are shown before the cut, and after writes have gone on
+PATIENCE = 120  # seconds without writes after which the demo fails
+_COLUMN = "{:16}"
+
+
+def read_rows(lab: Lab) -> list[Row]:
+    """From the files of the nodes, because nobody can ask a cluster that is cut off."""
+    rows = []
+    for context in MEMBERS:
+        for path in lab.node(context).folder.glob(f"logs/containers/{NAMESPACE}_writer_*/writer/*.log"):
+            complete_lines = path.read_text().split("\n")[:-1]
+            output = "\n".join(line.partition(" stdout F ")[2] for line in complete_lines)
+            rows += written_rows.parse_rows(context, output)
+    return rows
+
+
+def find_primaries(lab: Lab, rows: Sequence[Row]) -> list[str]:
+    """The clusters whose members have acknowledged these rows. The pooler's server has no address of a Pod."""
+    servers = {ip_address(row.server) for row in rows}
+    return [node.name for node in lab.nodes if any(server in ip_network(node.pod_network) for server in servers)]
+
+
+def format_second(lab: Lab, second: int, rows: Sequence[Row]) -> str:
+    """``rows``: those that were acknowledged in this second."""
+    counts = [sum(row.context == context for row in rows) for context in MEMBERS]
+    cells = "".join(_COLUMN.format(f"{count:2} {'#' * min(12, round(count / 2 + 0.1))}") for count in counts)
+    return f"{second:6}  {cells}{' '.join(find_primaries(lab, rows)) or 'none'}"
+
+
+def show_second(lab: Lab, zero: float, second: int) -> None:
+    """Wait for the end of this second, and print its line. ``zero``: when the first second began."""
+    end = zero + second
+    time.sleep(max(0, end + 0.2 - time.time()))  # the node needs a moment to write its log
+    print(format_second(lab, second, [row for row in read_rows(lab) if end - 1 <= row.ended < end]), flush=True)
+
+
+def watch_failover(lab: Lab, survivors: Collection[str], cut: float) -> None:
+    """Until the clients in these clusters have written for some seconds again."""
+    remaining = SECONDS_AROUND
+    for second in range(1, PATIENCE):
+        show_second(lab, cut, second)
+        if written_rows.have_written(read_rows(lab), survivors, cut + 1):
+            remaining -= 1
+        if remaining < 0:
+            return
+    sys.exit(f"demo: writes have not gone on within {PATIENCE} seconds. Run the playbook status to see why")
+
+
+def report(lab: Lab, rows: Sequence[Row], survivors: Collection[str], cut: float) -> None:
+    """Print the result. Exits with an error if one of these rows is missing, or if there were two primaries."""
+    gap = written_rows.find_longest_gap([row for row in rows if row.context in survivors], cut, LOCAL)
+    missing = find_lost_rows(lab, rows, min(survivors))
+    print(f"\nWrites went on after {gap:.1f} seconds, without a person and without the control plane.")
+    print(f"{len(missing)} of {len(rows):,} acknowledged rows are missing.", flush=True)
+    if missing or written_rows.find_two_primaries(rows):
+        sys.exit("demo: PostgreSQL has lost rows, or has had two primaries. Please report this defect")
+
+
+def lose_primary(lab: Lab) -> None:
+    lost = await_leader(lab)
+    survivors = MEMBERS.keys() - {lost}
+    print("A client in each cluster inserts rows. Acknowledged rows in each second:\n")
+    print(f"SECOND  {''.join(map(_COLUMN.format, MEMBERS))}PRIMARY", flush=True)
+    cut = time.time() + SECONDS_AROUND
+    for second in range(1 - SECONDS_AROUND, 1):
+        show_second(lab, cut, second)
+    print(f"------- {lost} and the control plane are cut off -------", flush=True)
+    cut = time.time()
+    with inject_faults(lab, Fault(lost, "partition"), Fault("control", "partition"), log=lambda _text: None):
+        watch_failover(lab, survivors, cut)
+        report(lab, read_rows(lab), survivors, cut)
+    await_writes(lab, MEMBERS)
+    print(f"The lab is healed: the primary is in {await_leader(lab)}, and {lost} has a replica that has caught up.")
+
+
+def main() -> None:
+    lab = load(choose_name())
+    if lab is None:
+        sys.exit("demo: the lab is not running: run make demo")
+    start_writers(lab, pause=0.1)
+    lose_primary(lab)
+    stop_writers(lab)
+
+
+if __name__ == "__main__":
+    main()
