@@ -194,7 +194,7 @@ def frozen(pod: Pod | LocalPod, *programs: str) -> Iterator[None]:
 
 @contextmanager
 def frozen_child(member: Pod, title: str) -> Iterator[None]:
-    """Of PostgreSQL. ``title``: startup, walreceiver, walsender or checkpointer."""
+    """Of PostgreSQL. ``title``: as ps shows it, such as startup or walsender."""
     children = set()
     for pid in member.network.list_processes("postgres"):
         with suppress(OSError):  # it has ended

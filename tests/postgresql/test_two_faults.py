@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from contextlib import ExitStack
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 
 import pytest
 
@@ -14,6 +15,7 @@ from helpers.local_faults import (
     cut_off,
     dropped,
     frozen,
+    frozen_child,
     lagging,
     request_switchover,
     restart,
@@ -104,14 +106,22 @@ def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
+@contextmanager
+def without_new_wal(primary: LocalCluster) -> Iterator[None]:
+    """Besides its direct client, PostgreSQL itself writes some, every 15 seconds at least."""
+    with frozen(primary.writer, "python3"), ExitStack() as stack:
+        for title in ("background writer", "checkpointer", "autovacuum launcher"):
+            stack.enter_context(frozen_child(primary.member, title))
+        yield
+
+
 @pytest.mark.parametrize("second", ["a replica has no etcd", "a link breaks", "the key is deleted"])
 def test_patroni_of_the_primary_hangs(database: LocalPostgreSQL, second: str) -> None:
     """Its PostgreSQL goes on for the client that is connected directly, for as long as a replica confirms."""
     old, first, other = database.await_healthy()
     with frozen(old.member, "patroni"):
         with ExitStack() as faults:
-            # Nothing is written during the election, so that neither replica is behind.
-            with frozen(old.writer, "python3"):
+            with without_new_wal(old):  # so that neither replica is behind in the election
                 wait_until(lambda: time.time() - max(row.ended for row in database.read_rows(last=5)) > 1, "a pause")
                 if second != "a link breaks":
                     faults.enter_context(cut([other.member], database.etcd.pods))
