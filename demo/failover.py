@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import sys
 import time
 from collections.abc import Collection, Sequence
@@ -25,7 +26,7 @@ from lab.settings import Lab, choose_name, load
 
 SECONDS_AROUND = 3  # that are shown before the cut, and after writes have gone on
 PATIENCE = 120  # seconds without writes after which the demo fails
-_COLUMN = "{:16}"
+_COLUMN, _ROWS_IN_A_MARK = "{:16}", 3
 
 
 def read_rows(lab: Lab) -> list[Row]:
@@ -40,7 +41,7 @@ def read_rows(lab: Lab) -> list[Row]:
 
 
 def find_primaries(lab: Lab, rows: Sequence[Row]) -> list[str]:
-    """The clusters whose members have acknowledged these rows. The pooler's server has no address of a Pod."""
+    """The clusters whose members have acknowledged these rows."""
     servers = {ip_address(row.server) for row in rows}
     return [node.name for node in lab.nodes if any(server in ip_network(node.pod_network) for server in servers)]
 
@@ -48,7 +49,7 @@ def find_primaries(lab: Lab, rows: Sequence[Row]) -> list[str]:
 def format_second(lab: Lab, second: int, rows: Sequence[Row]) -> str:
     """``rows``: those that were acknowledged in this second."""
     counts = [sum(row.context == context for row in rows) for context in MEMBERS]
-    cells = "".join(_COLUMN.format(f"{count:2} {'#' * min(12, round(count / 2 + 0.1))}") for count in counts)
+    cells = "".join(_COLUMN.format(f"{count:2} {'#' * math.ceil(count / _ROWS_IN_A_MARK)}") for count in counts)
     return f"{second:6}  {cells}{' '.join(find_primaries(lab, rows)) or 'none'}"
 
 
@@ -86,12 +87,12 @@ def lose_primary(lab: Lab) -> None:
     survivors = MEMBERS.keys() - {lost}
     print("A client in each cluster inserts rows. Acknowledged rows in each second:\n")
     print(f"SECOND  {''.join(map(_COLUMN.format, MEMBERS))}PRIMARY", flush=True)
-    cut = time.time() + SECONDS_AROUND
+    planned = time.time() + SECONDS_AROUND
     for second in range(1 - SECONDS_AROUND, 1):
-        show_second(lab, cut, second)
-    print(f"------- {lost} and the control plane are cut off -------", flush=True)
-    cut = time.time()
+        show_second(lab, planned, second)
     with inject_faults(lab, Fault(lost, "partition"), Fault("control", "partition"), log=lambda _text: None):
+        cut = time.time()
+        print(f"------- {lost} and the control plane are cut off -------", flush=True)
         watch_failover(lab, survivors, cut)
         report(lab, read_rows(lab), survivors, cut)
     await_writes(lab, MEMBERS)

@@ -10,7 +10,7 @@ steps=(
   "install Kubernetes and PostgreSQL, compile KubeBlocks and etcd, and create images:300"
   "start four clusters:20"
   "install KubeBlocks, and etcd and PostgreSQL with a member in each of three clusters:140"
-  "cut off the cluster of the primary and the control plane, while clients write:60"
+  "cut off the cluster of the primary and the control plane, while clients write:40"
 )
 started=$SECONDS durations=()
 

@@ -7,6 +7,9 @@ import re
 import socket
 from typing import Any
 
+import pytest
+
+from demo import failover as demo
 from helpers.etcd_repairs import MESH, run
 from helpers.failover import (
     get_marks,
@@ -26,6 +29,7 @@ from helpers.postgresql import (
     check_rows,
     move_leader,
     query,
+    read_rows,
     read_status,
     run_in_postgresql,
     start_writers,
@@ -66,6 +70,15 @@ def test_cluster_of_the_primary_is_lost_and_returns(lab: Lab) -> None:
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
     assert await_leader(lab) != lost
     check_rows(lab)
+
+
+def test_demo_fails_if_a_row_is_missing(lab: Lab, capsys: pytest.CaptureFixture[str]) -> None:
+    keys, rows = {row.key for row in read_rows(lab)}, demo.read_rows(lab)
+    assert keys <= {row.key for row in rows}
+    demo.report(lab, rows, MEMBERS, 0)
+    with pytest.raises(SystemExit, match="has lost rows"):
+        demo.report(lab, [*rows, rows[-1]._replace(key="not there")], MEMBERS, 0)
+    assert re.findall(r"^(\d+) of .* missing", capsys.readouterr().out, re.MULTILINE) == ["0", "1"]
 
 
 def test_switchover(lab: Lab) -> None:
