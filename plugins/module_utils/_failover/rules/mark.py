@@ -37,14 +37,12 @@ WEAK_EVIDENCE = "failover.weak_evidence"  # D3.5, D4.5
 QUORUM_LOST, NO_SPARE_RISK = "failover.quorum_lost", "failover.no_spare"  # D3.6
 STUCK_OPERATION = "failover.stuck_operation"  # D3.7
 MULTIPLE = "failover.multiple"  # D3.10
-TWO_VOTERS = "failover.two_voters"
 RISKS = (
     OTHER_ADDRESS,
     MAJORITY_MARKED,
     WEAK_EVIDENCE,
     NO_SPARE_RISK,
     QUORUM_LOST,
-    TWO_VOTERS,
     MULTIPLE,
     OTHER_UNREACHABLE,
     STUCK_OPERATION,

@@ -23,7 +23,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     QUORUM_LOST,
     RISKS,
     STUCK_OPERATION,
-    TWO_VOTERS,
     UNKNOWN_CONTEXT,
     AffectedDatabase,
     MarkFacts,
@@ -348,7 +347,7 @@ def test_names_and_order_have_no_effect() -> None:
         shuffled = check_mark(contexts, make_renamed_facts(names, known, rng.sample(range(5), 5)), purpose)
         assert sorted(each.id for each in shuffled) == sorted(each.id for each in refusals), (requested, known)
         counts.update(refusal.id for refusal in refusals)
-    assert {*counts} == {*RISKS} - {TWO_VOTERS, STUCK_OPERATION, OTHER_ADDRESS} | {
+    assert {*counts} == {*RISKS} - {STUCK_OPERATION, OTHER_ADDRESS} | {
         *NOT_IN_MODEL,
         NO_DATA_PLANE_LEFT,
         NOT_DEAD,
