@@ -27,7 +27,7 @@ def succeed(playbook: str, *words: str, **variables: Any) -> None:
 
 
 def move(name: str) -> float:
-    """The steps of docs/move.md. Returns the seconds of backup and restore."""
+    """The steps of docs/etcd/use.md. Returns the seconds of backup and restore."""
     succeed("site", "--tags", "etcd", etcd_name=name, etcd_replicas=5)
     with tempfile.TemporaryDirectory() as folder:
         began = time.monotonic()

@@ -148,7 +148,7 @@ def test_preflight_and_status_warn_if_tokens_are_not_renewed(token_lab: Lab, cre
     options = {"contexts": make_contexts(token_lab), "operator_namespace": NAME, "namespace": NAME, "name": "etcd"}
     problems = call_module("status_info", options | {"request_timeout": 60})["status_report"]["problems"]
     assert "CronJob kubeblocks-token-renewal has not succeeded for 2.0 hours" in " ".join(problems)
-    # As in docs/operator-access.md.
+    # As in docs/explanation/security.md.
     rule = ("--verb=create", "--resource=serviceaccounts/token", f"--resource-name={NAME}")
     kubectl(token_lab, "k8s-1", "-n", NAME, "create", "role", NAME, *rule)
     binding = (f"--role={NAME}", f"--serviceaccount={NAME}:{NAME}")
@@ -339,7 +339,7 @@ def test_pod_is_accepted_by_the_strictest_policy(token_lab: Lab) -> None:
 
 
 def test_revoked_token(token_lab: Lab, credentials: Path) -> None:
-    """As in docs/operator-access.md."""
+    """As in docs/explanation/security.md."""
     before, client = read_secret(token_lab), make_client(token_lab, "k8s-1")
     kubectl(token_lab, "k8s-1", "-n", NAME, "delete", "serviceaccount", NAME)
     wait_until(lambda: not is_accepted(client, before["token-k8s-1"]), timeout=60)  # API servers remember it for 10 s

@@ -13,17 +13,20 @@ from typing import Any
 
 import pytest
 import yaml
-from role_readmes import ROLES, with_table
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS
 from ansible_collections.kubernetes.core.plugins.module_utils.args_common import AUTH_ARG_SPEC
 from helpers.findings import NEVER_ACCEPTED
+from publish import variables
 
 ROOT = Path(__file__).parents[2]
 COLLECTION = "ansible_collections.kubeblocks.multicluster.plugins"
 MODULES = sorted(path.stem for path in (ROOT / "plugins" / "modules").glob("*.py"))
+ROLES = sorted({path.name for path in (ROOT / "roles").iterdir()} - {"common"})
 SOURCES = ("plugins", "lab", "roles", "playbooks", "tests")
-PYTHON_SOURCES = ("plugins", "lab", "tests", "bench", "demo")
+PYTHON_SOURCES = ("plugins", "lab", "tests", "bench", "demo", "publish")
 MAX_LINES = 500
 MAX_FUNCTION_LINES = 50
 
@@ -52,10 +55,23 @@ def test_defaults_and_argument_specs_have_the_same_keys(role: str) -> None:
         assert all(isinstance(option["description"], str) for option in entry_point["options"].values()), name
 
 
-@pytest.mark.parametrize("role", ROLES)
-def test_readmes_of_roles_list_their_variables(role: str) -> None:
-    text = (ROOT / "roles" / role / "README.md").read_text()
-    assert text == with_table(text, role), "run python tests/role_readmes.py"
+@pytest.mark.parametrize("role", [*ROLES, "common"])
+def test_argument_specs_show_the_defaults(role: str) -> None:
+    """ansible-doc and the reference read them there. An expression is shown as its result for an empty inventory."""
+    files = ("common/vars", "common/defaults", f"{role}/defaults")
+    loaded = [
+        DataLoader().load_from_file(str(ROOT / "roles" / name / "main.yml"), trusted_as_template=True) for name in files
+    ]
+    facts = {name: name.upper() for name in ("inventory_hostname", "inventory_dir", "inventory_file")}
+    templar = Templar(variables=facts | loaded[0] | loaded[1] | loaded[2])
+    options = variables.read_spec(role)["options"]
+    assert {name: option["default"] for name, option in options.items() if "default" in option} == templar.template(
+        loaded[2]
+    )
+
+
+def test_page_of_variables_is_up_to_date() -> None:
+    assert variables.PAGE.read_text() == variables.format_page(), "run make docs"
 
 
 @pytest.mark.parametrize("role", ROLES)
@@ -69,9 +85,11 @@ def test_names_of_variables_and_entry_points(role: str) -> None:
 
 def test_shared_variables_are_documented() -> None:
     """Those of other hosts have no default, because the filter ``contexts`` would not see it."""
-    listed = set(re.findall(r"^\| `(\w+)`", (ROOT / "docs" / "variables.md").read_text(), re.MULTILINE))
-    of_hosts = {"kubeblocks_name", "kubeblocks_server", "kubeblocks_control_plane_is_data_plane"}
-    assert listed == {*read_yaml(ROOT / "roles/common/defaults/main.yml"), *of_hosts}
+    of_hosts = {"kubeblocks_name", "kubeblocks_server", "kubeblocks_control_plane_is_data_plane", "failure_domain"}
+    assert variables.read_spec("common")["options"].keys() == {
+        *read_yaml(ROOT / "roles/common/defaults/main.yml"),
+        *of_hosts,
+    }
 
 
 # Modules

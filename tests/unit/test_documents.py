@@ -3,60 +3,87 @@
 from __future__ import annotations
 
 import re
+import subprocess
 from pathlib import Path
 
 from words import find_old_words
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import RISKS, TWO_VOTERS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import RISKS
 from helpers.findings import NEVER_ACCEPTED
 from helpers.mutations import load_module
 
 ROOT = Path(__file__).parents[2]
+REFUSALS = ROOT / "docs" / "reference" / "refusals.md"
+# Of the findings of preflight.
 _PREFIXES = (
     "access|address|api|ca|chart|clock|context|crds|credential|exposure|failure_domain|helm|identity|image|inventory|"
     "load_balancer|mark|mesh|namespace|network_policy|nodes|operator|orphans|placement|pod_role|pods|probe|reach|"
     "release|round_trip|server|storage|token|values|version"
 )
-FILES = {"ca.crt", "ca.key", "values.yaml"}  # not findings
+# What only looks like an id.
+_FILE_NAME = r".*\.(cfg|conf|crt|db|env|gz|ini|json|key|pgpass|pid|py|signal|socket|yaml|yml)"
+_NO_ID = re.compile(rf"{_FILE_NAME}|.*\.(internal|invalid|io)|(control_plane_values|kubeblocks|metadata|raft)\..*")
 # These IDs are made from the keys of the facts.
 FAILURE_DOMAINS = {f"failure_domain.{key}" for key in ("boot_id", "machine_id", "zone", "backend")}
 
 
 def find_ids_in_code() -> set[str]:
-    utils, modules = ROOT / "plugins" / "module_utils", ROOT / "plugins" / "modules"
-    text = "\n".join(path.read_text() for path in [*sorted(utils.rglob("*.py")), modules / "mesh_plan_info.py"])
-    return (set(re.findall(rf'"((?:{_PREFIXES})\.[a-z_]+)"', text)) - FILES) | FAILURE_DOMAINS
+    text = "\n".join(path.read_text() for path in (ROOT / "plugins").glob("module*/**/*.py"))
+    return {
+        name for name in re.findall(r'"([a-z_]+\.[a-z_]+)(?:"|={)', text) if not _NO_ID.fullmatch(name)
+    } | FAILURE_DOMAINS
 
 
-def test_documents_list_all_findings() -> None:
-    documents = "".join(
-        (ROOT / "docs" / f"{name}.md").read_text() for name in ("preflight-reference", "clusters", "mesh")
-    )
-    listed = set(re.findall(rf"`((?:{_PREFIXES})\.[a-z_]+)`", documents))
-    expected = find_ids_in_code()
-    assert len(expected) > 30
-    assert listed == expected
+def test_each_id_has_a_row_on_the_page_of_refusals() -> None:
+    first_cells = " ".join(re.findall(r"^\| (`.*?) \|", REFUSALS.read_text(), re.MULTILINE))
+    assert {*re.findall(r"`([a-z_.]+)(?:=ID)?`", first_cells)} == find_ids_in_code()
 
 
 def test_findings_are_tested_in_the_lab() -> None:
     """Except those about versions of Kubernetes that the lab cannot run. They have unit tests."""
     folders = [ROOT / "tests" / name for name in ("etcd", "integration", "e2e", "shards", "helpers")]
     texts = "\n".join(path.read_text() for folder in folders for path in folder.rglob("*.py"))
-    untested = {finding for finding in find_ids_in_code() if finding not in texts}
+    findings = {name for name in find_ids_in_code() if re.match(rf"({_PREFIXES})\.", name)}
+    untested = {finding for finding in findings if finding not in texts and re.escape(finding) not in texts}
     assert untested == {"version.old", "version.skew"}
 
 
+def exists(folder: Path, link: str) -> bool:
+    """Whether the file of this link exists, and has its heading."""
+    name, _, anchor = link.partition("#")
+    path = folder / name
+    if not anchor or not path.is_file():
+        return path.exists()
+    headings = re.findall(r"^#+ (.*)", path.read_text(), re.MULTILINE)
+    return anchor in (re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings)
+
+
 def test_links_between_documents() -> None:
-    for path in [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *(ROOT / "docs").glob("*.md")]:
-        targets = re.findall(r"\]\((?!https?:)([^)#]+)", path.read_text())
-        assert [target for target in targets if not (path.parent / target).exists()] == [], path.name
+    links = [
+        (path, f"{path.name}{link}" if link.startswith("#") else link)
+        for pattern in ("*.md", "docs/**/*.md", "roles/*/README.md")
+        for path in ROOT.glob(pattern)
+        for link in re.findall(r"\]\((?!https?:)([^)]+)", path.read_text())
+    ]
+    assert len(links) > 300
+    assert [(path, link) for path, link in links if not exists(path.parent, link)] == []
 
 
-def test_refusals_in_the_document_of_failover() -> None:
-    text = (ROOT / "docs" / "failover-reference.md").read_text()
+def test_pages_that_messages_and_comments_name() -> None:
+    command = ["git", "grep", "--only-matching", "-h", "-E", r"\bdocs/[a-z/-]+\.md(#[a-z-]+)?", "--", ".", ":!*.md"]
+    links = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
+    assert [link for link in links if not exists(ROOT, link)] == []
+
+
+def test_readme_is_short() -> None:
+    assert len((ROOT / "README.md").read_text().splitlines()) <= 120
+
+
+def test_refusals_of_failover() -> None:
+    text = REFUSALS.read_text()
     listed = dict(re.findall(r"^\| `(fail(?:over|back)\.[a-z_]+)` \|.*\| (yes|no) \|$", text, re.MULTILINE))
     never = {name for name in NEVER_ACCEPTED if name.startswith(("failover.", "failback."))}
-    assert listed == dict.fromkeys(never, "no") | dict.fromkeys({*RISKS} - {TWO_VOTERS}, "yes")
+    assert listed == dict.fromkeys(never, "no") | dict.fromkeys(RISKS, "yes")
     tests = Path(__file__).parent / "_failover" / "rules"
     mark, unmark = (load_module(str(tests / f"test_{name}.py"), name) for name in ("mark", "unmark"))
     cases = [mark.get_refusals(**case[0]) for case in mark.CASES.values()] + list(

@@ -1,5 +1,5 @@
 """Runs site, a second site, failover and failback with each supported combination of versions, and writes the table in
-docs/versions.md. Run: make versions
+docs/reference/versions.md. Run: make versions
 
 Finished combinations are kept in rows.jsonl. A second run continues with the missing ones.
 """
@@ -25,7 +25,7 @@ from lab.build.store import Log
 from lab.settings import Lab, LabError, all_labs
 from versions.pythons import Environment, create_environment, read_packages
 
-PAGE, ROWS = ROOT / "docs" / "versions.md", Path(__file__).parent / "rows.jsonl"
+PAGE, ROWS = ROOT / "docs" / "reference" / "versions.md", Path(__file__).parent / "rows.jsonl"
 BEGIN, END = "<!-- rows: made by make versions -->", "<!-- end of rows -->"
 VICTIM = "k8s-2"
 # Deprecation warnings of other projects: those that name one of these.

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Marks contexts as unavailable, in the steps of docs/failover-reference.md. The next run finishes a killed one."""
+"""Marks contexts as unavailable, in the steps of docs/reference/playbooks.md. The next run finishes a killed one."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ from .rules.members import Report
 from .rules.objects import get_setup
 
 _SECONDS = 120.0
-_NEXT = "Writes wait until it has a replica: see When a member is broken in docs/postgresql.md"
+_NEXT = "Writes wait until it has a replica: see docs/how-to/recover.md#a-member-of-postgresql-is-broken"
 
 
 def restore(module: Module, database: Database) -> dict[str, Any]:

@@ -84,7 +84,7 @@ class PostgreSQL(Engine):
         }
 
     def suggest_cure(self, pod: str, *, is_volume: bool) -> str:
-        return "see When a member is broken in docs/postgresql.md"
+        return "see docs/how-to/recover.md#a-member-of-postgresql-is-broken"
 
     def check_takeover(self, cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
         scope, reports = get_setup(cluster).scope, read_reports(clients, parse_database(cluster, POSTGRESQL))

@@ -247,5 +247,5 @@ def remove_cilium(remover: Remover) -> None:
         remover.delete_lease("kube-system")
         remover.keep(
             "what Cilium has created itself",
-            "delete /etc/cni/net.d/05-cilium.conflist on each node, see docs/uninstall.md",
+            "delete /etc/cni/net.d/05-cilium.conflist on each node, see docs/how-to/uninstall.md",
         )

@@ -1,5 +1,5 @@
 ---
-# docs/variables.md explains them. Modules get some of them without a line in the task: see plugin_utils/_action.py.
+# meta/argument_specs.yml explains them. Modules get some of them without a line in the task: see plugin_utils/_action.py.
 kubeblocks_context: "{{ inventory_hostname }}"
 kubeblocks_kubeconfig: ""
 kubeblocks_database: "{{ __common_etcd.namespace }}/{{ __common_etcd.name }}"

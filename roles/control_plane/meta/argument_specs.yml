@@ -9,15 +9,19 @@ argument_specs:
       control_plane_values:
         description: Additional Helm values. They override those of the role.
         type: dict
+        default: {}
       control_plane_etcd_values:
         description: Additional Helm values. They override those of the role.
         type: dict
+        default: {}
       control_plane_token_seconds:
         description: Lifetime of new tokens in seconds. The API server may grant less.
         type: int
+        default: 31536000
       control_plane_lost:
         description: The UID of a control plane that is gone for good. Only for the entry point C(replace).
         type: str
+        default: ""
   replace:
     short_description: Detach the data planes from a control plane that is gone for good
     description:

@@ -10,6 +10,7 @@ argument_specs:
         description: Whether to create the operator's ServiceAccount and its permissions. If false, create them
           yourself.
         type: bool
+        default: true
   pod_role:
     short_description: Copy the ClusterRole of database Pods from the control plane
     description:

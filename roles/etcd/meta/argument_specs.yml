@@ -9,69 +9,88 @@ argument_specs:
       etcd_namespace:
         description: Namespace of the Cluster, in every context.
         type: str
+        default: etcd
       etcd_name:
         description: Name of the Cluster.
         type: str
+        default: etcd
       etcd_placement:
         description: Contexts of the members. Member N runs in entry N modulo the number of entries. If empty, an
           existing Cluster keeps its placement, and a new one uses all data planes in the order of the inventory.
         type: list
         elements: str
+        default: []
       etcd_replicas:
         description: Number of members.
         type: int
+        default: 3
       etcd_version:
         description: Version of etcd. Empty for the default of the ComponentDefinition.
         type: str
+        default: ""
       etcd_definition:
         description: Name of the ComponentDefinition, or a prefix of it.
         type: str
+        default: etcd-3
       etcd_storage:
         description: Size of a member's volume.
         type: str
+        default: 1Gi
       etcd_storage_class:
         description: StorageClass of the volumes. Empty for the default of each cluster.
         type: str
+        default: ""
       etcd_resources:
         description: Resource requests and limits of a member.
         type: dict
+        default: {requests: {cpu: 100m, memory: 256Mi}, limits: {cpu: "1", memory: 1Gi}}
       etcd_termination_policy:
         description: What happens to the volumes when the Cluster is deleted.
         type: str
+        default: Delete
         choices: [DoNotTerminate, Delete, WipeOut]
       etcd_peer_exposure:
         description: How members reach each other. C(mesh) uses global Services of a Cluster Mesh, C(load_balancer) a
           load balancer for each member. This cannot be changed for an existing Cluster.
         type: str
+        default: mesh
         choices: [mesh, load_balancer]
       etcd_peer_clouds:
         description: Clouds whose annotations are added to the members' load balancers. Empty if none are needed, for
           example with MetalLB.
         type: list
         elements: str
+        default: []
         choices: [ack, vke, aws, gke, aks]
       etcd_peer_scope:
         description: Whether the members' load balancers have internal or public addresses.
         type: str
+        default: internal
         choices: [internal, internet]
       etcd_peer_annotations:
         description: Additional annotations of the members' peer Services. With C(mesh), the default makes them global
           Services of Cilium.
         type: dict
+        default: {service.cilium.io/global: "true"}
       etcd_take_over:
         description: Whether to take over existing databases whose Clusters were lost with their control plane.
         type: bool
+        default: false
       etcd_heartbeat_interval:
         description: etcd's heartbeat interval in milliseconds. C(0) chooses it by the distance between the members.
         type: int
+        default: 0
       etcd_election_timeout:
         description: etcd's election timeout in milliseconds, at least five times the heartbeat interval. C(0) uses ten
           times as much.
         type: int
+        default: 0
       etcd_quota:
         description: Size of the database, such as C(4Gi), at which etcd refuses writes. C(0) is etcd's default of 2 GiB.
           Empty to keep the present one.
         type: str
+        default: ""
       etcd_retention:
         description: How long old versions of keys are kept, in hours or as C(30m). Empty to keep the present one.
         type: str
+        default: ""

@@ -11,66 +11,83 @@ argument_specs:
         description: Contexts to mark or unmark. By default all dead ones, and in failback all marked ones.
         type: list
         elements: str
+        default: []
       failover_purpose:
         description: Purpose of the mark. With C(maintenance), a running context can be marked.
         type: str
+        default: failure
         choices: [failure, maintenance]
       failover_reason:
         description: Reason, for the record of marks.
         type: str
+        default: ""
       failover_accept:
         description: Ids of findings to accept in this run.
         type: list
         elements: str
+        default: []
       failover_orphans:
         description: "In failback, what to do with orphans: objects whose Cluster no longer exists in the control
           plane."
         type: str
+        default: report
         choices: [report, adopt, delete]
       failover_delete_claims:
         description: In failback, PersistentVolumeClaims (namespace/name) that may be deleted.
         type: list
         elements: str
+        default: []
       failover_window:
         description: Seconds for which the verdicts must be stable, at least 10. If they change, up to twice this time is used.
         type: float
+        default: 60
       failover_samples:
         description: Minimum number of samples with the same verdict, at least 3.
         type: int
+        default: 5
       failover_method:
         description: How the mark is written. C(helm) upgrades the release from its own record, C(patch) patches both
           Deployments.
         type: str
+        default: auto
         choices: [auto, helm, patch]
       failover_in_cluster:
         description: Whether to use a temporary Pod in the control plane as another vantage, or only running members.
         type: str
+        default: always
         choices: [always, members]
       failover_drill_mode:
         description: In the drill, C(paper) only shows what would happen. C(real) marks the contexts, waits, and unmarks
           them.
         type: str
+        default: paper
         choices: [paper, real]
       failover_drill_consent:
         description: To confirm a real drill, the same contexts again, separated by commas.
         type: str
+        default: ""
       failover_drill_seconds:
         description: Seconds, in addition to the health checks, after which a real drill is undone automatically, even
           if its run was killed.
         type: int
+        default: 120
       failover_drill_break_command:
         description: Command on this host that disconnects the contexts. Without it, they are marked while they are
           running.
         type: str
+        default: ""
       failover_drill_repair_command:
         description: Command that reconnects them.
         type: str
+        default: ""
       failover_watch_timeout:
         description: Seconds to wait until the operator works. After that, the previous state is restored.
         type: int
+        default: 420
       failover_members_timeout:
         description: In failback, seconds to wait until the members vote again.
         type: int
+        default: 300
   drill:
     short_description: Rehearse a failover
     description:

@@ -9,42 +9,55 @@ argument_specs:
       postgresql_name:
         description: Name of the PostgreSQL. Without one, C(site) creates none.
         type: str
+        default: ""
       postgresql_namespace:
         description: Its namespace in all clusters.
         type: str
+        default: postgresql
       postgresql_version:
         description: Major version. Tested are 14 and 18. It cannot be changed.
         type: int
+        default: 18
       postgresql_placement:
         description: Its three data planes. By default the first three of etcd. It cannot be changed.
         type: list
         elements: str
+        default: []
       postgresql_storage:
         description: Size of the volume of each member. It cannot be changed.
         type: str
+        default: 10Gi
       postgresql_storage_class:
         description: Their StorageClass. By default that of each cluster. It cannot be changed.
         type: str
+        default: ""
       postgresql_resources:
         description: Requests and limits of each member. They cannot be changed.
         type: dict
+        default: {requests: {cpu: 100m, memory: 512Mi}, limits: {cpu: "2", memory: 2Gi}}
       postgresql_parameters:
         description: Parameters of PostgreSQL, such as C(work_mem).
         type: dict
+        default: {}
       postgresql_failover_seconds:
         description: For how long both replicas must hear nothing of the primary before they replace it. 2 to 15.
         type: int
+        default: 3
       postgresql_termination_policy:
         description: C(DoNotTerminate) keeps members and volumes if somebody deletes the Cluster.
         type: str
+        default: Delete
         choices: [DoNotTerminate, Delete, WipeOut]
       postgresql_client_exposure:
         description: For clients outside, C(none), C(node_port) or C(load_balancer). By default C(endpoints_client_exposure).
         type: str
+        default: ""
         choices: ["", none, node_port, load_balancer]
       postgresql_image:
-        description: Image with PostgreSQL, Patroni and PgBouncer. By default Zalando's Spilo. It cannot be changed.
+        description: Image with PostgreSQL, Patroni and PgBouncer. It cannot be changed.
         type: str
+        default: ghcr.io/zalando/spilo-18:4.1-p2
       postgresql_proxy_image:
         description: Image with HAProxy 2.6 or newer, and a shell.
         type: str
+        default: docker.io/library/haproxy:3.2-alpine

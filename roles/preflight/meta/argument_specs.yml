@@ -12,7 +12,9 @@ argument_specs:
         description: Whether to check from inside the clusters too, from a temporary Pod in each or a running member.
           V(when_changed), which the playbook C(site) uses, checks only if the operator's kubeconfig would change.
         type: str
+        default: always
         choices: [always, when_changed, never]
       preflight_deadline:
         description: Seconds for the checks of all contexts.
         type: int
+        default: 30

@@ -11,22 +11,28 @@ argument_specs:
         description: Marked clusters that respond again, and whose members are repaired too.
         type: list
         elements: str
+        default: []
       repair_compact:
         description: Whether to compact and defragment the database even if it is not full.
         type: bool
+        default: false
       repair_cluster_id:
         description: If the members belong to several etcds, the cluster ID of the one to keep. The data of the others is
           renamed, and stays in their volumes.
         type: str
+        default: ""
       repair_accept:
         description: What a message asks you to confirm, with its ID. C(lease.held=ID) continues although that run may
           still be active, and C(repair.copy=ID) copies an object that most clusters do not have.
         type: list
         elements: str
+        default: []
       repair_wait_timeout:
         description: Seconds to wait for each step. A large database may need more until a new member has caught up.
         type: int
+        default: 900
       repair_new_volumes:
         description: Members whose volume is full, broken, lost, or smaller than C(etcd_storage). It is deleted and created again.
         type: list
         elements: str
+        default: []

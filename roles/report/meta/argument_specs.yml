@@ -9,3 +9,4 @@ argument_specs:
       report_page:
         description: Where C(site) writes the page for the person on call. By default C(on-call.md) in the inventory. Empty for none.
         type: str
+        default: INVENTORY_DIR/on-call.md

@@ -11,22 +11,29 @@ argument_specs:
         description: The lost members, by the names of their Pods, exactly. Writes that only they have are lost.
         type: list
         elements: str
+        default: []
       restore_wait_timeout:
         description: Seconds to wait for lost members if C(restore_give_up) is empty.
         type: int
+        default: 600
       restore_backup:
         description: Name of a backup to restore into a new etcd, or C(latest).
         type: str
+        default: ""
       restore_folder:
         description: Folder with the backups, C(backup_folder).
         type: path
+        default: ~/kubeblocks-backups
       restore_s3:
         description: S3 store with the backups, C(backup_s3).
         type: dict
+        default: {}
       restore_accept:
         description: Risks as the message names them, such as C(postgresql.alone=ID), or C(lease.held=ID) for a run that may still be active.
         type: list
         elements: str
+        default: []
       restore_timeout:
         description: Seconds to copy and restore the data of one member.
         type: int
+        default: 3600

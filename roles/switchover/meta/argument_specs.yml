@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: Move the leader of an etcd
+    short_description: Move the primary of a PostgreSQL, or the leader of an etcd
     description:
       - Moves the leader to a member that you name, or away from clusters where work is planned.
     author: The kubeblocks.multicluster authors
@@ -9,11 +9,14 @@ argument_specs:
       switchover_member:
         description: Pod that should lead, for example C(etcd-etcd-0). By default one outside C(switchover_avoid).
         type: str
+        default: ""
       switchover_avoid:
         description: Clusters in which the leader should not be.
         type: list
         elements: str
+        default: []
       switchover_accept:
         description: Use C(lease.held=ID) to continue although the run with this ID may still be active. The message has the ID.
         type: list
         elements: str
+        default: []

@@ -9,15 +9,19 @@ argument_specs:
       uninstall_level:
         description: C(databases), C(operator), C(load_balancers), C(namespaces) or C(cilium). Each includes those before it.
         type: str
+        default: namespaces
         choices: [databases, operator, load_balancers, namespaces, cilium]
       uninstall_databases:
         description: Databases to delete with all their data, as C(namespace/name).
         type: list
         elements: str
+        default: []
       uninstall_accept:
         description: Risks to accept. The message names them.
         type: list
         elements: str
+        default: []
       uninstall_record:
         description: File that says what is left in dead clusters. By default a hidden one in the inventory.
         type: str
+        default: INVENTORY_DIR/.uninstall-INVENTORY_FILE.json

@@ -96,7 +96,7 @@ def test_locks_of_a_lost_cluster_end(database: LocalPostgreSQL) -> None:
 
 
 def test_client_that_reads_nothing_is_ended(database: LocalPostgreSQL) -> None:
-    """The price of that, as docs/postgresql.md says. The other client has changed the setting, and stays."""
+    """The price of that, as docs/how-to/postgresql.md says. The other client has changed the setting, and stays."""
     with staying(database) as (primary, client, _other):
         names = "SELECT application_name FROM pg_stat_activity WHERE application_name IN ('usual', 'patient')"
         copy = "COPY (SELECT repeat(chr(120), 1000) FROM generate_series(1, 200000)) TO STDOUT"

@@ -34,7 +34,7 @@ def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
 
 
 def test_replica_gets_a_new_volume(lab: Lab) -> None:
-    """As docs/postgresql.md says. Like a new cluster, its cluster also lacks what the operator creates only once."""
+    """As docs/how-to/recover.md says. Like a new one, its cluster also lacks what the operator creates only once."""
     context = max(MEMBERS.keys() - {await_leader(lab)})
     settings = "configmap/db-postgresql-env"
     kubectl(lab, context, "patch", "-n", NAMESPACE, settings, "-p", '{"metadata": {"finalizers": null}}')

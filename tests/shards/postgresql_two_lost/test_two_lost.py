@@ -47,7 +47,7 @@ def test_two_clusters_are_lost_and_return(lab: Lab) -> None:
 
 
 def test_two_volumes_are_lost_with_the_primary(lab: Lab) -> None:
-    """The last member goes on, as docs/postgresql.md says."""
+    """The last member goes on, as docs/how-to/recover.md says."""
     last = min(MEMBERS.keys() - {await_leader(lab)})
     stop_writers(lab)
     query(lab, await_leader(lab), "CREATE TABLE kept ()")

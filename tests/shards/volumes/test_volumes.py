@@ -56,7 +56,7 @@ def test_volume_on_a_node_that_is_gone(lab: Lab) -> None:
 
 
 def test_larger_volumes(lab: Lab) -> None:
-    """The steps of docs/volumes.md."""
+    """The steps of docs/etcd/repair.md#larger-volumes."""
     run_in_member(lab, CONTEXT, POD, "etcdctl", "put", "before", "it")
     refused, option = run(lab, SITE, etcd_storage="2Gi"), f"repair_new_volumes={','.join(PODS)}"
     assert refused.code != 0 and option in refused.output, refused.output

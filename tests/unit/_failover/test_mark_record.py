@@ -33,7 +33,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 
 DEAD, PLANES = "k8s-2", ("k8s-1", "k8s-2", "k8s-3")
 MAX_BYTES = 1024 * 1024  # of all values in a ConfigMap
-DOCUMENT = Path(__file__).parents[3] / "docs" / "failover-reference.md"
+DOCUMENT = Path(__file__).parents[3] / "docs" / "reference" / "playbooks.md"
 
 
 @cache

@@ -1,5 +1,5 @@
 ---
-# docs/variables.md has all of them.
+# docs/reference/variables.md has all of them.
 # kubeblocks_kubeconfig: ~/.kube/config                 # default: KUBECONFIG, then this file
 # kubeblocks_namespace: kb-system                       # namespace of the operator
 kubeblocks_version: 1.0.2

@@ -1,5 +1,5 @@
 ---
-# postgresql_name: db                                   # without a name, site creates no PostgreSQL
+postgresql_name: db                                     # without a name, site creates no PostgreSQL
 # postgresql_version: 18                                # the next three cannot be changed later, nor can this one
 # postgresql_placement: [k8s-1, k8s-2, k8s-3]
 # postgresql_storage: 10Gi

@@ -129,7 +129,7 @@ def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> str:
     for_volume, for_others = (status.engine.suggest_cure(sample["pod"], is_volume=each) for each in (True, False))
     if sample.get("free", _FULL) < _FULL:
         return (
-            "its volume is almost full. See docs/volumes.md"
+            "its volume is almost full. See docs/etcd/repair.md#larger-volumes"
             if sample["linearizable"]
             else f"its volume is full: {for_volume}"
         )

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""What the playbooks need to know from a database engine. docs/engines.md says how to add one."""
+"""What the playbooks need to know from a database engine. CONTRIBUTING.md says how to add one."""
 
 from __future__ import annotations
 

@@ -2,7 +2,8 @@
 """Who may become the primary, and whom a member may follow. Pure functions.
 
 This is the election of Raft, with PostgreSQL's timeline as its term. A commit is on two members, and an election has
-two, so one member is in both. No clock and no key in etcd has a part in it. docs/two-of-three.md has the argument.
+two, so one member is in both. No clock and no key in etcd has a part in it.
+docs/explanation/guarantees.md has the argument.
 """
 
 from __future__ import annotations

@@ -249,7 +249,7 @@ def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
 def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
     details = {each["pod"]: each["details"] for each in samples if not each["error"]}
     lines = [
-        f"{pod} needs a restart for {', '.join(each['pending'])}. See Change parameters in docs/postgresql.md"
+        f"{pod} needs a restart for {', '.join(each['pending'])}. See docs/how-to/postgresql.md#change-parameters"
         for pod, each in details.items()
         if each["pending"]
     ]

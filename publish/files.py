@@ -1,0 +1,19 @@
+"""What the site and the archive are made from, and where they go."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+from pathlib import Path
+
+ROOT = Path(__file__).parent.parent
+BUILD = ROOT / "build"
+
+
+def copy_sources(target: Path, *patterns: str) -> None:
+    """Copy the files that git tracks, or those that match. So no kubeconfig that lies in the checkout is published."""
+    command = ["git", "ls-files", "-z", "--", *patterns]
+    listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
+    for name in filter(None, listed.split("\0")):
+        (target / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, target / name)

@@ -1,0 +1,60 @@
+"""Writes the page with all variables, from the argument specs of the roles. Run: make docs"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from typing import Any
+
+import yaml
+
+from publish.files import ROOT
+
+PAGE = ROOT / "docs" / "reference" / "variables.md"
+_FIRST_ROLES = ("postgresql", "common", "etcd")
+_INTRODUCTION = """# Variables
+
+<!-- Made by make docs from roles/*/meta/argument_specs.yml. Change those. -->
+
+Put them into `inventory/group_vars/all`. Those of a role begin with its name. [Some are shared](#common).
+`ansible-doc -t role kubeblocks.multicluster.postgresql` shows the same for one role.
+"""
+_MARKUP = re.compile(r"\b[CVEO]\(([^()]*)\)")
+
+
+def read_spec(role: str) -> dict[str, Any]:
+    """That of the role's first entry point. All of them have the same options."""
+    specs = yaml.safe_load((ROOT / "roles" / role / "meta" / "argument_specs.yml").read_text())["argument_specs"]
+    return dict(next(iter(specs.values())))
+
+
+def format_value(value: object) -> str:
+    if value in ("", None):
+        return "none"
+    return f"`{value if isinstance(value, str) else json.dumps(value)}`"
+
+
+def format_row(name: str, option: Mapping[str, Any]) -> str:
+    meaning = _MARKUP.sub(r"`\1`", " ".join(option["description"].split()))
+    choices = [choice for choice in option.get("choices", ()) if choice != ""]
+    if any(format_value(choice) not in meaning for choice in choices):
+        meaning += f" One of {', '.join(map(format_value, choices))}."
+    cells = (f"`{name}`", format_value(option.get("default")), meaning)
+    return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |"
+
+
+def format_role(role: str) -> str:
+    spec = read_spec(role)
+    lines = [f"## {role}", "", f"{spec['short_description']}.", "", "| variable | default | meaning |", "|---|---|---|"]
+    lines += [format_row(name, option) for name, option in spec["options"].items()]
+    return "\n".join(lines) + "\n"
+
+
+def format_page() -> str:
+    others = sorted({path.name for path in (ROOT / "roles").iterdir()} - {*_FIRST_ROLES})
+    return "\n".join([_INTRODUCTION, *map(format_role, [*_FIRST_ROLES, *others])])
+
+
+if __name__ == "__main__":
+    PAGE.write_text(format_page())

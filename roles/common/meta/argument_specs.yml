@@ -1,0 +1,124 @@
+---
+argument_specs:
+  # Not main, because Ansible would then check these again before each role.
+  variables:
+    short_description: Variables that all roles share
+    description:
+      - The other roles depend on this one. This entry point only checks the types of the variables.
+    author: The kubeblocks.multicluster authors
+    options:
+      kubeblocks_context:
+        description: In the inventory, for each host. Name of its context in the kubeconfig.
+        type: str
+        default: INVENTORY_HOSTNAME
+      kubeblocks_kubeconfig:
+        description: In the inventory, for each host. Path of its kubeconfig. By default E(KUBECONFIG) or C(~/.kube/config).
+        type: str
+        default: ""
+      kubeblocks_name:
+        description: In the inventory, for each host. Its name in KubeBlocks, by default that of the host. It cannot be changed
+          later.
+        type: str
+      kubeblocks_server:
+        description: In the inventory, for each host. Address of its API server for Pods of the control plane. By default that of
+          the kubeconfig.
+        type: str
+      kubeblocks_control_plane_is_data_plane:
+        description: In the inventory, for each host. Set it to C(true) if this data plane is the control plane's own cluster.
+        type: bool
+      failure_domain:
+        description: In the inventory, for each host. Data planes with the same value can fail together.
+        type: str
+      kubeblocks_database:
+        description: The database that all playbooks but C(preflight), C(site) and C(uninstall) work on, as C(namespace/name). Set
+          it with C(-e). By default the etcd of the inventory, and C(status) and C(endpoints) also show the PostgreSQL.
+          C(failover) and C(failback) check all databases, and show the addresses of this one.
+        type: str
+        default: etcd/etcd
+      kubeblocks_database_namespaces:
+        description: Namespaces for databases, which C(site) creates in all clusters. By default those of the etcd and the
+          PostgreSQL.
+        type: list
+        elements: str
+        default: [etcd]
+      kubeblocks_credentials_secret:
+        description: If etcd requires a user, the Secret with C(username) and C(password).
+        type: str
+        default: ""
+      kubeblocks_accept:
+        description: Ids of findings that do not stop C(preflight) and C(site). C(failover), C(repair), C(restore) and
+          C(switchover) never use it. Each has a variable of its own, for one run.
+        type: list
+        elements: str
+        default: []
+      kubeblocks_request_timeout:
+        description: Seconds for one request to an API server. C(0) means 3 to 10, by task. A dead cluster delays playbooks
+          several times as long.
+        type: float
+        default: 0
+      kubeblocks_wait_timeout:
+        description: Seconds for each step of C(site), such as a Helm release or the start of the members.
+        type: int
+        default: 300
+      kubeblocks_version:
+        description: Version of KubeBlocks. The defaults of its CRDs and of the probe image follow it.
+        type: str
+        default: 1.0.2
+      kubeblocks_experimental:
+        description: Whether to allow versions that were not tested.
+        type: bool
+        default: false
+      kubeblocks_namespace:
+        description: Namespace of the operator.
+        type: str
+        default: kb-system
+      kubeblocks_release:
+        description: Name of its Helm release.
+        type: str
+        default: kubeblocks
+      kubeblocks_service_account:
+        description: Its ServiceAccount in the data planes.
+        type: str
+        default: kubeblocks-operator
+      kubeblocks_helm_binary:
+        description: Path of helm. By default it is found on the PATH.
+        type: str
+        default: ""
+      kubeblocks_chart_repo:
+        description: URL of the repository with the charts of the operator and the etcd addon.
+        type: str
+        default: https://apecloud.github.io/helm-charts
+      kubeblocks_chart_ref:
+        description: The operator's chart, as a name in the repository, a directory or an C(oci://) URL.
+        type: str
+        default: kubeblocks
+      kubeblocks_etcd_chart_ref:
+        description: The same for the etcd addon.
+        type: str
+        default: etcd
+      kubeblocks_etcd_chart_version:
+        description: Version of the etcd addon.
+        type: str
+        default: 1.0.2
+      kubeblocks_crds:
+        description: File, directory or URL of KubeBlocks' CRDs.
+        type: str
+        default: https://github.com/apecloud/kubeblocks/releases/download/v1.0.2/kubeblocks_crds.yaml
+      kubeblocks_image_registry:
+        description: A private registry with all images. It replaces the registry in the default of each image.
+        type: str
+        default: ""
+      kubeblocks_pull_secrets:
+        description: imagePullSecrets of the temporary Pods of C(failover), C(endpoints) and C(mesh_connectivity). By default
+          those of the operator.
+        type: list
+        elements: str
+        default: []
+      kubeblocks_probe_image:
+        description: Image of temporary Pods that query API servers. It needs a shell and kubectl.
+        type: str
+        default: docker.io/apecloud/kubeblocks-tools:1.0.2
+      kubeblocks_bash_image:
+        description: Image of temporary Pods that test connections. It needs Bash 5 and C(timeout).
+        type: str
+        default: docker.io/apecloud/bash-busybox:1.37.0-musl-curl

@@ -1,0 +1,3 @@
+---
+# Ansible checks the variables against meta/argument_specs.yml before it runs this file.
+[]

@@ -1,0 +1,57 @@
+"""The commands of the tutorial, from its page. They begin with make demo."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+
+from helpers.labs import make_lab
+from helpers.playbooks import ROOT
+from lab import lifecycle
+from lab.settings import RANGE_VARIABLE
+
+# Commands, and the lines that the page shows as their output.
+STEPS = re.findall(
+    r"^```console\n(.*?)^```\n(?:\n```text\n(.*?)^```)?",
+    (ROOT / "docs/tutorial.md").read_text(),
+    re.MULTILINE | re.DOTALL,
+)
+END_OF_STEP = "=== end of a step ==="
+SECONDS = 1800
+
+
+@pytest.fixture
+def variables() -> Iterator[dict[str, str]]:
+    """Those of a new shell. Its lab is not the one of somebody's demo."""
+    lab = make_lab()
+    lifecycle.down(lab.name, print)
+    kept = {
+        name: value for name, value in os.environ.items() if not name.startswith(("ANSIBLE_", "MAKE", "PYTHONPATH"))
+    }
+    yield kept | {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "KUBEBLOCKS_LAB": lab.name, RANGE_VARIABLE: str(lab.range)}
+    lifecycle.down(lab.name, print)
+
+
+def is_shown(line: str, output: str) -> bool:
+    return bool(re.search(".*".join(re.escape(part.strip()) for part in line.split("…")), output))
+
+
+@pytest.mark.timeout(SECONDS + 60)
+def test_commands_work_and_show_what_the_page_says(variables: dict[str, str]) -> None:
+    script = "".join(f"{commands}echo '{END_OF_STEP}'\n" for commands, _lines in STEPS)
+    command = ["timeout", str(SECONDS), "bash", "-e", "-c", f"exec 2>&1\n{script}"]
+    result = subprocess.run(
+        command, cwd=ROOT, env=variables, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+    )
+    print(result.stdout)
+    assert result.returncode == 0
+    outputs = result.stdout.split(END_OF_STEP)[:-1]
+    expected = [
+        (line, output) for (_, lines), output in zip(STEPS, outputs, strict=True) for line in lines.splitlines()
+    ]
+    assert len(expected) > 10
+    assert [line for line, output in expected if not is_shown(line, output)] == []
