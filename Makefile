@@ -1,13 +1,15 @@
 #: make demo    start four clusters with a PostgreSQL, and cut off its primary; make down stops them
 #: make test    run the linters and the tests of each change; single stages: lint unit sanity api etcd postgresql life roles
 #: make longer  run all other tests, which takes hours; SHARD=mesh runs one folder of tests/shards
+#: make docs    build the documentation as a site in build/site
+#: make release build the archive and the site, and check them; REPOSITORY=URL names the public repository
 #: make build   build the programs and images of the lab
 #: make cold    run make test in a new clone with empty caches
 #: make killed  kill site at each step, on a new lab each time;   make soak  start ten labs, create thirty databases
 #: make bench bench-preflight bench-endpoints bench-lab bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move    measure, on an idle machine
-#: make versions  run the playbooks with all supported versions, and update docs/versions.md
-#: make faults  add missing rows to docs/faults.md (MORE="--postgresql --only FAULT --rows N --minutes M --list")
-#: make chaos   add missing days of random steps to docs/faults.md (MORE="--postgresql --minutes M --seed N --steps K")
+#: make versions  run the playbooks with all supported versions, and update docs/reference/versions.md
+#: make faults  add missing rows to docs/explanation/test-results.md (MORE="--postgresql --only FAULT --rows N --minutes M --list")
+#: make chaos   add missing days of random steps to docs/explanation/test-results.md (MORE="--postgresql --minutes M --seed N --steps K")
 #: make random-faults  break a PostgreSQL of plain processes at random (MORE="--seed N --faults K")
 #: make recording  draw the picture of the demo in the README, after make demo
 #: make clean   delete the virtual environment and the caches of this checkout
@@ -21,6 +23,7 @@ BIN := $(VENV)/bin
 PYTHON ?= python3
 STAGES := lint unit sanity api etcd postgresql life roles
 SHARD ?= all
+export REPOSITORY ?=
 # Ansible only finds collections in ansible_collections/NAMESPACE/NAME.
 TREE := $(ROOT)/.cache/tree
 COLLECTION := $(TREE)/ansible_collections/kubeblocks/multicluster
@@ -38,7 +41,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 
-.PHONY: help setup demo recording test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move versions faults chaos random-faults down cold clean
+.PHONY: help setup demo recording docs release test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-move versions faults chaos random-faults down cold clean
 
 help:
 	@sed -n 's/^#: //p' Makefile
@@ -57,6 +60,13 @@ demo:
 
 recording: setup
 	@$(RUN) -m demo.recording
+
+docs: setup
+	@$(RUN) -m publish.variables
+	$(RUN) -m publish.website
+
+release: setup
+	@$(RUN) -m publish.release "$$REPOSITORY"
 
 test: setup
 	@$(RUN) -m stages
@@ -125,4 +135,4 @@ cold:
 	@bash tests/cold.sh
 
 clean:
-	rm -rf $(VENV) $(ROOT)/.cache $(ROOT)/*.egg-info
+	rm -rf $(VENV) $(ROOT)/.cache $(ROOT)/build $(ROOT)/*.egg-info

@@ -10,6 +10,8 @@ license:
   - GPL-3.0-or-later
 tags:
   - kubernetes
+  - postgresql
+  - etcd
   - database
   - cloud
   - infrastructure
@@ -17,23 +19,17 @@ tags:
 dependencies:
   kubernetes.core: ">=6.2.0"
 build_ignore:
-  - .ansible
-  - .cache
-  - .ci
-  - .config
-  - .git
-  - .gitignore
-  - .mypy_cache
-  - .pytest_cache
-  - .ruff_cache
-  - .venv
+  - ".*"
   - "*.egg-info"
+  - ansible.cfg
   - bench
   - build
+  - changelogs/fragments
   - demo
   - lab
   - molecule
+  - publish
   - tests
   - Makefile
   - pyproject.toml
-  - requirements-dev.txt
+  - requirements-*.txt

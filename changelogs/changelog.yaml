@@ -1,3 +1,19 @@
 ---
 ancestor: null
-releases: {}
+releases:
+  0.1.0:
+    changes:
+      release_summary: The first version. It runs PostgreSQL and etcd across several Kubernetes clusters, with KubeBlocks 1.0.
+      major_changes:
+        - PostgreSQL 14 and 18 with a member in each of three clusters. It fails over by itself when a cluster is lost. Each commit
+          and each election needs two of the three members. Applications use one local address, also with PgBouncer.
+        - etcd 3.5 and 3.6 across clusters, with updates, larger volumes, ``repair``, ``backup`` and ``restore``.
+        - "``site`` installs the operator, connects the clusters with Cilium Cluster Mesh or load balancers, and creates the databases.
+          ``preflight`` checks the clusters first, and ``uninstall`` removes it all again."
+        - "``status`` says what is wrong and what to do, ``endpoints`` shows the addresses, and ``switchover`` moves a primary or a leader."
+        - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` rehearses both.
+          ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
+      known_issues:
+        - PostgreSQL has no backups, needs Cilium Cluster Mesh, and cannot be updated or made larger. Its default images were not tested.
+        - There is no TLS, and every Pod that reaches the etcd of a PostgreSQL controls that PostgreSQL.
+    release_date: "2026-12-27"

@@ -26,7 +26,7 @@ trap 'rm -rf "$work"' EXIT
 target=$work/ansible_collections/kubeblocks/multicluster
 mkdir -p "$target"
 # Only the files of the collection, without the lab and the tests.
-git ls-files --cached --others --exclude-standard -- . ':!lab' ':!tests' ':!bench' ':!demo' ':!molecule' ':!.ci' ':!.config' ':!inventories' |
+git ls-files --cached --others --exclude-standard -- . ':!lab' ':!tests' ':!bench' ':!demo' ':!publish' ':!molecule' ':!.ci' ':!.config' ':!inventories' |
   tar --files-from=- --create --file=- | tar --extract --file=- --directory="$target"
 mkdir "$target/tests"
 cp tests/config.yml "$target/tests/"

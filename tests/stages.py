@@ -95,11 +95,12 @@ def make_lint() -> Stage:
     commands = [
         Command(["ruff", "check", "."]),
         Command(["ruff", "format", "--check", "."]),
-        Command(["mypy", "lab", "bench", "demo", "tests"]),
+        Command(["mypy", "lab", "bench", "demo", "publish", "tests"]),
         Command(["mypy", "--config-file", str(ROOT / "pyproject.toml"), "-p", plugins], TREE),
         Command(["yamllint", "--strict", "."]),
         *(Command(["bash", "-n", str(script)]) for script in [*scripts, ROOT / ".ci" / "run"]),
         Command(["ansible-lint", "--offline", "--profile", "production"], COLLECTION),
+        Command(["reuse", "lint", "--lines"]),
         Command(["antsibull-changelog", "lint"]),
         Command(["antsibull-docs", "lint-collection-docs", "--plugin-docs", "--skip-rstcheck", str(COLLECTION)]),
     ]

@@ -52,7 +52,7 @@ EXCEPTIONS = {
 }
 _SKIPPED = {
     "LICENSE": "not our text",
-    "changelogs/fragments/names.yml": "the table of old and new names",
+    "LICENSES/GPL-3.0-or-later.txt": "the same",
     "tests/fault_matrix/rows.jsonl": "recorded output of older versions",
     "tests/words.py": "this list",
 }

@@ -1,3 +1,0 @@
----
-security_fixes:
-  - Client keys from a kubeconfig were left in temporary files after each task.
