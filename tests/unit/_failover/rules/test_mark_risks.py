@@ -42,4 +42,4 @@ def test_unknown_risks() -> None:
     assert find_unknown_risks(RISKS) == []
     accepted = ["force", "failover.multiple", "multiple", "", NOT_DEAD]
     assert find_unknown_risks(accepted) == ["force", "multiple", "", NOT_DEAD]
-    assert len(RISKS) == len(set(RISKS)) == 9
+    assert len(RISKS) == len(set(RISKS)) == 8
