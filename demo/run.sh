@@ -7,7 +7,7 @@ export ANSIBLE_DISPLAY_SKIPPED_HOSTS=false
 # Step → seconds on 2 idle cores if nothing is in the cache.
 steps=(
   "install Python packages and Go into .venv:15"
-  "install Kubernetes and PostgreSQL, compile KubeBlocks and etcd, and create images:300"
+  "install Kubernetes and PostgreSQL, compile KubeBlocks and etcd, and create images:260"
   "start four clusters:20"
   "install KubeBlocks, and etcd and PostgreSQL with a member in each of three clusters:140"
   "cut off the cluster of the primary and the control plane, while clients write:40"
