@@ -11,9 +11,9 @@ from ._etcd.engine import Etcd
 from ._kube.client import Client
 from ._kube.errors import ModuleError
 from ._kubeblocks.clusters import Databases, cluster_path, list_clusters, split_databases
+from ._kubeblocks.engine import Engine
 from ._kubeblocks.rules.cluster_object import parse_database
 from ._kubeblocks.rules.database import Database
-from ._kubeblocks.rules.engine import Engine
 from ._module import Module
 from ._postgresql.engine import PostgreSQL
 
@@ -75,5 +75,6 @@ def read_database(client: Client, params: Mapping[str, Any]) -> Database:
 def prepare_return(
     module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str] = ()
 ) -> list[str]:
-    """``Engine.prepare_return`` of all engines."""
-    return [member for engine in ENGINES for member in engine.prepare_return(module, control, clients, returning)]
+    """``Returning.prepare`` of all engines."""
+    parts = [engine.parts.returning for engine in ENGINES if engine.parts.returning]
+    return [member for part in parts for member in part.prepare(module, control, clients, returning)]

@@ -6,10 +6,10 @@ from __future__ import annotations
 import datetime
 import threading
 import time
-from collections.abc import Collection, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -63,6 +63,13 @@ def hold_lock(module: Module, client: Client, namespace: str, releases: list[str
             release_lease(client, namespace, run_id, [name for name in unfinished if name not in of_others])
         raise
     release_lease(client, namespace, run_id)
+
+
+def make_lock(module: Module, stack: ExitStack) -> Callable[[], None]:
+    """A function that takes the Lease until the stack is closed. So a run that finds nothing to do takes none."""
+    return cache(
+        lambda: stack.enter_context(hold_lock(module, module.client(), module.params["operator_namespace"], []))
+    )
 
 
 @dataclass

@@ -161,10 +161,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     find_copied_cluster,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.engine import BackupSource
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import BackupSource
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_author
 
@@ -187,7 +187,8 @@ def run(module: Module) -> dict[str, Any]:
     key = make_database_key(database.namespace, database.name, database.component)
     earlier, sizes = list_backups(store, key)  # first, so that a missing permission is found before the snapshot
     uids = {context: entry["uid"] for context, entry in record.items()}
-    source = get_engine(database.definition).choose_backup_source(module, database, marked, uids)
+    engine = get_engine(database.definition)
+    source = engine.require(engine.parts.backup, database, "back up")(module, database, marked, uids)
     # By the clock of the cluster, because that of this host may be wrong, and backups are ordered and deleted by time.
     now = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=source.client.clock_offset or 0)
     time = now.strftime(TIME_FORMAT)

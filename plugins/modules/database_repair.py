@@ -121,7 +121,8 @@ ARGUMENT_SPEC: dict[str, Any] = {
 def run(module: Module) -> dict[str, Any]:
     """Repair all members that can be repaired. Raises ModuleError with the others."""
     database = read_database(module.client(), module.params)
-    return get_engine(database.definition).repair(module, database)
+    engine = get_engine(database.definition)
+    return engine.require(engine.parts.repair, database, "repair")(module, database)
 
 
 def main() -> None:

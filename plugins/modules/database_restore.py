@@ -153,10 +153,11 @@ def run(module: Module) -> dict[str, Any]:
         _show_backups(module, control)
     database = read_database(control, params)
     dependents = list_dependents(control, key)
-    prefixes = [engine.get_key_prefix(cluster) for engine, cluster in dependents]
-    result = get_engine(database.definition).restore(module, database, prefixes)
+    prefixes = [dependence.get_key_prefix(cluster) for dependence, cluster in dependents]
+    engine = get_engine(database.definition)
+    result = engine.require(engine.parts.restore, database, "restore")(module, database, prefixes)
     if dependents and params["backup"] and result["changed"]:
-        names = ", ".join(cluster["metadata"]["name"] for _engine, cluster in dependents)
+        names = ", ".join(cluster["metadata"]["name"] for _dependence, cluster in dependents)
         module.warn(f"{key}: the backup also has the parameters that {names} had then. Run site for the present ones.")
     after = {"source": result["source"]} if result["changed"] else {}
     return {**result, "diff": {"before": {}, "after": after}}

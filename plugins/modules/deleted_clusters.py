@@ -49,12 +49,10 @@ deleted:
   type: dict
 """
 
-from functools import partial
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import open_store
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import delete_remains
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.orphans import (
     delete_orphans,
@@ -106,12 +104,7 @@ def run(module: Module) -> dict[str, Any]:
         module.display(f"{name}: {verb} what deleted Clusters have left: {', '.join(map(str, orphans))}")
         if not module.check_mode:
             delete_orphans(contexts.client(name), orphans, ())
-    stores = partial(open_store, module, control)
-    others = [
-        key
-        for engine in ENGINES
-        for key in engine.delete_remains(module, control, stores, lambda name: name not in module.params["kept"])
-    ]
+    others = delete_remains(module, control, lambda name: name not in module.params["kept"])
     module.display(*(f"{key}: {verb} what else it has left" for key in others))
     deleted = {name: list(map(str, orphans)) for name, orphans in remains.items()}
     return {"changed": bool(remains or others), "deleted": deleted}

@@ -163,6 +163,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.engine import Engine
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import (
     MEMBERS_OPTIONS,
     read_members,
@@ -171,9 +172,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     get_pod_settings,
     list_operator_deployments,
     read_disabled_contexts,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import (
-    Engine,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import select_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.services import (
@@ -298,10 +296,12 @@ def _complete_member_list(
         for sample in entry.get("samples", [])
         if not sample["error"]
     ]
-    if not answering or any(sample["members"] for entry in data_planes.values() for sample in entry.get("samples", [])):
+    if not (answering and engine.parts.read_member_list):
+        return
+    if any(sample["members"] for entry in data_planes.values() for sample in entry.get("samples", [])):
         return
     context, pod = answering[0]
-    data_planes[context]["member_list"] = engine.read_member_list(
+    data_planes[context]["member_list"] = engine.parts.read_member_list(
         contexts.client(context), params["namespace"], pod, params["deadline"] / 4
     )
 

@@ -200,6 +200,7 @@ copies:
 
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import require_usable_version
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import apply_cluster
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.configured import apply_settings
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.update import update_version
@@ -257,6 +258,8 @@ def run(module: Module) -> dict[str, Any]:
         if requested := [option for option in _SETTINGS if params[option]]:
             raise ModuleError(f"{key}: cannot set {', '.join(requested)}: the members are unknown. Set contexts.")
         return apply_cluster(module)
+    if params["version"]:
+        require_usable_version(module.client(), key, params["version"])
     applied = join_results(update_version(module), apply_cluster(module))
     members = check_members(module, params | _WAIT)
     if not (members["healthy"] or module.check_mode):

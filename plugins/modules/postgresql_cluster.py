@@ -6,13 +6,18 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: postgresql_cluster
-short_description: Create a PostgreSQL over three data planes
+short_description: Create or change a PostgreSQL over three data planes
 version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
   - Creates three members with Patroni, of which two have each commit, and a proxy in each data plane. Waits until they work.
-  - Later changes of O(version), O(image), O(placement), O(resources) and the volumes are refused.
+  - Before any member gets an image or parameters, an empty PostgreSQL is started with them in a temporary Pod.
+  - Changes an existing one. Members that need it get new Pods one after the other, the primary last, and then the
+    proxies. An interrupted run is continued.
+  - Larger volumes grow in place. If their StorageClass cannot do that, they are replaced after V(postgresql.new_volumes=SIZE)
+    is accepted.
+  - Refuses another O(version), O(placement) or O(storage_class), and smaller volumes.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
   - kubeblocks.multicluster._contexts
@@ -27,7 +32,7 @@ options:
   version: {description: Major version of PostgreSQL., type: int, default: 18}
   image: {description: 'Image with PostgreSQL, Patroni and PgBouncer, laid out like Spilo.', type: str, required: true}
   proxy_image: {description: Image with HAProxy and a shell., type: str, required: true}
-  pull_secrets: {description: imagePullSecrets of the proxies., type: list, elements: str, default: []}
+  pull_secrets: {description: imagePullSecrets of the proxies and of temporary Pods., type: list, elements: str, default: []}
   storage: {description: Size of the volume of each member., type: str, default: 10Gi}
   storage_class: {description: Its StorageClass. Empty for the default of each cluster., type: str, default: ""}
   resources: {description: Resources of each member., type: dict, default: {}}
@@ -62,9 +67,14 @@ results:
   returned: success
   type: list
   elements: dict
+restarted:
+  description: The members that were restarted, in that order.
+  returned: if it exists, or was created
+  type: list
+  elements: str
 """
 
-from collections.abc import Mapping
+from contextlib import ExitStack
 from dataclasses import asdict
 from functools import partial
 from typing import Any
@@ -73,14 +83,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import open_store
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import (
-    check_members,
     read_members_state,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import CLIENT_EXPOSURES
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import Change
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import save_copies
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import (
     CLUSTER_OPTIONS,
     cluster_path,
@@ -88,9 +95,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
     CREDENTIALS_SECRET_OPTION,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.missing_objects import (
-    create_missing_objects,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import connect_unmarked
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import (
     parse_database,
 )
@@ -100,25 +105,21 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     calculate_quorum,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.change import change, complete
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import (
-    apply_cluster,
-    apply_settings,
-    connect_unmarked,
+    create,
     make_setup,
-    open_to_clients,
     plan_new_cluster,
-    plan_update,
     refuse,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import MEMBERS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_options
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import get_setup
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
-    POSTGRESQL,
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import (
+    LEASE_OPTIONS,
+    hold_lock,
+    make_lock,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS, hold_lock
 
-_ONCE = {"wait": False, "wait_phase": False, "wait_sleep": 2.0, "component": POSTGRESQL, "replicas": MEMBERS}
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
     **CLUSTER_OPTIONS,
@@ -147,22 +148,26 @@ def run(module: Module) -> dict[str, Any]:
     """Raises ModuleError if it is refused, or does not work in time."""
     params, control = module.params, module.client()
     path, stores = cluster_path(params["namespace"], params["name"]), partial(open_store, module, control)
-    if observed := control.get(path):
-        cluster = plan_update(module, observed)
-        applied = apply_cluster(module, Change(observed, cluster), stores)
-        return join_results(_complete(module, cluster, is_new=False), applied)
-    etcd, state = _read_etcd(module, control)
-    if module.check_mode and etcd is None:  # the same run would create it
-        refuse(check_options(params["name"], make_setup(params)), "create")
-        return {"changed": True, "results": []}
-    cluster = plan_new_cluster(module, etcd, state)
-    if module.check_mode:
-        return apply_cluster(module, Change(None, cluster), stores)
-    with hold_lock(module, control, params["operator_namespace"], []):
-        if control.get(path):  # with another scope and other passwords
-            raise ModuleError(f"{params['namespace']}/{params['name']}: another run has just created it. Run again.")
-        applied = apply_cluster(module, Change(None, cluster), stores)
-    return join_results(_complete(module, cluster, is_new=True), applied)
+    with ExitStack() as stack:
+        lock = make_lock(module, stack)
+        if observed := control.get(path):
+            return change(module, observed, lock, stores)
+        etcd, state = _read_etcd(module, control)
+        if module.check_mode and etcd is None:  # the same run would create it
+            refuse(module, check_options(params["name"], make_setup(params, None, ())), "create")
+            return {"changed": True, "results": []}
+        rendering = plan_new_cluster(module, etcd, state)
+        if module.check_mode:
+            return create(module, rendering, stores)
+        with hold_lock(module, control, params["operator_namespace"], []):
+            if control.get(path):  # with another scope and other passwords
+                raise ModuleError(
+                    f"{params['namespace']}/{params['name']}: another run has just created it. Run again."
+                )
+            created = create(module, rendering, stores)
+        return join_results(
+            complete(SetupRoll(module, connect_unmarked(module), rendering.cluster, lock), is_new=True), created
+        )
 
 
 def _read_etcd(module: Module, control: Client) -> tuple[dict[str, Any] | None, QuorumState | None]:
@@ -174,32 +179,6 @@ def _read_etcd(module: Module, control: Client) -> tuple[dict[str, Any] | None, 
     etcd = parse_database(cluster, "etcd")
     members = list_voters(etcd, read_members_state(module.params | asdict(etcd)).samples)
     return cluster, calculate_quorum(members, (), Contexts(module.params).failure_domains)
-
-
-def _complete(module: Module, cluster: Mapping[str, Any], *, is_new: bool) -> dict[str, Any]:
-    """Apply the parameters, on which it may depend that members start. Wait for them, and open it to clients."""
-    control, clients, database = module.client(), connect_unmarked(module), parse_database(cluster, POSTGRESQL)
-    settings = {"changed": False} if is_new else apply_settings(module, clients, cluster)
-    members, was_helped = check_members(module, module.params | _ONCE), False
-    if not (members["healthy"] or module.check_mode):
-        if not is_new:
-            with_members = {context: client for context, client in clients.items() if database.members_in(context)}
-            was_helped = bool(create_missing_objects(module, control, with_members, database))
-        members = check_members(module, module.params | _ONCE | {"wait": True, "wait_phase": is_new})
-    copies = save_copies(module)
-    if not members["healthy"]:
-        raise ModuleError(
-            f"{database.key} does not work after {members['waited']} s: {'; '.join(members['problems'])}. Check the logs "
-            "and events of these Pods, then run again. The run continues from here."
-        )
-    settings = settings or apply_settings(module, clients, cluster)
-    if settings is None:
-        raise ModuleError(
-            f"{database.key}: cannot compare its parameters: no member reaches {get_setup(cluster).etcd}. Run status, "
-            "and run again when that works."
-        )
-    opened = [open_to_clients(module, client, database) for client in clients.values()]
-    return join_results({"changed": was_helped}, copies, settings, *opened)
 
 
 def main() -> None:

@@ -90,6 +90,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
     DatabaseStatus,
     States,
     find_failures,
+    find_filling_volumes,
     find_shared_leaders,
     format_status,
     summarize,
@@ -108,6 +109,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     cluster_path,
     get_cluster_phase,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.engine import Engine
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.former_members import (
     check_former_members,
 )
@@ -121,7 +123,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.refused import list_refused
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import ABSENT
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import Engine
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.marks import check_marks
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
     MemberSample,
@@ -170,7 +171,7 @@ def run(module: Module) -> dict[str, Any]:
     problems = _find_problems(states, statuses, params) + refused
     details = [line for line in problems if not any(line.partition(" ")[2] in each for each in summary)]
     lines = [*summary, *format_status(states), *_describe_backups(states, statuses), *map(str, findings), *details]
-    lines += find_shared_leaders(statuses)
+    lines += find_filling_volumes(statuses) + find_shared_leaders(statuses)
     module.display(*lines)
     problems = [str(finding) for finding in findings if finding.severity != INFO] + problems
     report = {"contexts": states, "summary": summary, "problems": problems, "failures": find_failures(statuses, states)}
@@ -213,11 +214,13 @@ def _observe(
 
 
 def _add_failures(contexts: Contexts, states: States, status: DatabaseStatus) -> DatabaseStatus:
-    if not status.can_write:
+    inspect = get_engine(status.database.definition).parts.inspect
+    if not (status.can_write and inspect):
         return status
     available = [name for name in contexts.data if not states[name]["error"] and name not in status.marked]
     clients = {name: contexts.client(name) for name in available}
-    return replace(status, failures=status.engine.find_failures(clients, status.database, status.counted))
+    failures, advice = inspect(clients, status.database, status.counted)
+    return replace(status, failures=failures, advice=advice)
 
 
 def _select(params: Mapping[str, Any], key: str) -> dict[str, Any]:
@@ -251,10 +254,10 @@ def _read_members(client: Client, names: Mapping[str, Any]) -> dict[Engine, list
     def read(engine: Engine, pod: Mapping[str, Any]) -> MemberSample:
         sample = query_member(client, pod, engine.name, engine.read_member, _EXEC_SECONDS)
         with suppress(ApiError, TimeoutError):
-            if sample["error"]:
+            if sample["error"] and engine.parts.read_space:
                 return {
                     **sample,
-                    **run_limited(partial(engine.read_space, client, namespace, sample["pod"]), _EXEC_SECONDS),
+                    **run_limited(partial(engine.parts.read_space, client, namespace, sample["pod"]), _EXEC_SECONDS),
                 }
         return sample
 
@@ -267,9 +270,8 @@ def _read_members(client: Client, names: Mapping[str, Any]) -> dict[Engine, list
 def _check_cluster(
     contexts: Contexts, available: Collection[str], cluster: Mapping[str, Any], status: DatabaseStatus
 ) -> list[str]:
-    lines, clients = [], {context: contexts.client(context) for context in contexts.data if context in available}
-    if status.engine.has_unfinished_update(cluster):
-        lines.append(f"an update of {status.engine.name} to another version was interrupted. Run site to continue it")
+    clients = {context: contexts.client(context) for context in contexts.data if context in available}
+    lines = [f"{status.name}: {line}" for line in status.engine.find_unfinished_change(cluster, status.samples)]
     with suppress(ApiError):  # the credential may not read them
         lines += list_refused(contexts.client(contexts.control), clients, cluster, status.database)
     return lines
@@ -277,7 +279,9 @@ def _check_cluster(
 
 def _describe_backups(states: States, statuses: Sequence[DatabaseStatus]) -> list[str]:
     notes = next((state["backups"] for state in states.values() if "backups" in state), None)
-    saved = [each.database for each in statuses if each.engine.has_backups and each.phase != ABSENT]
+    saved = [
+        each.database for each in statuses if get_engine(each.database.definition).parts.backup and each.phase != ABSENT
+    ]
     keys = {each.key: make_database_key(each.namespace, each.name, each.component) for each in saved}
     return (
         []

@@ -56,13 +56,11 @@ left: {description: Hosts that need another run., returned: success, type: list,
 
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, nullcontext
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import open_store
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import delete_remains
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
@@ -174,9 +172,7 @@ def _remove(module: Module, plan: Plan) -> dict[str, Exception]:
             remove_databases(control, plan.databases, plan.remaining)
         run_in(data, lambda each: remove_databases(each, plan.databases, plan.remaining))
         if control and not errors:
-            stores = partial(open_store, module, control.client)
-            for engine in ENGINES:
-                control.deleted += engine.delete_remains(module, control.client, stores, plan.databases.__contains__)
+            control.deleted += delete_remains(module, control.client, plan.databases.__contains__)
         if control and OPERATOR in levels:
             remove_operator(control, plan.databases)
     if control and OPERATOR in levels:

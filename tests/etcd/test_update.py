@@ -76,7 +76,7 @@ def test_new_version_does_not_start(pods: LocalPods) -> None:
         replace_member(pods, number)
     first = pods.pods[0]
     first.etcdctl("put", "before", "it")
-    with pytest.raises(ModuleError, match="The members after it were not restarted"):
+    with pytest.raises(ModuleError, match="No other member was restarted"):
         make_update(pods, NEW).replace_members(60)
     assert [pod.module for pod in pods.pods].count(NEW) == 1
     back = make_update(pods, OLD)

@@ -183,7 +183,7 @@ class Pod:
         self.context, self.network, self.body = context, network, body
         self.name: str = body["metadata"]["name"]
         self.folder = folder / self.name
-        self._objects = {(each["kind"], each["metadata"]["name"]): each for each in objects}
+        self.objects = {(each["kind"], each["metadata"]["name"]): each for each in objects}
         (self.folder / "etc").mkdir(parents=True)
         self.volumes = {each["name"]: self._mount(each) for each in body["spec"].get("volumes", [])}
         self.containers = {each["name"]: Container(self, each) for each in body["spec"]["containers"]}
@@ -192,14 +192,14 @@ class Pod:
         path: Path = self.folder / "volumes" / volume["name"]
         path.mkdir(parents=True)
         if source := volume.get("configMap"):
-            for name, text in self._objects["ConfigMap", source["name"]]["data"].items():
+            for name, text in self.objects["ConfigMap", source["name"]]["data"].items():
                 (path / name).write_text(text)
                 (path / name).chmod(source["defaultMode"])
             return path
         group = self.body["spec"].get("securityContext", {}).get("fsGroup", 0)
         options = f"mode=2777,gid={group}"
         if "emptyDir" not in volume:
-            claim = self._objects["PersistentVolumeClaim", volume["persistentVolumeClaim"]["claimName"]]["spec"]
+            claim = self.objects["PersistentVolumeClaim", volume["persistentVolumeClaim"]["claimName"]]["spec"]
             if claim.get("storageClassName") == "disk":
                 os.chown(path, 0, group)
                 path.chmod(0o2777)
@@ -215,7 +215,7 @@ class Pod:
     def look_up(self, source: Body) -> str:
         """The value of a ``valueFrom``."""
         if reference := source.get("secretKeyRef"):
-            return base64.b64decode(self._objects["Secret", reference["name"]]["data"][reference["key"]]).decode()
+            return base64.b64decode(self.objects["Secret", reference["name"]]["data"][reference["key"]]).decode()
         section, key = source["fieldRef"]["fieldPath"].split(".")
         return str(self.body[section][key])
 

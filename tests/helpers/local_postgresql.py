@@ -11,7 +11,7 @@ import os
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
 from typing import Any, TypeVar
@@ -26,14 +26,19 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import make_setup
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import make_passwords
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import (
+    make_passwords,
+    set_passwords,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import (
     read_member,
     read_reports,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import MEMBERS, State
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.peers import parse_state
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import POOLER, STOP
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import ROLES
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import Report
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.proxy import make_proxy
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
@@ -72,16 +77,15 @@ def install_programs() -> None:
 
 
 def make_member(definition: Body, cluster: Body, name: str) -> tuple[Body, list[Body]]:
-    """A Pod and its claims, as KubeBlocks makes them: each container also gets the variables of the component."""
+    """A Pod and its claims, as KubeBlocks makes them."""
     runtime, (component,) = definition["spec"]["runtime"], cluster["spec"]["componentSpecs"]
-    containers = [{**each, "env": [*each.get("env", []), *component["env"]]} for each in runtime["containers"]]
-    volumes, claims = [*runtime["volumes"], *component.get("volumes", [])], list[Body]()
+    volumes, claims = [*runtime["volumes"]], list[Body]()
     for template in component["volumeClaimTemplates"]:
         claim = f"{template['name']}-{name}"
         claims.append({"kind": "PersistentVolumeClaim", "metadata": {"name": claim}, "spec": template["spec"]})
         volumes.append({"name": template["name"], "persistentVolumeClaim": {"claimName": claim}})
     metadata = {"namespace": cluster["metadata"]["namespace"], "name": name}
-    return {"metadata": metadata, "spec": {**runtime, "containers": containers, "volumes": volumes}}, claims
+    return {"metadata": metadata, "spec": {**runtime, "volumes": volumes}}, claims
 
 
 @dataclass(frozen=True)
@@ -94,6 +98,7 @@ class LocalCluster:
     proxy: Pod
     writer: Pod
     prefix: str
+    deleted: set[str] = field(default_factory=set, compare=False)  # the UIDs of Pods
 
     @property
     def pods(self) -> list[Pod | LocalPod]:
@@ -104,7 +109,28 @@ class LocalCluster:
         return self.member.execute(*arguments)
 
     def get(self, path: str, **options: bool) -> Any:
-        return self.etcd.get(path, **options)
+        """Each start of the member's container counts as another Pod."""
+        if path.endswith(f"/persistentvolumeclaims/data-{self.member.name}"):
+            return {"metadata": {}, "spec": {}}
+        if path.endswith("/secrets/db-passwords"):
+            return self.member.objects["Secret", "db-passwords"]
+        if not path.endswith(f"/pods/{self.member.name}"):
+            return self.etcd.get(path, **options)
+        container = self.member.containers[POSTGRESQL]
+        uid, state = f"{self.member.name}-{container.restarts}", "running" if container.is_started else "terminated"
+        metadata = {
+            **self.member.body["metadata"],
+            "uid": uid,
+            "deletionTimestamp": "now" if uid in self.deleted else "",
+        }
+        status = {"containerStatuses": [{"name": POSTGRESQL, "state": {state: {"reason": "Error"}}}]}
+        return {**self.member.body, "metadata": metadata, "status": status}
+
+    def delete(self, path: str, uid: str) -> None:
+        """The Pod of its member. Only its container starts again."""
+        assert self.get(path)["metadata"]["uid"] == uid
+        self.deleted.add(uid)
+        self.run("sh", "-c", f"rm -f {STOP}; kill 1")
 
     def run(self, *command: str) -> str:
         """In the container of its member."""
@@ -143,11 +169,12 @@ class LocalPostgreSQL:
         params = {
             name: defaults[f"postgresql_{name}"] for name in ("version", "resources", "parameters", "failover_seconds")
         }
-        params |= {"name": "db", "etcd": etcd.database.key, "image": postgresql.IMAGES[0].reference}
-        self.setup = make_setup({**params, "storage": "1Gi", "storage_class": "", **options})
+        params |= {"name": "db", "etcd": etcd.database.key, "storage": "1Gi", "storage_class": "", "pull_secrets": []}
+        params |= {"image": postgresql.IMAGES[0].reference, "proxy_image": postgresql.IMAGES[1].reference}
         self.database = Database(NAMESPACE, "db", POSTGRESQL, [*etcd.clients], MEMBERS)
-        self.cluster = objects.make_cluster(self.database, self.setup, self.control.cluster, "Delete")
-        self.secret = objects.make_secret(self.database, make_passwords())
+        self.setup = make_setup(params | options, self.control.cluster, self.database.placement)
+        self.rendering, self.passwords = objects.render(self.database, self.setup, "Delete"), make_passwords()
+        self.cluster, self.secret = self.rendering.cluster, objects.make_secret(self.database, self.passwords)
         self.control.apply(object_path(self.secret), self.secret)
         self.control.apply(cluster_path(NAMESPACE, "db"), self.cluster)
         self.clusters = [self._make_cluster(number, pod) for number, pod in enumerate(etcd.pods, 1)]
@@ -160,14 +187,19 @@ class LocalPostgreSQL:
     def _make_cluster(self, number: int, etcd: LocalPod) -> LocalCluster:
         context = etcd.context
         (name,) = self.database.members_in(context)
-        member, claims = make_member(objects.make_definition(self.setup), self.cluster, name)
-        files = objects.make_programs(self.database)
-        *others, deployment = make_proxy(self.cluster, context, postgresql.IMAGES[1].reference, [])
+        member, claims = make_member(self.rendering.definition, self.cluster, name)
+        *others, deployment = make_proxy(self.database, self.setup, context)
         proxy = {"metadata": deployment["metadata"], "spec": deployment["spec"]["template"]["spec"]}
 
         def make_pod(body: Body, tens: int) -> Pod:
             network = self.etcd.switch.add_network(tens + number)
-            return Pod(self.folder / context, context, network, body, [self.secret, files, *claims, *others])
+            return Pod(
+                self.folder / context,
+                context,
+                network,
+                body,
+                [self.secret, *self.rendering.config_maps, *claims, *others],
+            )
 
         pods = (make_pod(member, 10), etcd, make_pod(proxy, 20), make_pod(make_writer(name), 30))
         return LocalCluster(context, *pods, self.setup.prefix)
@@ -176,10 +208,16 @@ class LocalPostgreSQL:
         for each in self.clusters:
             each.member.start()
 
+    def prepare(self, primary: LocalCluster) -> None:
+        """The passwords that site sets, and the table of the writers."""
+        passwords = {role: self.passwords[role] for role in ("postgres", POOLER)}
+        set_passwords(self.clients[primary.context], self.database, primary.member.name, {*ROLES} - {POOLER}, passwords)
+        primary.query(CREATE_TABLE)
+
     def start(self) -> None:
         """Until all members work, and all writers write."""
         self.start_members()
-        self.await_healthy()[0].query(CREATE_TABLE)
+        self.prepare(self.await_healthy()[0])
         for each in self.clusters:
             each.proxy.start()
             each.writer.start()

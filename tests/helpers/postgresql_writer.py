@@ -19,7 +19,7 @@ RETURNING left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), host(inet_serve
 
 
 def write(address: str, pause: float) -> None:
-    end, connection = time.time() + SECONDS, None
+    end, connection, failures = time.time() + SECONDS, None, 0
     while time.time() < end:
         key, began = uuid.uuid4().hex, time.time()
         try:
@@ -27,14 +27,16 @@ def write(address: str, pause: float) -> None:
             connection.autocommit = True
             cursor = connection.cursor()
             cursor.execute(INSERT, [key])
-            sys.stdout.write(json.dumps([address, key, began, time.time(), *cursor.fetchone()]) + "\n")
+            sys.stdout.write(json.dumps([address, key, began, time.time(), *cursor.fetchone(), failures]) + "\n")
+            failures = 0
         except psycopg2.errors.ReadOnlySqlTransaction:
+            failures += 1
             if address.startswith("db."):  # a proxy may lead to another member next time
                 connection = None
             else:
                 time.sleep(1)
         except psycopg2.Error:
-            connection = None
+            connection, failures = None, failures + 1
         time.sleep(pause)
 
 

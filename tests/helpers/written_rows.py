@@ -18,7 +18,8 @@ LIST_KEYS = "SELECT key FROM written"
 
 
 class Row(NamedTuple):
-    """``began`` and ``ended``: seconds since the epoch. All clusters have the same clock."""
+    """``began`` and ``ended``: seconds since the epoch. All clusters have the same clock. ``failures``: the attempts
+    through this address that have failed since its last row."""
 
     context: str
     address: str
@@ -27,6 +28,7 @@ class Row(NamedTuple):
     ended: float
     timeline: str
     server: str
+    failures: int = 0
 
 
 def make_writer(member: str, pause: float = 0.1) -> dict[str, Any]:
@@ -53,6 +55,10 @@ def find_longest_gap(rows: Sequence[Row], since: float, address: str = LOCAL) ->
     """Seconds between two rows that this address acknowledged, in the cluster where it is worst."""
     pairs = pairwise(row for row in rows if row.address == address)
     return max(other.ended - one.ended for one, other in pairs if one.context == other.context and other.ended > since)
+
+
+def count_failures(rows: Sequence[Row], since: float, address: str) -> int:
+    return sum(row.failures for row in rows if row.address == address and row.ended > since)
 
 
 def find_missing_rows(rows: Sequence[Row], keys: str) -> set[str]:

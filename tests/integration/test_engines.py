@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -16,12 +16,17 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import save_copy
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import Databases
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.engine import (
+    Dependence,
+    Engine,
+    Parts,
+    Takeover,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.leader import LeaderMove
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import (
     parse_database,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import Engine
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.leader import Candidate
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
     ListedMember,
@@ -31,8 +36,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
     Member,
-    QuorumState,
-    calculate_quorum,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
 from helpers.kubeblocks import install_crds, make_client, make_cluster, make_manifest, make_namespace, make_object
@@ -64,6 +67,10 @@ class Toy(Engine):
     name = definition = "toy"
     client_port, peer_port = 7000, 7001
     leader_move = ToyLeaderMove
+    parts = Parts(
+        dependence=Dependence(lambda _cluster: f"{NAMESPACE}/store", str, lambda *_: [], lambda *_: []),
+        takeover=Takeover(lambda *_: ["toys stay with their owner"], lambda _control, _clients, cluster: cluster),
+    )
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState:
         listed: ListedMember = {
@@ -91,20 +98,22 @@ class Toy(Engine):
     def parse_probe(self, text: str) -> MemberView:
         raise AssertionError("a Pod without a node runs no command")
 
-    def predict(self, members: Sequence[Member], lost: Collection[str], domains: Mapping[str, str]) -> QuorumState:
-        return calculate_quorum(members, lost, domains)
+    def find_alarms(self, samples: Sequence[MemberSample]) -> list[str]:
+        return []
 
-    def get_coordinator(self, cluster: Mapping[str, Any]) -> str:
-        return f"{NAMESPACE}/store"
+    find_warnings = find_alarms
+
+    def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
+        return []
+
+    def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
+        return {"containers": [{"name": "toy", "image": image}]}
 
     def check_replicas(self, replicas: int) -> list[Finding]:
         return []
 
     def check_placement(self, *_placement: Any, **_named: Any) -> list[Finding]:
         return []
-
-    def check_takeover(self, cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
-        return ["toys stay with their owner"]
 
 
 @pytest.fixture(scope="module")

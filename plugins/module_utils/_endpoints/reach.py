@@ -28,7 +28,8 @@ from .._kube.probe_pod import (
     parse_connect_times,
     run_probe,
 )
-from .._kubeblocks.rules.engine import Engine, Target, Times
+from .._kubeblocks.engine import Engine
+from .._kubeblocks.rules.engine import Target, Times
 from .._kubeblocks.rules.pod_settings import PodSettings, adapt_pod_settings
 from .._module import Module
 from .rules import addresses as rules
@@ -174,7 +175,7 @@ def _probe_from_pod(client: Client, probe: ProbePod, targets: Sequence[Target], 
 
 def _probe_from_member(engine: Engine, client: Client, namespace: str, pod: str, targets: Sequence[Target]) -> Times:
     """Raises ApiError."""
-    if times := engine.time_addresses(client, namespace, pod, targets):
+    if engine.parts.time_addresses and (times := engine.parts.time_addresses(client, namespace, pod, targets)):
         return times
     command = ["env", *map("=".join, _make_environment(targets).items()), "bash", "-c", CONNECT_SCRIPT]
     return _parse_times(client.execute(namespace, pod, engine.name, command, 4.0)[1], targets)

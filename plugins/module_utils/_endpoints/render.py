@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from .._kube.errors import ModuleError
-from .._kubeblocks.rules.engine import Engine, Render, RenderSettings
+from .._kubeblocks.engine import Engine
+from .._kubeblocks.rules.engine import Render, RenderSettings
 from .rules import addresses as rules
 
 _SERIAL = re.compile(r"^@ IN SOA \S+ \S+ (\d+) ", re.MULTILINE)

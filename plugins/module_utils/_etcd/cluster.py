@@ -14,13 +14,15 @@ from .._kube.exposure import LOAD_BALANCER, check_load_balancers
 from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
 from .._kubeblocks.cluster_copies import require_unused_name
 from .._kubeblocks.definitions import require_version, wait_for_definition
-from .._kubeblocks.rules.cluster_object import parse_database, parse_size
+from .._kubeblocks.protection import check_protection, finish_deletion
+from .._kubeblocks.rules.cluster_object import get_storage, parse_database, parse_size
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
 from .._kubeblocks.rules.former_members import NAME_ACCEPTED_ANNOTATION, NAME_TAKEN
 from .._kubeblocks.rules.placement import check_placement_names
 from .._module import Module
+from .._report import select_blocking
 from .rules.cluster_changes import require_safe_change
-from .rules.cluster_object import get_storage, keep_other_settings, make_cluster
+from .rules.cluster_object import keep_other_settings, make_cluster
 from .rules.configuration import make_config_map, make_reference
 from .rules.placement import check_replicas
 from .update import get_component
@@ -33,6 +35,8 @@ def apply_cluster(module: Module) -> dict[str, Any]:
     data_planes = Contexts(params).data
     desired = make_cluster({**params, "placement": _choose_placement(params, data_planes, observed)})
     _require_safe_exposure(params)
+    if observed:
+        _require_protection(module, observed)
     require_safe_change(client.context, observed, desired)
     if observed is None and data_planes:
         placement = _choose_placement(params, data_planes, None)
@@ -66,6 +70,13 @@ def apply_cluster(module: Module) -> dict[str, Any]:
     for change in [*settings, *changes]:
         client.apply(object_path(change.desired), change.desired)
     return result
+
+
+def _require_protection(module: Module, observed: Mapping[str, Any]) -> None:
+    finish_deletion(module, observed)
+    findings = check_protection(observed, module.params["termination_policy"])
+    if blocking := select_blocking(findings, module.params["accept"]):
+        raise ModuleError(str(blocking[0]))
 
 
 def _require_growing_volumes(params: Mapping[str, Any], observed: Mapping[str, Any]) -> None:

@@ -7,11 +7,9 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from .._kube.client import Client
+from .._kubeblocks.engine import Engine, Parts, Returning
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.engine import BackupSource, Engine, Target, Times
-from .._kubeblocks.rules.members import ListedMember, MemberSample, MemberState, MemberView, Space
-from .._kubeblocks.rules.quorum import Member, QuorumState, calculate_quorum
-from .._kubeblocks.store import Store
+from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
 from .._module import Module
 from .._report import Finding
 from .last_log import read_start_failure
@@ -37,18 +35,42 @@ from .store import EtcdStore
 from .update import is_unfinished
 
 
+def _prepare_return(
+    module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str]
+) -> list[str]:
+    require_finished_restores(module, control, clients)
+    return set_old_data_aside(module, control, clients, returning=returning)
+
+
+def _finish_return(module: Module, control: Client, clients: Mapping[str, Client]) -> None:
+    require_finished_restores(module, control, clients, have_returned=True)
+
+
+def _restore(module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
+    target = RestoredDatabase.from_module(module, database, prefixes)
+    return restore_backup(target) if module.params["backup"] else continue_alone(target)
+
+
 class Etcd(Engine):
     name = definition = ETCD
     client_port, peer_port = CLIENT_PORT, PEER_PORT
     leader_move = EtcdLeaderMove
     formats = FORMATS
-    is_addon = has_backups = True
+    is_addon = True
+    parts = Parts(
+        backup=choose_backup_source,
+        repair=repair_database,
+        restore=_restore,
+        open_store=EtcdStore,
+        returning=Returning(_prepare_return, _finish_return, read_start_failure),
+        get_config_map_name=get_config_map_name,
+        read_member_list=read_member_list,
+        read_space=read_space,
+        time_addresses=time_addresses,
+    )
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
         return read_member(client, namespace, pod, timeout)
-
-    def read_member_list(self, client: Client, namespace: str, pod: str, timeout: float) -> Sequence[ListedMember]:
-        return read_member_list(client, namespace, pod, timeout)
 
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
         return find_member_problems(samples, replicas, unavailable)
@@ -59,29 +81,15 @@ class Etcd(Engine):
     def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
         return find_space_problems(samples) + find_changed_urls(samples)
 
-    def suggest_cure(self, pod: str, *, is_volume: bool) -> str:
-        return f"run repair -e repair_new_volumes={pod}" if is_volume else "run repair"
-
-    def read_space(self, client: Client, namespace: str, pod: str) -> Space:
-        return read_space(client, namespace, pod)
-
-    def time_addresses(self, client: Client, namespace: str, pod: str, targets: Sequence[Target]) -> Times:
-        return time_addresses(client, namespace, pod, targets)
-
-    def open_store(self, clients: Mapping[str, Client], database: Database, marked: Collection[str]) -> Store:
-        return EtcdStore(clients, database, marked)
-
-    def has_unfinished_update(self, cluster: Mapping[str, Any]) -> bool:
-        return is_unfinished(cluster)
+    def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
+        line = "an update of etcd to another version was interrupted. Run site to continue it"
+        return [line] if is_unfinished(cluster) else []
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
         return make_member_command(pod, apis)
 
     def parse_probe(self, text: str) -> MemberView:
         return parse_member_view(text)
-
-    def predict(self, members: Sequence[Member], lost: Collection[str], domains: Mapping[str, str]) -> QuorumState:
-        return calculate_quorum(members, lost, domains)
 
     def check_replicas(self, replicas: int) -> list[Finding]:
         return check_replicas(replicas)
@@ -91,29 +99,7 @@ class Etcd(Engine):
     ) -> list[Finding]:
         return check_failure_domains(replicas, placement, data_planes, domains)
 
-    def prepare_return(
-        self, module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str]
-    ) -> list[str]:
-        require_finished_restores(module, control, clients)
-        return set_old_data_aside(module, control, clients, returning=returning)
-
-    def finish_return(self, module: Module, control: Client, clients: Mapping[str, Client]) -> None:
-        require_finished_restores(module, control, clients, have_returned=True)
-
-    def read_start_failure(self, client: Client, pod: Mapping[str, Any]) -> str:
-        return read_start_failure(client, pod)
-
-    def get_config_map_name(self, database: Database) -> str:
-        return get_config_map_name(database.name)
-
-    def choose_backup_source(
-        self, module: Module, database: Database, marked: Collection[str], uids: Mapping[str, str]
-    ) -> BackupSource:
-        return choose_backup_source(module, database, marked, uids)
-
-    def repair(self, module: Module, database: Database) -> dict[str, Any]:
-        return repair_database(module, database)
-
-    def restore(self, module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
-        target = RestoredDatabase.from_module(module, database, prefixes)
-        return restore_backup(target) if module.params["backup"] else continue_alone(target)
+    def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
+        """KubeBlocks adds a container without requests to each member, and the addon sets no securityContext."""
+        agent = {"name": "kbagent", "image": image, "resources": {"limits": {"cpu": "0", "memory": "0"}}}
+        return {"containers": [{"name": ETCD, "image": image, "resources": resources}, agent]}

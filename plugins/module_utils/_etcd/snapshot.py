@@ -15,8 +15,8 @@ from .._kube.errors import ApiError, ModuleError
 from .._kube.exec_stream import ExecStream
 from .._kube.probe_pod import TIMEOUT_FUNCTION
 from .._kubeblocks.credentials import read_credentials
+from .._kubeblocks.engine import BackupSource
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.engine import BackupSource
 from .._module import Module
 from .etcdctl import MemberPod
 from .member_pods import find_member_pods, read_statuses

@@ -8,22 +8,27 @@ members could be loading their data at the same time.
 from __future__ import annotations
 
 import json
-import time
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
 from .._kube.client import JSON_PATCH
-from .._kube.errors import ModuleError
+from .._kube.errors import ApiError, ModuleError
 from .._kube.wait import wait_until
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.definitions import require_version
-from .._kubeblocks.rules.members import ListedMember
+from .._kubeblocks.roll import Roll, get_pod_path
+from .._kubeblocks.rules.members import ListedMember, MemberSample
+from .._kubeblocks.rules.roll import RollMember, RollView
+from .._kubeblocks.volumes import get_owner_path
 from .._module import Module
 from .._run_lock import hold_lock
 from .configured import ConfiguredEtcd
+from .leader import EtcdLeaderMove
 from .members import read_member_list
+from .rules.members import find_member_problems
 from .rules.settings import EACH_WRITE, SNAPSHOTS, read_settings, repair_snapshots
 from .rules.versions import find_update_problem, needs_saved_lists
 from .running import find_etcd
@@ -35,7 +40,6 @@ _ON_DELETE = {"type": "OnDelete"}  # the operator changes no Pod, and uses the n
 _GENERATION_ANNOTATION = "kubeblocks.io/generation"  # of the operator: which version of the Cluster it has processed
 _OPERATOR_SECONDS = 60.0
 _LIST_SECONDS = 4.0
-_BROKEN_SECONDS = 30.0
 
 
 def get_component(cluster: Mapping[str, Any]) -> tuple[int, Mapping[str, Any]]:
@@ -94,7 +98,7 @@ class EtcdUpdate(ConfiguredEtcd):
             )
 
     def _find_unprocessed(self, generation: int) -> list[str]:
-        component = self.control.get(self._get_path("apps.kubeblocks.io", "components"), missing_ok=False)
+        component = self.control.get(get_owner_path(self.database, "Component"), missing_ok=False)
         metadata, observed = component["metadata"], component.get("status", {}).get("observedGeneration")
         is_processed = int(metadata.get("annotations", {}).get(_GENERATION_ANNOTATION, 0)) >= generation
         return [] if is_processed and observed == metadata["generation"] else ["the operator has not processed it"]
@@ -104,50 +108,13 @@ class EtcdUpdate(ConfiguredEtcd):
         Raises ApiError, and ModuleError if a member does not work again."""
         if self.would_stop_writes():
             self.module.display(f"{self.database.key}: no writes are possible while a member restarts")
-        workload = self.control.get(self._get_path("workloads.kubeblocks.io", "instancesets"), missing_ok=False)
-        images, replaced = _get_images(workload["spec"]["template"]["spec"]), []
-        broken = self._find_broken()
-        for name in sorted(self.sort_for_restart(self.database.pods), key=lambda pod: pod not in broken):
-            client = self.clients[self.database.get_context(name)]
-            path = f"/api/v1/namespaces/{self.database.namespace}/pods/{name}"
-            body = client.get(path)
-            if body is None or _get_images(body["spec"]) == images:  # a missing one gets the new images
-                continue
-            # Nothing is lost if a member restarts that does not work. Perhaps several need their old version again.
-            find_obstacles = partial(self._find_errors, frozenset(broken)) if name in broken else self.find_problems
-            self.await_member(name, find_obstacles, timeout)
-            self.module.display(f"{self.database.key}: update {name} ({client.context})")
-            uid = body["metadata"]["uid"]
-            client.delete(path, uid=uid)
-            broken.discard(name)
-            self.await_member(name, partial(self._find_missing, name, uid, is_last=not broken), timeout)
-            replaced.append(name)
-        return replaced
+        workload = self.control.get(get_owner_path(self.database, "InstanceSet"), missing_ok=False)
+        module = replace(self.module, params={**self.module.params, "wait_timeout": timeout})
+        roll = _ImageRoll(module, self, _get_images(workload["spec"]["template"]["spec"]))
+        roll.run()
+        return roll.replaced
 
-    def _find_broken(self) -> set[str]:
-        """The members that do not work for a while. A single query may fail because a cluster is busy."""
-        broken, end = {*self.database.pods}, time.monotonic() + _BROKEN_SECONDS
-        while broken and time.monotonic() < end:
-            broken &= {sample["pod"] for sample in self.read_samples()[0] if sample["error"]}
-            time.sleep(1)
-        return broken
-
-    def _find_errors(self, excepted: Collection[str]) -> list[str]:
-        """Why the other members do not work."""
-        samples, problems = self.read_samples()
-        others = [sample for sample in samples if sample["pod"] not in excepted]
-        return problems + [f"{sample['pod']}: {sample['error']}" for sample in others if sample["error"]]
-
-    def _find_missing(self, name: str, old_uid: str, *, is_last: bool) -> Sequence[str]:
-        """What is missing until a new Pod works. ``is_last``: False if there are other members that do not work. Then
-        this one may not work either yet."""
-        client = self.clients[self.database.get_context(name)]
-        body = client.get(f"/api/v1/namespaces/{self.database.namespace}/pods/{name}")
-        if body is None or body["metadata"]["uid"] == old_uid:
-            return ["its new Pod does not exist yet"]
-        return (self.find_problems() or self._find_former_members(name)) if is_last else []
-
-    def _find_former_members(self, name: str) -> list[str]:
+    def find_former_members(self, name: str) -> list[str]:
         """etcd 3.5 may have kept former members in a list that only 3.6 uses."""
         leaders = [sample["members"] for sample in self.read_samples()[0] if sample["members"]]
         known = {member["id"] for members in leaders for member in members}
@@ -200,9 +167,46 @@ class EtcdUpdate(ConfiguredEtcd):
     def _cluster_path(self) -> str:
         return cluster_path(self.database.namespace, self.database.name)
 
-    def _get_path(self, group: str, resource: str) -> str:
-        """Of the object that the operator has made of this etcd."""
-        return f"/apis/{group}/v1/namespaces/{self.database.namespace}/{resource}/{self.database.workload}"
+
+class _ImageRoll(Roll):
+    """``images``: by container, of the Pods that the operator creates now."""
+
+    def __init__(self, module: Module, etcd: EtcdUpdate, images: Mapping[str, str]) -> None:
+        super().__init__(module, etcd.database, etcd.clients)
+        self._etcd, self._images, self._asked = etcd, images, set[str]()
+
+    def observe(self) -> RollView:
+        try:  # first, so that no answer is of an older Pod than these
+            bodies = {pod: self.get_client(pod).get(get_pod_path(self.database, pod)) for pod in self.database.pods}
+            samples, unreachable = self._etcd.read_samples()
+            problems = find_member_problems(samples, self.database.replicas)
+            if self.replaced and not problems:
+                problems = self._etcd.find_former_members(self.replaced[-1])
+        except ApiError as problem:
+            return RollView([], unreachable=[str(problem)])
+        by_pod = {each["pod"]: each for each in samples}
+        members = [self._describe(pod, body, by_pod.get(pod)) for pod, body in bodies.items()]
+        return RollView(members, problems, unreachable=unreachable)
+
+    def _describe(self, pod: str, body: Mapping[str, Any] | None, sample: MemberSample | None) -> RollMember:
+        if body is None or sample is None or body["metadata"].get("deletionTimestamp"):
+            return RollMember(pod)
+        reason = "" if _get_images(body["spec"]) == self._images else "another version"
+        is_leader = sample["member_id"] == sample["leader_id"]
+        return RollMember(
+            pod, body["metadata"]["uid"], reason, sample["linearizable"], bool(sample["error"]), is_leader
+        )
+
+    def move_leader(self, member: RollMember) -> None:
+        """That fails if etcd requires a user. A leader that is stopped then hands over by itself."""
+        others = [pod for pod in self.database.pods if pod != member.pod]
+        if member.pod in self._asked or not others:
+            self.replace(member)
+            return
+        self._asked.add(member.pod)
+        move = EtcdLeaderMove(self.clients, self.database, requested=others[0])
+        with suppress(ApiError):
+            move.apply(move.choose())
 
 
 def _make_test(index: int, component: Mapping[str, Any]) -> list[dict[str, Any]]:

@@ -51,13 +51,14 @@ def _read_traces(plan: FailoverPlan, context: str, database: Database, pod: str)
     recorded = plan.state.marks.get(context, {}).get("databases", {}).get(database.key)
     names = [f"{template}-{pod}" for template in get_volume_templates(plan.health.databases, database)]
     claims = [client.get(f"{namespace_path}/persistentvolumeclaims/{name}") for name in names]
+    returning = get_engine(database.definition).parts.returning
     return MemberTraces(
         pod="" if pod_body is None else "ended" if has_ended(pod_body) else "there",
         claims=["" if claim is None else str(claim["status"].get("phase")) for claim in claims],
         # Without a record it is unknown, so the member is assumed to have existed. In a new cluster it never did.
         was_recorded=not plan.state.is_replaced(context) and (recorded is None or pod in recorded.get("pods", [])),
         is_former=_is_former(plan, context, database),
-        last_message=get_engine(database.definition).read_start_failure(client, pod_body) if pod_body else "",
+        last_message=returning.read_start_failure(client, pod_body) if pod_body and returning else "",
     )
 
 

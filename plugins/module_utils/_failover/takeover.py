@@ -24,6 +24,7 @@ from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import list_copies
 from .._kubeblocks.clusters import Databases, list_clusters
 from .._kubeblocks.definitions import wait_for_definition
+from .._kubeblocks.engine import Parts
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import OWNER_KINDS, Database
 from .._kubeblocks.rules.services import STAND_IN_LABEL
@@ -68,11 +69,11 @@ def create_clusters(
             continue
         try:
             engine = find_engine(database.definition)
-            if engine and (reasons := engine.check_takeover(cluster, clients)):
+            if engine and engine.parts.takeover and (reasons := engine.parts.takeover.check(cluster, clients)):
                 problems[key] = "; ".join(reasons)
                 continue
             if not module.check_mode:
-                _create(module, control, copy, database)
+                _create(module, control, clients, copy, database)
             created.append(key)
         except ModuleError as problem:  # the others do not depend on this one
             problems[key] = str(problem).rstrip(".")
@@ -90,18 +91,21 @@ def _read_copies(client: Client) -> dict[str, dict[str, Any]]:
     return copies
 
 
-def _create(module: Module, control: Client, copy: Mapping[str, Any], database: Database) -> None:
+def _create(
+    module: Module, control: Client, clients: Mapping[str, Client], copy: Mapping[str, Any], database: Database
+) -> None:
     """Create the Cluster, and before it the ConfigMap with its configuration."""
     cluster = copy["cluster"]
-    definition = database.definition or database.component
-    engine = find_engine(definition)
-    if engine and (body := engine.make_definition(cluster)):
-        control.apply(object_path(body), body)
+    engine = find_engine(database.definition or database.component)
+    parts = engine.parts if engine else Parts()
+    if parts.takeover:
+        cluster = parts.takeover.prepare(control, clients, cluster)
+    definition = parse_database(cluster, database.component).definition or database.component
     wait_for_definition(module, control, definition, _OPERATOR_SECONDS)
     if control.get(f"/api/v1/namespaces/{database.namespace}") is None:
         control.create("/api/v1/namespaces", {"metadata": {"name": database.namespace}})
     config_maps = f"/api/v1/namespaces/{database.namespace}/configmaps"
-    name, data = engine.get_config_map_name(database) if engine else "", copy["configuration"]
+    name, data = parts.get_config_map_name(database.name) if parts.get_config_map_name else "", copy["configuration"]
     if name and data and control.get(f"{config_maps}/{name}") is None:
         control.create(config_maps, {"metadata": {"name": name, "labels": dict(OWN_LABELS)}, "data": data})
     control.create(collection_path(cluster["apiVersion"], cluster["kind"], database.namespace), cluster)

@@ -85,7 +85,8 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
     if not module.check_mode:
         _require_voting_members(plan)
         for engine in ENGINES:
-            engine.finish_return(module, control_plane, clients)
+            if engine.parts.returning:
+                engine.parts.returning.finish(module, control_plane, clients)
     return result
 
 

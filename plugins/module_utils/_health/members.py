@@ -15,9 +15,9 @@ from .._kube.parallel import query_all
 from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import find_copied_cluster
 from .._kubeblocks.clusters import cluster_path, get_cluster_phase
+from .._kubeblocks.engine import Engine
 from .._kubeblocks.marks import read_unavailable_contexts
 from .._kubeblocks.members import read_members
-from .._kubeblocks.rules.engine import Engine
 from .._kubeblocks.rules.members import MemberSample, select_members
 from .._kubeblocks.services import find_missing_addresses, list_peer_services
 from .._module import Module

@@ -13,7 +13,7 @@ from .._contexts import CONTEXTS_OPTION, Contexts
 from .._engines import get_engine
 from .._kube.errors import ModuleError
 from .._kubeblocks.clusters import DATABASES_OPTION, Databases
-from .._kubeblocks.rules.quorum import Member, QuorumState, add_coordinator, assume_lost
+from .._kubeblocks.rules.quorum import Member, QuorumState, add_coordinator, assume_lost, calculate_quorum
 from .._module import Module
 from .._report import format_table
 from .control_plane_probe import ControlPlaneProbe, start_control_plane_probe
@@ -95,7 +95,7 @@ class HealthReport:
             return None
         database = next(each for each in self.databases.supported if each.key == key)
         engine = get_engine(database.definition)
-        own = engine.predict(self.members[key], lost, self.failure_domains)
+        own = calculate_quorum(self.members[key], lost, self.failure_domains)
         cluster = (self.databases.clusters or {}).get(f"{database.namespace}/{database.name}")
         coordinator = engine.get_coordinator(cluster) if cluster else ""
         if not coordinator:

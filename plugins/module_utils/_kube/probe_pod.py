@@ -93,13 +93,14 @@ _IMAGE_ERRORS = ("ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrIma
 @dataclass(frozen=True)
 class ProbePod:
     """The command, image and environment of the Pod, in an existing namespace. ``settings``: more fields of its spec,
-    such as imagePullSecrets and tolerations."""
+    such as imagePullSecrets and tolerations. ``memory``: its limit."""
 
     namespace: str
     image: str
     command: Sequence[str]
     environment: Mapping[str, str]
     settings: Mapping[str, Any] = field(default_factory=dict)
+    memory: str = "256Mi"
 
 
 AnswerReader = Callable[
@@ -204,7 +205,7 @@ def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
         "imagePullPolicy": "IfNotPresent",
         "command": list(probe.command),
         "env": [{"name": key, "value": value} for key, value in probe.environment.items()],
-        "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"cpu": "1", "memory": "256Mi"}},
+        "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"cpu": "1", "memory": probe.memory}},
         "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
         "volumeMounts": [{"name": "tmp", "mountPath": "/tmp"}],  # noqa: S108 - the container's own
     }

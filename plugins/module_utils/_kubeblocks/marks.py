@@ -14,6 +14,7 @@ from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import object_path
+from .._module import Module
 from .operator import (
     get_all_disabled_contexts,
     get_disabled_contexts,
@@ -75,6 +76,12 @@ def list_unmarked(params: Mapping[str, Any], control: Client) -> list[str]:
     """The data planes of a module's ``contexts`` that are not marked as unavailable."""
     marked = read_unavailable_contexts(control, params["operator_namespace"])
     return [context for context in Contexts(params).data if context not in marked]
+
+
+def connect_unmarked(module: Module) -> dict[str, Client]:
+    """Clients for those data planes."""
+    contexts = Contexts(module.params)
+    return {name: contexts.client(name) for name in list_unmarked(module.params, module.client())}
 
 
 def read_mark_state(client: Client, namespace: str, deployments: Sequence[Mapping[str, Any]]) -> dict[str, Any]:

@@ -6,7 +6,7 @@ Source of the operator's table: the call sites of KubeBlocks 1.0.x, tested with 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from .._kube.rbac import (
@@ -166,10 +166,15 @@ def get_control_plane_permissions(namespace: str, cluster_namespaces: Iterable[s
 
 
 def get_dependent_permissions(namespaces: Iterable[str], *, in_data_plane: bool) -> list[Permission]:
-    """What a PostgreSQL needs in addition: for its passwords, its proxies, and the check of its image."""
-    kinds = [("", "secrets"), *([("apps", "deployments"), ("batch", "jobs")] if in_data_plane else [])]
+    """What a PostgreSQL needs in addition: for its passwords, its files, its proxies, its trial, and to change it."""
     verbs = ("get", "list", "create", "patch", "delete")
-    return [each for name in namespaces for kind in kinds for each in make_permissions(*kind, verbs, namespace=name)]
+    needed: list[tuple[str, str, Sequence[str]]] = [("", "secrets", verbs)]
+    if in_data_plane:
+        needed += [("", "configmaps", verbs), ("apps", "deployments", verbs), ("batch", "jobs", verbs)]
+        needed += [("", "pods", ("get", "delete")), ("", "persistentvolumeclaims", ("get", "patch", "delete"))]
+    else:
+        needed += [("workloads.kubeblocks.io", "instancesets", ("get", "patch"))]
+    return [each for name in namespaces for kind in needed for each in make_permissions(*kind, namespace=name)]
 
 
 def get_budget_permissions(namespaces: Iterable[str]) -> list[Permission]:

@@ -13,15 +13,14 @@ from .._kube.ownership import make_selector
 from .._kube.parallel import query_all
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import get_pod_phase
-from .pod.places import GUARDED, PORT
+from .pod.places import GUARDED, POOL_PORT, PORT, REWINDER
 from .rules.objects import LABEL
-from .rules.proxy import POOL_PORT
 from .rules.settings import POSTGRESQL
 
 _SECONDS = 20.0
 # Both print the ports that fail twice: a proxy needs a moment to notice a new primary.
 _ASK_MEMBER = rf"""
-export PGPASSWORD=${GUARDED["postgres"]} PGCONNECT_TIMEOUT=3
+export PGPASSWORD=${GUARDED[REWINDER]} PGUSER={REWINDER} PGDATABASE=postgres PGCONNECT_TIMEOUT=3
 ask() {{ [ "$(timeout 4 psql -h "$0" -p "$1" -wXAtc 'SELECT pg_is_in_recovery()' 2>/dev/null)" = f ]; }}
 for port; do {{ ask "$port" || {{ sleep 2; ask "$port"; }} || echo "closed $port"; }} & done
 wait

@@ -20,10 +20,10 @@ from .patroni import read_reports, tell_guard
 from .pod.election import choose_lone_number
 from .rules.alone import USED_NUMBER, get_used_number, list_offers, list_remaining
 from .rules.members import Report
-from .rules.objects import get_setup
+from .rules.setup import get_setup
 
 _SECONDS = 120.0
-_NEXT = "Writes wait until it has a replica: see docs/how-to/recover.md#a-member-of-postgresql-is-broken"
+_NEXT = "Writes wait until it has a replica: run repair, with the two others in repair_new_volumes"
 
 
 def restore(module: Module, database: Database) -> dict[str, Any]:

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Creates a PostgreSQL, and updates what can be changed: its parameters and its proxies."""
+"""Checks what is requested of a PostgreSQL, and writes its objects."""
 
 from __future__ import annotations
 
@@ -11,189 +11,141 @@ from typing import Any
 from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError
-from .._kube.exposure import LOAD_BALANCER
-from .._kube.objects import Change, collection_path, object_path, plan_changes, restrict_to, summarize_steps
+from .._kube.objects import Change, object_path, plan_changes, summarize_steps
 from .._kube.ownership import describe_foreign_object, is_own_object
-from .._kube.probe_pod import ProbeError, ProbePod, run_probe
-from .._kube.wait import wait_until
-from .._kubeblocks.client_services import apply_client_services, make_exposure
-from .._kubeblocks.cluster_copies import make_manifest, require_unused_name
+from .._kubeblocks.cluster_copies import require_unused_name
 from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.definitions import wait_for_definition
-from .._kubeblocks.marks import list_unmarked, read_unavailable_contexts
-from .._kubeblocks.rules.cluster_object import get_placement, parse_database
+from .._kubeblocks.marks import connect_unmarked, read_unavailable_contexts
+from .._kubeblocks.rules.cluster_object import get_member_service, get_placement, parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.placement import check_placement_names
-from .._kubeblocks.rules.pod_settings import adapt_pod_settings
 from .._kubeblocks.rules.quorum import QuorumState
 from .._kubeblocks.store import OpenStore
 from .._module import Module, join_results
-from .._report import FatalFinding, Finding
+from .._report import FatalFinding, Finding, select_blocking
 from .passwords import make_passwords, read_passwords
-from .patroni import read_reports, send
 from .pod.election import MEMBERS
 from .remains import delete_remains, has_members, make_record, read_setups
-from .rules.checks import check_change, check_domains, check_etcd, check_image, check_options, make_image_command
-from .rules.objects import (
-    ANNOTATION,
-    Setup,
-    get_setup,
-    make_cluster,
-    make_definition,
-    make_programs,
-    make_secret,
-    make_volumes,
-)
-from .rules.proxy import make_external_services, make_proxy
-from .rules.settings import POSTGRESQL, make_patch
+from .rules.checks import check_domains, check_etcd, check_etcd_version, check_options, get_etcd_version
+from .rules.objects import Rendering, make_secret, render
+from .rules.proxy import make_proxy
+from .rules.settings import ETCD_PORT, POSTGRESQL
+from .rules.setup import OPTIONS, Setup, get_setup
+from .trial import try_in_new_pod
+
+Steps = list[tuple[Client, Change]]
 
 
-def make_setup(params: Mapping[str, Any]) -> Setup:
-    """As requested. The scope is random: a new database must not find the keys of an earlier one."""
-    names = ("etcd", "version", "image", "storage", "storage_class", "resources", "parameters", "failover_seconds")
-    return Setup(f"{params['name']}-{secrets.token_hex(4)}", **{name: params[name] for name in names})
+def make_setup(params: Mapping[str, Any], etcd: Mapping[str, Any] | None, placement: Sequence[str]) -> Setup:
+    """Of a new database. Its scope is random, so that it does not find the keys of an earlier one. ``etcd``: that
+    Cluster. The members use the same mesh."""
+    hosts, mesh = list[str](), dict[str, str]()
+    if etcd:
+        store = parse_database(etcd, "etcd")
+        pods = dict.fromkeys([*(pod for context in placement for pod in store.members_in(context)[:1]), *store.pods])
+        hosts = [f"{pod}.{store.namespace}.svc:{ETCD_PORT}" for pod in pods]
+        mesh = get_member_service(etcd, "etcd").get("annotations") or {}
+    options = {name: params[name] for name in OPTIONS}
+    return Setup(f"{params['name']}-{secrets.token_hex(4)}", etcd_hosts=hosts, mesh=mesh, **options)
 
 
-def refuse(findings: Sequence[Finding], verb: str) -> None:
-    if findings:
-        raise ModuleError(
-            "\n  ".join([f"cannot {verb} PostgreSQL, and nothing of it was written:", *map(str, findings)])
-        )
+def refuse(module: Module, findings: Sequence[Finding], verb: str) -> None:
+    if blocking := select_blocking(findings, module.params["accept"]):
+        key = f"{module.params['namespace']}/{module.params['name']}"
+        raise ModuleError("\n  ".join([f"cannot {verb} {key}, and nothing of it was written:", *map(str, blocking)]))
 
 
-def plan_new_cluster(module: Module, etcd: Mapping[str, Any] | None, state: QuorumState | None) -> dict[str, Any]:
+def plan_new_cluster(module: Module, etcd: Mapping[str, Any] | None, state: QuorumState | None) -> Rendering:
     """``etcd`` and ``state``: its Cluster and its quorum. Raises ModuleError with all reasons against it."""
-    params, control = module.params, module.client()
-    contexts, setup = Contexts(params), make_setup(params)
+    params, control, contexts = module.params, module.client(), Contexts(module.params)
     placement = params["placement"] or (get_placement(etcd) if etcd else contexts.data)[:MEMBERS]
+    setup = make_setup(params, etcd, placement)
     database = Database(params["namespace"], params["name"], POSTGRESQL, placement, MEMBERS)
     marked = read_unavailable_contexts(control, params["operator_namespace"])
     findings = check_options(database.name, setup) + check_placement_names(placement, contexts.data, marked, POSTGRESQL)
     findings += check_domains(placement, contexts.failure_domains) + check_etcd(setup.etcd, etcd, state, placement)
-    refuse(findings, "create")
-    cluster = make_cluster(database, setup, etcd or {}, params["termination_policy"])
+    refuse(module, findings, "create")
     if used := [name for name, client in connect_unmarked(module).items() if has_members(client, database)]:
-        cure = "If its control plane was lost, run replace_control_plane. Otherwise set another postgresql_name"
+        cure = "If its control plane was lost, run replace_control_plane. Otherwise choose another name"
         message = f"an earlier database has left Pods or volumes in {', '.join(used)}"
-        refuse(
-            [FatalFinding("postgresql.orphans", database.key, message, "two primaries could come of them", cure)],
-            "create",
-        )
-    require_unused_name(params, control, cluster)
+        impact = "two primaries could come of them"
+        refuse(module, [FatalFinding("postgresql.orphans", database.key, message, impact, cure)], "create")
+    require_unused_name(params, control, render(database, setup, params["termination_policy"]).cluster)
     if not module.check_mode:
-        refuse(_check_image(module, contexts.client(placement[0]), setup), "create")
-    return cluster
+        setup, findings = try_in_new_pod(module, contexts.client(placement[0]), database, setup)
+        refuse(module, findings + check_etcd_version(setup, get_etcd_version(etcd)), "create")
+    return render(database, setup, params["termination_policy"])
 
 
-def _check_image(module: Module, client: Client, setup: Setup) -> list[Finding]:
-    params = module.params
-    command = make_image_command(setup.version)
-    settings = adapt_pod_settings({}, in_control_plane=False, pull_secrets=params["pull_secrets"])
-    try:
-        output = run_probe(
-            client, ProbePod(params["namespace"], setup.image, command, {}, settings), params["wait_timeout"]
-        )
-    except ProbeError as problem:
-        raise ModuleError(
-            f"{client.context}: cannot start a Pod with {setup.image}: {problem}. Check postgresql_image. Nothing was "
-            "created."
-        ) from problem
-    return check_image(setup.image, output)
+def create(module: Module, rendering: Rendering, open_store: OpenStore) -> dict[str, Any]:
+    key = f"{module.params['namespace']}/{module.params['name']}"
+    delete_remains(module, module.client(), open_store, lambda other: other == key)
+    return write_objects(module, None, rendering, make_passwords(), open_store)
 
 
-def plan_update(module: Module, cluster: Mapping[str, Any]) -> dict[str, Any]:
-    """The existing Cluster with the requested settings and policy, and with the present programs for its next Pods.
-    Raises ModuleError for other changes."""
-    params, database, existing = module.params, parse_database(cluster, POSTGRESQL), get_setup(cluster)
-    if cluster["metadata"].get("deletionTimestamp"):
-        raise ModuleError(f"{database.key}: cannot change it: it is being deleted. Wait until it is gone.")
-    requested = make_setup(params)
-    refuse(
-        check_options(database.name, requested) + check_change(database, existing, requested, params["placement"]),
-        "change",
-    )
-    if requested.etcd != existing.etcd:
-        module.warn(f"{database.key}: it stays with {existing.etcd}. It cannot move to another etcd.")
-    desired = make_manifest(cluster)
-    changed = replace(existing, parameters=requested.parameters, failover_seconds=requested.failover_seconds)
-    desired["metadata"]["annotations"][ANNOTATION] = str(changed)
-    components = [{**each, "volumes": make_volumes(database)} for each in cluster["spec"]["componentSpecs"]]
-    spec = {**cluster["spec"], "componentSpecs": components, "terminationPolicy": params["termination_policy"]}
-    return desired | {"spec": spec}
-
-
-def apply_cluster(module: Module, change: Change, open_store: OpenStore) -> dict[str, Any]:
-    """Write the Cluster, and before it all that its members and clients need."""
+def write_objects(
+    module: Module,
+    observed: dict[str, Any] | None,
+    rendering: Rendering,
+    passwords: Mapping[str, str] | None,
+    open_store: OpenStore,
+) -> dict[str, Any]:
+    """Write the Cluster, and before it all that its members need. Of the proxies only what is missing: they are
+    changed last. ``observed``: the existing Cluster. ``passwords``: None for the existing ones."""
     params, control, clients = module.params, module.client(), connect_unmarked(module)
-    database, setup = parse_database(change.desired, POSTGRESQL), get_setup(change.desired)
-    key, namespace = f"{database.namespace}/{database.name}", params["operator_namespace"]
-    store = open_store(setup.etcd)
+    database, setup = parse_database(rendering.cluster, POSTGRESQL), get_setup(rendering.cluster)
+    store, namespace = open_store(setup.etcd), params["operator_namespace"]
     if store is None:
-        raise ModuleError(f"{database.key}: its etcd {setup.etcd} does not exist. Run site with this etcd_name.")
-    if change.observed is None:
-        delete_remains(module, control, open_store, lambda other: other == key)
-    passwords = read_passwords(control, clients, database) if change.observed else make_passwords()
+        raise ModuleError(
+            f"{database.key}: its etcd {setup.etcd} does not exist. Add it to the inventory, and run site."
+        )
+    passwords = passwords or read_passwords(control, clients, database)
     secret, user = make_secret(database, passwords), Credentials(setup.scope, passwords["etcd"])
-    record = make_record(namespace, read_setups(control, namespace) | {key: setup})
-    definition = make_definition(setup)  # KubeBlocks would not use it any more after a change
-    steps = _plan(control, [record, secret, *([] if control.get(object_path(definition)) else [definition])])
+    record = make_record(namespace, read_setups(control, namespace) | {f"{database.namespace}/{database.name}": setup})
+    steps = plan_objects(control, [record, secret, *list_missing(control, [rendering.definition])])
     for context, client in clients.items():
-        proxy = make_proxy(change.desired, context, params["proxy_image"], params["pull_secrets"])
-        steps += _plan(client, [secret, make_programs(database), *proxy] if database.members_in(context) else proxy)
-    last, has_user = plan_changes([change.observed], [change.desired]), store.has_user(user)
+        steps += plan_objects(client, [secret, *rendering.config_maps]) if database.members_in(context) else []
+        steps += [step for step in plan_objects(client, make_proxy(database, setup, context)) if not step[1].observed]
+    last, has_user = plan_changes([observed], [rendering.cluster]), store.has_user(user)
     if not module.check_mode:
-        for client, step in steps:
-            client.apply(object_path(step.desired), step.desired)
+        apply_objects(steps)
         if not has_user:
             store.add_user(read_credentials(params["credentials_secret"]), user, setup.prefix)
         if last:
-            wait_for_definition(module, control, setup.definition, params["wait_timeout"])
-            control.apply(object_path(change.desired), change.desired)
+            wait_for_definition(module, control, database.definition, params["wait_timeout"])
+            # A patch replaces the list of components, with all that the setup no longer has.
+            (control.patch if observed else control.apply)(object_path(rendering.cluster), rendering.cluster)
     return join_results(summarize_steps([*(step for _client, step in steps), *last]), {"changed": not has_user})
 
 
-def connect_unmarked(module: Module) -> dict[str, Client]:
-    """Clients for the data planes that are not marked."""
-    contexts = Contexts(module.params)
-    return {name: contexts.client(name) for name in list_unmarked(module.params, module.client())}
+def list_missing(client: Client, bodies: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    """KubeBlocks would not use a definition any more after a change, and its API server adds defaults."""
+    return [body for body in bodies if client.get(object_path(body)) is None]
 
 
-def _plan(client: Client, desired: Sequence[dict[str, Any]]) -> list[tuple[Client, Change]]:
+def plan_objects(client: Client, desired: Sequence[dict[str, Any]]) -> Steps:
     observed = [client.get(object_path(body)) for body in desired]
     if foreign := [body for body in observed if body and not is_own_object(body)]:
         raise ModuleError("\n".join(describe_foreign_object(client.context, body) for body in foreign))
     return [(client, change) for change in plan_changes(observed, desired)]
 
 
-def apply_settings(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> dict[str, Any] | None:
-    """Patroni's dynamic configuration, which reaches all members through etcd. None if no member returns it."""
+def apply_objects(steps: Steps) -> None:
+    for client, step in steps:
+        client.apply(object_path(step.desired), step.desired)
+
+
+def prepare_takeover(control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> dict[str, Any]:
+    """Write what the copy of a Cluster needs, as this version renders it, and return that Cluster. No Pod changes."""
     database = parse_database(cluster, POSTGRESQL)
-    report = next((each for each in read_reports(clients, database).values() if each.settings), None)
-    if report is None:
-        return None
-    patch = make_patch(report.settings, get_setup(cluster).settings)
-    if patch and not module.check_mode:
-        send(clients[database.get_context(report.pod)], database.namespace, report.pod, "PATCH config", patch)
-    return {"changed": bool(patch), "diff": {"before": restrict_to(report.settings, patch), "after": patch}}
+    rendering = render(database, get_setup(cluster), cluster["spec"]["terminationPolicy"])
+    apply_objects(plan_objects(control, list_missing(control, [rendering.definition])))
+    for context in database.placement:
+        apply_objects(plan_objects(clients[context], rendering.config_maps))
+    return {**cluster, "spec": rendering.cluster["spec"]}
 
 
-def open_to_clients(module: Module, client: Client, database: Database) -> dict[str, Any]:
-    """Wait for the proxy of one data plane, and update its Service for clients outside."""
-    params, name = module.params, f"{database.name}-proxy"
-
-    def find_missing() -> list[str]:
-        body = client.get(f"{collection_path('apps/v1', 'Deployment', database.namespace)}/{name}", missing_ok=False)
-        counts = {body["status"].get(key) for key in ("replicas", "updatedReplicas", "readyReplicas")}
-        is_ready = (
-            counts == {body["spec"]["replicas"]}
-            and body["status"]["observedGeneration"] == body["metadata"]["generation"]
-        )
-        return [] if is_ready else [f"{client.context}: Deployment {database.namespace}/{name} is not ready"]
-
-    if not module.check_mode and (missing := wait_until(find_missing, params["wait_timeout"], module.display)):
-        raise ModuleError(f"{missing[0]} after {params['wait_timeout']} s. Check its Pods, then run again.")
-    of_etcd = Contexts(params)[client.context]["clients"]
-    options = {**of_etcd, "exposure": params["client_exposure"] or of_etcd["exposure"], "wait": True, "wait_sleep": 1.0}
-    local = replace(module, params={**params, **options, "context": client.context})
-    exposure = make_exposure(local.params, several=of_etcd["exposure"] == LOAD_BALANCER)
-    return apply_client_services(local, client, database, make_external_services(database, client.context, exposure))
+def replace_options(existing: Setup, params: Mapping[str, Any]) -> Setup:
+    """As requested. It stays with its etcd."""
+    return replace(existing, **{name: params[name] for name in OPTIONS if name != "etcd"})

@@ -3,33 +3,53 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from types import MappingProxyType
 from typing import Any
 
 from .._kube.client import Client
+from .._kube.errors import ApiError
+from .._kubeblocks.engine import Dependence, Engine, Inspection, Parts, Takeover
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.engine import Engine
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
-from .._kubeblocks.rules.quorum import Member, QuorumState, calculate_quorum, quorum
-from .._kubeblocks.store import OpenStore
-from .._module import Module
+from .._kubeblocks.rules.quorum import quorum
 from .._report import Finding
 from .addresses import find_closed_addresses
 from .alone import restore
+from .cluster import prepare_takeover
 from .leader import Switchover
+from .passwords import find_changed_passwords
 from .patroni import make_probe, read_member, read_reports
 from .pod.election import MEMBERS
 from .pod.places import API_PORT, PORT
 from .remains import delete_remains
-from .rules.checks import check_domains
-from .rules.members import find_dangers, find_member_problems, find_member_warnings, parse_view
-from .rules.objects import DEFINITION, POD_SECURITY, get_setup, make_container, make_definition
+from .repair import repair
+from .rules.checks import check_domains, check_etcd_version
+from .rules.members import find_dangers, find_member_problems, find_member_warnings, find_outdated, parse_view
+from .rules.objects import CONTAINER_PORTS, CONTAINER_SECURITY, POD_SECURITY
 from .rules.proxy import render_urls
 from .rules.settings import POSTGRESQL
+from .rules.setup import DEFINITION, get_setup
 
-_ANY_VERSION = 18  # a dry run starts nothing
+
+def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
+    advice = []
+    for each in samples:
+        with suppress(ApiError):  # the credential may not read the Secret
+            if each["linearizable"] and each["details"]["is_primary"] and each["context"] in clients:
+                advice += find_changed_passwords(clients[each["context"]], database, each["pod"])
+    return Inspection(find_dangers(samples) + find_closed_addresses(clients, database), advice)
+
+
+def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
+    scope, reports = get_setup(cluster).scope, read_reports(clients, parse_database(cluster, POSTGRESQL))
+    scopes = {pod: report.scope for pod, report in reports.items() if report.scope}
+    others = [f"{pod} has {other}" for pod, other in scopes.items() if other != scope]
+    if not others or len(scopes) - len(others) >= quorum(MEMBERS):
+        return []
+    return [f"its Cluster has the scope {scope}, but {', '.join(others)}. A new Pod could become a second primary"]
 
 
 class PostgreSQL(Engine):
@@ -39,6 +59,18 @@ class PostgreSQL(Engine):
     formats = MappingProxyType({"env": render_urls})
     shown_format = "env"
     fills_empty_volumes = True
+    parts = Parts(
+        repair=repair,
+        restore=lambda module, database, _prefixes: restore(module, database),
+        dependence=Dependence(
+            get_coordinator=lambda cluster: get_setup(cluster).etcd,
+            get_key_prefix=lambda cluster: get_setup(cluster).prefix,
+            check_version=lambda cluster, version: check_etcd_version(get_setup(cluster), version),
+            delete_remains=delete_remains,
+        ),
+        takeover=Takeover(_check_takeover, prepare_takeover),
+        inspect=_inspect,
+    )
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
         return read_member(client, namespace, pod, timeout)
@@ -52,22 +84,14 @@ class PostgreSQL(Engine):
     def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
         return find_member_warnings(samples)
 
-    def find_failures(
-        self, clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]
-    ) -> list[str]:
-        return find_dangers(samples) + find_closed_addresses(clients, database)
+    def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
+        return find_outdated(samples, parse_database(cluster, POSTGRESQL).definition)
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
         return make_probe(pod, apis)
 
     def parse_probe(self, text: str) -> MemberView:
         return parse_view(text)
-
-    def predict(self, members: Sequence[Member], lost: Collection[str], domains: Mapping[str, str]) -> QuorumState:
-        return calculate_quorum(members, lost, domains)  # a commit needs the primary and one of two replicas
-
-    def get_coordinator(self, cluster: Mapping[str, Any]) -> str:
-        return get_setup(cluster).etcd
 
     def check_replicas(self, replicas: int) -> list[Finding]:
         return []  # nobody can choose their number
@@ -78,32 +102,5 @@ class PostgreSQL(Engine):
         return check_domains(placement, domains)
 
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
-        return {
-            "securityContext": POD_SECURITY,
-            "containers": [make_container(image, _ANY_VERSION) | {"resources": resources, "volumeMounts": []}],
-        }
-
-    def suggest_cure(self, pod: str, *, is_volume: bool) -> str:
-        return "see docs/how-to/recover.md#a-member-of-postgresql-is-broken"
-
-    def check_takeover(self, cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
-        scope, reports = get_setup(cluster).scope, read_reports(clients, parse_database(cluster, POSTGRESQL))
-        scopes = {pod: report.scope for pod, report in reports.items() if report.scope}
-        others = [f"{pod} has {other}" for pod, other in scopes.items() if other != scope]
-        if not others or len(scopes) - len(others) >= quorum(MEMBERS):
-            return []
-        return [f"its Cluster has the scope {scope}, but {', '.join(others)}. A new Pod could become a second primary"]
-
-    def make_definition(self, cluster: Mapping[str, Any]) -> dict[str, Any]:
-        return make_definition(get_setup(cluster))
-
-    def get_key_prefix(self, cluster: Mapping[str, Any]) -> str:
-        return get_setup(cluster).prefix
-
-    def restore(self, module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
-        return restore(module, database)
-
-    def delete_remains(
-        self, module: Module, control: Client, open_store: OpenStore, is_meant: Callable[[str], bool]
-    ) -> list[str]:
-        return delete_remains(module, control, open_store, is_meant)
+        container = {"name": POSTGRESQL, "image": image, "ports": CONTAINER_PORTS, "resources": resources}
+        return {"securityContext": POD_SECURITY, "containers": [container | {"securityContext": CONTAINER_SECURITY}]}

@@ -39,7 +39,14 @@ class Switchover(LeaderMove):
         self._await_candidate(leader, target)
         body = {"leader": leader.pod} | ({} if self._are_replicas_equal(leader) else {"candidate": target.pod})
         try:
-            send(self.clients[leader.context], self.database.namespace, leader.pod, "POST switchover", body)
+            send(
+                self.clients[leader.context],
+                self.database.namespace,
+                leader.pod,
+                "POST switchover",
+                body,
+                holds_poolers=True,
+            )
             return self._await_promotion(leader) or target
         except ApiError:
             self._take_back()

@@ -5,7 +5,7 @@ others."""
 from __future__ import annotations
 
 import secrets
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from .._kube.client import Client
 from .._kube.errors import ModuleError
@@ -14,7 +14,9 @@ from .._kube.parallel import query_all
 from .._kubeblocks.rules.agreement import choose_version, list_versions
 from .._kubeblocks.rules.database import Database
 from .._report import remember_secrets
+from .patroni import run_sql
 from .pod.election import MEMBERS
+from .rules.accounts import READ_ROLES, ROLES, list_wrong_roles, make_statements, make_verifier, parse_roles
 from .rules.objects import ACCOUNTS, get_secret_name, make_secret
 
 _SECONDS = 30.0
@@ -34,10 +36,31 @@ def read_passwords(control: Client, clients: Mapping[str, Client], database: Dat
         found, _errors = query_all(database.placement, lambda name: decode_secret(clients[name].get(path)), _SECONDS)
         version = choose_version(list_versions(found), MEMBERS, ())
         passwords = version.content if version else {}
-    if passwords.keys() != ACCOUNTS.keys():
+    if passwords.keys() != {*ACCOUNTS}:
         raise ModuleError(
             f"{database.key}: cannot read its passwords: neither the control plane nor two data planes have the same "
             f"Secret {get_secret_name(database)} with {', '.join(ACCOUNTS)}. Copy the right one to the control plane."
         )
     remember_secrets(passwords.values())
     return passwords
+
+
+def set_passwords(
+    client: Client, database: Database, primary: str, existing: Collection[str], passwords: Mapping[str, str]
+) -> None:
+    """``existing``: the roles that the primary has. ``passwords``: by role. Raises ApiError."""
+    verifiers = {role: make_verifier(password, secrets.token_bytes(16)) for role, password in passwords.items()}
+    run_sql(client, database.namespace, primary, make_statements(verifiers, existing))
+
+
+def find_changed_passwords(client: Client, database: Database, primary: str) -> list[str]:
+    """A line for status. ``client``: of the primary, whose copy of the Secret is used. Raises ApiError."""
+    passwords = decode_secret(client.get(object_path(make_secret(database, {}))))
+    if not passwords.keys() >= {*ROLES}:
+        return [f"{client.context} lacks the Secret {get_secret_name(database)}. Run site"]
+    wrong = list_wrong_roles(parse_roles(run_sql(client, database.namespace, primary, [READ_ROLES])), passwords)
+    return (
+        [f"{', '.join(wrong)} cannot log in with the password in the Secret. To set that again, run repair"]
+        if wrong
+        else []
+    )

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import json
 import shlex
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from .._kube.client import Client
@@ -13,9 +13,15 @@ from .._kube.errors import ApiError
 from .._kube.parallel import query_all
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberState, make_free_script, parse_sizes
-from .pod.places import API_PORT, VOLUME, list_siblings
+from .pod import volume
+from .pod.places import API_PORT, STOP, USED_RESERVE, VOLUME, list_siblings
+from .rules.accounts import READ_ROLES
+from .rules.changes import READ_SETTINGS
 from .rules.members import Report, make_state, parse_report
-from .rules.settings import POSTGRESQL, SAFE_VALUES, make_guard_request
+from .rules.objects import DEFINITION_VARIABLE
+from .rules.parameters import SAFE_VALUES
+from .rules.programs import HOLD_POOLERS, make_command
+from .rules.settings import POSTGRESQL, make_guard_request
 
 _READ_SECONDS, _WRITE_SECONDS = 4.0, 60.0
 _API = f"http://127.0.0.1:{API_PORT}"
@@ -27,6 +33,8 @@ exec 6< <({shlex.join(make_guard_request("GET", "state"))} --max-time "$LIMIT")
 read -r own <&3; read -r cluster <&4; read -r config <&5; read -r guard <&6
 wait
 printf '%s\n' "name $PATRONI_NAME" "patroni $own" "cluster $cluster" "config $config" "guard $guard"
+echo "definition ${DEFINITION_VARIABLE}"
+[ ! -e {STOP} ] || echo held
 """
 # A parameter that waits for a restart counts as an error in pg_file_settings.
 _SERVER_QUERY = f"""
@@ -34,13 +42,20 @@ SELECT concat('server ', jsonb_build_object(
   'settings', (SELECT jsonb_object_agg(name, setting) FROM pg_settings
     WHERE name = ANY ('{{{",".join([*SAFE_VALUES, "synchronous_standby_names"])}}}')),
   'errors', (SELECT jsonb_agg(coalesce(name, error || ' in line ' || sourceline, error)) FROM pg_file_settings
-    WHERE error IS NOT NULL AND coalesce(name, '') NOT IN (SELECT name FROM pg_settings WHERE pending_restart))))
+    WHERE error IS NOT NULL AND coalesce(name, '') NOT IN (SELECT name FROM pg_settings WHERE pending_restart)),
+  'lsn', CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0',
+  'is_read_only', (SELECT source = 'command line' FROM pg_settings WHERE name = 'default_transaction_read_only'),
+  'has_lost_slot', EXISTS (SELECT FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_type = 'physical')))
 """  # noqa: S608 - constants
 _SIZE_QUERY = "SELECT 'size ' || sum(pg_database_size(oid)) FROM pg_database"
-_SERVER_SCRIPT = f"""
-export PGCONNECT_TIMEOUT=2 PGOPTIONS='--statement-timeout=2s --search-path=pg_catalog'
-{shlex.join(["psql", "-XAt", "-c", _SERVER_QUERY, "-c", _SIZE_QUERY])} 2>/dev/null
+_SESSION = "export PGCONNECT_TIMEOUT=2 PGOPTIONS='--statement-timeout=2s --search-path=pg_catalog'"
+# Statements come by standard input, because API servers log the command.
+_SQL_SCRIPT = """
+export PGCONNECT_TIMEOUT=5 PGOPTIONS='--statement-timeout=30s --search-path=pg_catalog'
+head -n "$0" | psql -XAtq -v ON_ERROR_STOP=1 -v VERBOSITY=terse 2>&1
 """
+# The checkpoint would otherwise be made while the poolers wait.
+_HOLD_SCRIPT = f"{{ timeout {_WRITE_SECONDS:g} psql -Xqc CHECKPOINT; {HOLD_POOLERS}; }} </dev/null >/dev/null 2>&1"
 _REACH_SCRIPT = rf"""
 reach() {{ curl -sk --noproxy '*' --max-time 2 -o /dev/null --url "$3" && echo "$1 $2 yes" || echo "$1 $2 no"; }}
 for target in $APIS; do reach api "${{target%%,*}}" "${{target#*,}}/livez" & done
@@ -56,7 +71,20 @@ echo "user = $PATRONI_RESTAPI_USERNAME:$PATRONI_RESTAPI_PASSWORD" | curl --confi
 
 def read_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
     """None if it does not respond yet. Raises ApiError."""
-    output = _read(client, namespace, pod, _REPORT_SCRIPT + make_free_script(str(VOLUME)) + _SERVER_SCRIPT, timeout)
+    return parse_state(pod, _read(client, namespace, pod, _make_script(_SIZE_QUERY), timeout))
+
+
+def describe_member(client: Client, namespace: str, pod: str, timeout: float) -> str:
+    """For ``parse_state``, and with the parameters and the roles of its server. Never print it. Raises ApiError."""
+    return _read(client, namespace, pod, _make_script(READ_SETTINGS, READ_ROLES), timeout)
+
+
+def _make_script(*queries: str) -> str:
+    psql = ["psql", "-XAt", *(f"--command={query}" for query in (_SERVER_QUERY, *queries))]
+    return f"{_REPORT_SCRIPT}{make_free_script(str(VOLUME))}{_SESSION}\n{shlex.join(psql)} 2>/dev/null"
+
+
+def parse_state(pod: str, output: str) -> MemberState | None:
     report = parse_report(pod, output)
     return {**make_state(report), **parse_sizes(output)} if report else None
 
@@ -84,12 +112,15 @@ def make_probe(pod: str, apis: Mapping[str, str]) -> list[str]:
     return ["env", "LIMIT=2", f"APIS={targets}", f"PEERS={peers}", "bash", "-c", _REACH_SCRIPT + _REPORT_SCRIPT]
 
 
-def send(client: Client, namespace: str, pod: str, request: str, body: Mapping[str, Any]) -> None:
-    """``request``: method and path, such as ``PATCH config``. Raises ApiError."""
-    command = ["bash", "-c", _WRITE_SCRIPT, "bash", *request.split()]
-    output = client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS + 10, f"{json.dumps(body)}\n")[1]
+def send(
+    client: Client, namespace: str, pod: str, request: str, body: Mapping[str, Any], *, holds_poolers: bool = False
+) -> None:
+    """``request``: method and path, such as ``PATCH config``. ``holds_poolers``: for a primary that stops. Patroni does
+    that too, but the proxies may end sessions before it. Raises ApiError."""
+    command = ["bash", "-c", f"{_HOLD_SCRIPT if holds_poolers else ''}{_WRITE_SCRIPT}", "bash", *request.split()]
+    output = client.execute(namespace, pod, POSTGRESQL, command, 2 * _WRITE_SECONDS + 10, f"{json.dumps(body)}\n")[1]
     text, _newline, status = output.rpartition("\n")
-    if status != "200":
+    if status not in ("200", "202"):
         target, reason = f"Patroni in Pod {namespace}/{pod}", " ".join(text.split())[:200] or "it does not respond"
         raise ApiError(client.context, f"send {request} to", target, reason, hint="Check the log of this Pod.")
 
@@ -100,3 +131,42 @@ def tell_guard(client: Client, namespace: str, pod: str, path: str) -> None:
     if client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS + 10)[0]:
         target, reason = f"the guard in Pod {namespace}/{pod}", "it refuses, or does not respond"
         raise ApiError(client.context, f"send {path} to", target, reason, hint="Check the log of this Pod.")
+
+
+def run_sql(client: Client, namespace: str, pod: str, statements: Sequence[str]) -> str:
+    """As the superuser. Never print what it returns. Raises ApiError."""
+    text = "".join(f"{statement};\n" for statement in statements)
+    return _run(client, namespace, pod, "run SQL", ["bash", "-c", _SQL_SCRIPT, str(text.count("\n"))], text)
+
+
+def hold(client: Client, namespace: str, pod: str) -> None:
+    """Let its server stop, and not start again before ``release`` or a new Pod. Raises ApiError."""
+    _run(client, namespace, pod, "stop PostgreSQL", ["bash", "-c", f": >{STOP} && kill -USR1 1"])
+
+
+def release(client: Client, namespace: str, pod: str) -> None:
+    _run(client, namespace, pod, "start PostgreSQL", ["rm", "-f", str(STOP)])
+
+
+def change_volume(client: Client, namespace: str, pod: str, command: str) -> None:
+    """``command``: see pod/volume.py. Raises ApiError."""
+    _run(client, namespace, pod, command, make_command(volume, command))
+
+
+def allow_writes(client: Client, namespace: str, pod: str) -> None:
+    """From its next start on, which also makes a new reserve."""
+    _run(client, namespace, pod, "allow writes", ["rm", "-f", str(USED_RESERVE)])
+
+
+def reaches(client: Client, namespace: str, pod: str, other: str) -> bool:
+    """Whether the server of the other member accepts connections from this one."""
+    command = ["pg_isready", "--quiet", f"--host={other}.{namespace}.svc"]
+    return client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS)[0] == 0
+
+
+def _run(client: Client, namespace: str, pod: str, verb: str, command: Sequence[str], stdin: str = "") -> str:
+    code, output = client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS, stdin)
+    if code:
+        reason = " ".join(output.split())[:200] or f"exit code {code}"
+        raise ApiError(client.context, f"{verb} in", f"Pod {namespace}/{pod}", reason, hint="Check its log.")
+    return output

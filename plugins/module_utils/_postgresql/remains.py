@@ -14,16 +14,19 @@ from .._kube.client import Client
 from .._kube.objects import collection_path, object_path
 from .._kube.ownership import OWN_LABELS, make_selector
 from .._kubeblocks.cluster_copies import delete_copy
-from .._kubeblocks.clusters import cluster_path, list_clusters, split_databases
+from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.credentials import read_credentials
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.store import OpenStore
 from .._module import Module
 from .._run_lock import hold_lock
-from .rules.objects import LABEL, Setup, make_definition, make_secret
+from .rules.objects import LABEL, make_secret, render
+from .rules.proxy import make_proxy
 from .rules.settings import POSTGRESQL
+from .rules.setup import Setup, get_setup
 
 _RECORD = "kubeblocks-multicluster-postgresql"
+_DEFINITIONS = collection_path("apps.kubeblocks.io/v1", "ComponentDefinition")
 _KINDS = (("apps/v1", "Deployment"), ("v1", "Service"), ("v1", "Secret"), ("v1", "ConfigMap"))
 
 
@@ -35,7 +38,7 @@ def read_setups(control: Client, namespace: str) -> dict[str, Setup]:
 
 def make_record(namespace: str, setups: Mapping[str, Setup]) -> dict[str, Any]:
     metadata = {"namespace": namespace, "name": _RECORD, "labels": dict(OWN_LABELS)}
-    data = {key.replace("/", "_"): str(replace(setup, parameters={})) for key, setup in setups.items()}
+    data = {key.replace("/", "_"): str(replace(setup, parameters={}, values={})) for key, setup in setups.items()}
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
 
 
@@ -74,10 +77,10 @@ def _delete(
     setup = others.pop(f"{database.namespace}/{database.name}")
     if store := open_store(setup.etcd):
         store.delete_user(read_credentials(module.params["credentials_secret"]), setup.scope, setup.prefix)
-    users = split_databases(list_clusters(control), (setup.definition,)).supported
     for client in clients:
-        if database.namespace not in [each.namespace for each in users]:
-            client.delete(f"{collection_path('v1', 'ServiceAccount', database.namespace)}/kb-{setup.definition}")
+        accounts = collection_path("v1", "ServiceAccount", database.namespace)
+        for path in _list_named(client, accounts, f"kb-{setup.definitions}"):
+            client.delete(path)
         for path in (collection_path(*kind, database.namespace) for kind in _KINDS):
             for body in client.list(
                 path, metadata_only=True, labels=make_selector({**OWN_LABELS, LABEL: database.name})
@@ -85,10 +88,44 @@ def _delete(
                 client.delete(f"{path}/{body['metadata']['name']}", uid=body["metadata"]["uid"])
         delete_copy(client, database.namespace, database.name)
     control.delete(object_path(make_secret(database, {})))
-    if not users:
-        control.delete(object_path(make_definition(setup)))
+    for path in _list_named(control, _DEFINITIONS, setup.definitions):
+        control.delete(path)
     record = make_record(namespace, others)
     if others:
         control.apply(object_path(record), record)
     else:
         control.delete(object_path(record))
+
+
+def _list_named(client: Client, path: str, prefix: str) -> list[str]:
+    """The paths of the objects whose names begin so, unless they are being deleted."""
+    found = [each["metadata"] for each in client.list(path, metadata_only=True)]
+    return [
+        f"{path}/{each['name']}"
+        for each in found
+        if each["name"].startswith(prefix) and not each.get("deletionTimestamp")
+    ]
+
+
+def delete_unused(
+    control: Client, clients: Mapping[str, Client], database: Database, setup: Setup, lock: Callable[[], object]
+) -> bool:
+    """The definitions and files of earlier renderings, when all Pods are of this one. Returns whether it had any."""
+    files = [(client, path) for client in clients.values() for path in _list_other_files(client, database, setup)]
+    definitions = _list_named(control, _DEFINITIONS, setup.definitions)
+    unused = [*files, *((control, path) for path in definitions if path != f"{_DEFINITIONS}/{database.definition}")]
+    if not unused:
+        return False
+    lock()
+    if get_setup(control.get(cluster_path(database.namespace, database.name), missing_ok=False)) != setup:
+        return False  # they may be those of another run
+    for client, path in unused:
+        client.delete(path)
+    return True
+
+
+def _list_other_files(client: Client, database: Database, setup: Setup) -> list[str]:
+    rendered = [*render(database, setup, "").config_maps, *make_proxy(database, setup, client.context)]
+    path, labels = collection_path("v1", "ConfigMap", database.namespace), {**OWN_LABELS, LABEL: database.name}
+    names = {each["metadata"]["name"] for each in client.list(path, metadata_only=True, labels=make_selector(labels))}
+    return [f"{path}/{name}" for name in sorted(names - {each["metadata"]["name"] for each in rendered})]

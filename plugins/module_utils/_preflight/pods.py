@@ -46,16 +46,10 @@ def read_operator_pods(
 def read_member_pods(
     client: Client, database: Mapping[str, Any], image: str, resources: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """The same for the members of a database. KubeBlocks adds a container without requests to each, and the etcd addon
-    sets no securityContext."""
+    """The same for the members of a database."""
     engine = next((each for each in ENGINES if each.name == database.get("engine")), ENGINES[0])
     namespace, labels = database["namespace"], Database(database["namespace"], database["name"], engine.name).labels
-    spec: dict[str, Any] = engine.make_pod_spec(image, database.get("resources", {})) or {
-        "containers": [
-            {"name": "etcd", "image": image, "resources": resources},
-            {"name": "kbagent", "image": image, "resources": {"limits": {"cpu": "0", "memory": "0"}}},
-        ]
-    }
+    spec: dict[str, Any] = engine.make_pod_spec(image, database.get("resources") or resources)
     return {
         "owner": f"{namespace}/{database['name']}",
         "engine": engine.name,

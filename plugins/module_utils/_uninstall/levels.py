@@ -18,7 +18,7 @@ from .._kubeblocks.clusters import cluster_path, list_clusters
 from .._kubeblocks.context_record import get_control_plane_uid
 from .._kubeblocks.permissions import POD_ROLE
 from .._kubeblocks.rules.context_record import CONTROL_PLANE_ANNOTATION
-from .._kubeblocks.rules.database import OWNER_KINDS, Database
+from .._kubeblocks.rules.database import OWNER_KINDS
 from .._report import shorten_list
 from .._run_lock import read_lease
 from .remover import Remover
@@ -61,7 +61,7 @@ def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collectio
         is_last = not (staying or has_other_database(bodies, named))
         config_maps = [
             get_copy_name(name),
-            *(each.get_config_map_name(Database(namespace, name, each.name)) for each in ENGINES),
+            *(each.parts.get_config_map_name(name) for each in ENGINES if each.parts.get_config_map_name),
         ]
         return [
             body

@@ -80,8 +80,8 @@ def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
     params, level = module.params, module.params["level"]
     clusters = list_clusters(plan.control.client) if plan.control else _read_copies(module, plan)
     coordinators = {
-        "{namespace}/{name}".format(**body["metadata"]): engine.get_coordinator(body)
-        for engine, body in select_dependents(clusters)
+        "{namespace}/{name}".format(**body["metadata"]): dependence.get_coordinator(body)
+        for dependence, body in select_dependents(clusters)
     }
     own = {key: body for key, body in clusters.items() if not plan.control or _is_of_site(body)}
     refusals = find_database_refusals(level, params["databases"], own, clusters.keys() - own.keys(), coordinators)

@@ -85,10 +85,10 @@ def test_time_until_a_failover_is_a_setting(database: LocalPostgreSQL) -> None:
 def test_locks_of_a_lost_cluster_end(database: LocalPostgreSQL) -> None:
     """One of its sessions is idle, and the other has an answer on its way."""
     with staying(database) as (primary, lost, _other):
-        locks = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'"
+        locks = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ExclusiveLock'"
         for number, last in enumerate(["SELECT 1", "SELECT pg_sleep(8)"]):
             statements = f"BEGIN; SELECT pg_advisory_xact_lock({number}); {last};"
-            session = f"(echo '{statements}'; sleep 100) | PGPASSWORD=$POSTGRES_PASSWORD psql -h db"
+            session = f"(echo '{statements}'; sleep 100) | PGPASSWORD={database.passwords['postgres']} psql -h db"
             lost.run("sh", "-c", f"({session}) >/dev/null 2>&1 &")
         wait_until(lambda: primary.query(locks) == "2", "the locks")
         with cut_off(database, lost):
@@ -101,7 +101,7 @@ def test_client_that_reads_nothing_is_ended(database: LocalPostgreSQL) -> None:
         names = "SELECT application_name FROM pg_stat_activity WHERE application_name IN ('usual', 'patient')"
         copy = "COPY (SELECT repeat(chr(120), 1000) FROM generate_series(1, 200000)) TO STDOUT"
         for name, first in (("patient", "SET tcp_user_timeout = 0"), ("usual", "SELECT 1")):
-            psql = f"PGAPPNAME={name} PGPASSWORD=$POSTGRES_PASSWORD psql -h db -c '{first}' -c '{copy}'"
+            psql = f"PGAPPNAME={name} PGPASSWORD={database.passwords['postgres']} psql -h db -c '{first}' -c '{copy}'"
             client.run("sh", "-c", f"({psql} | sleep 120) >/dev/null 2>&1 &")
         wait_until(lambda: len(primary.query(names).split()) == 2, "the sessions")
         wait_until(lambda: primary.query(names) == "patient", "the end of one session", timeout=90)

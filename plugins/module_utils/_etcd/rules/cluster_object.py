@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ..._kube.exposure import GLOBAL_SERVICE, LOAD_BALANCER, MESH, make_annotations
-from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster, parse_size
+from ..._kubeblocks.rules.cluster_object import get_storage, make_claim, make_placed_cluster, parse_size
 from ..._kubeblocks.rules.database import UNIQUE, UNIQUE_KEY
 
 ETCD = "etcd"  # name of the engine, and prefix of its ComponentDefinitions
@@ -68,10 +68,6 @@ def keep_other_settings(observed: Mapping[str, Any] | None, desired: dict[str, A
         if size > requested:  # volumes cannot shrink, and KubeBlocks would refuse all later changes
             claim["spec"]["resources"] = existing_spec["resources"]
     desired["spec"]["componentSpecs"] = _replace(existing, merged)
-
-
-def get_storage(spec: Mapping[str, Any]) -> str:
-    return str(((spec.get("resources") or {}).get("requests") or {}).get("storage", ""))
 
 
 def _replace(entries: Sequence[Mapping[str, Any]], new: Mapping[str, Any]) -> list[Mapping[str, Any]]:

@@ -10,29 +10,32 @@ from typing import Any
 
 from ..._kubeblocks.rules.cluster_object import ABSENT
 from ..._kubeblocks.rules.database import Database
-from ..._kubeblocks.rules.engine import Engine
+from ..._kubeblocks.rules.engine import EngineRules
 from ..._kubeblocks.rules.members import MemberSample, list_voters
-from ..._kubeblocks.rules.quorum import LOST, QuorumState, add_coordinator
+from ..._kubeblocks.rules.quorum import LOST, QuorumState, add_coordinator, calculate_quorum
 from ..._report import format_size, format_table, shorten
 
 _HEADER = ("CONTEXT", "OPERATOR", "MEMBER", "STATE", "SIZE", "FREE")
 _COLUMNS = 100
 _FULL = 2**26  # bytes; with less, no database can begin the next file of its log
+_FILLING = 0.8
 States = Mapping[str, Mapping[str, Any]]  # by context, as in the result of status_info
 
 
 @dataclass(frozen=True)
 class DatabaseStatus:
     """``phase``: of its Cluster, empty if the control plane does not respond. ``samples``: also in ``marked`` contexts.
-    ``coordinator``: its key, if it has one. ``failures``: what is badly wrong although it can write."""
+    ``coordinator``: its key, if it has one. ``failures``: what is badly wrong although it can write. ``advice``:
+    what else a person should do."""
 
     database: Database
-    engine: Engine
+    engine: EngineRules
     samples: Sequence[MemberSample]
     phase: str
     marked: Collection[str] = ()
     coordinator: str = ""
     failures: Sequence[str] = ()
+    advice: Sequence[str] = ()
 
     @property
     def name(self) -> str:
@@ -61,7 +64,7 @@ class DatabaseStatus:
         return self.engine.find_alarms(self.counted) + problems
 
     def predict(self, domains: Mapping[str, str]) -> QuorumState:
-        return self.engine.predict(list_voters(self.database, self.counted), self.marked, domains)
+        return calculate_quorum(list_voters(self.database, self.counted), self.marked, domains)
 
 
 def find_failures(statuses: Sequence[DatabaseStatus], states: States) -> list[str]:
@@ -90,6 +93,7 @@ def summarize(statuses: Sequence[DatabaseStatus], states: States, domains: Mappi
     lines += [f"{name} does not respond. {cures[states[name]['plane']]}" for name in unreachable if name not in denied]
     lines += [f"{each.name}: {line}" for each in ordered for line in each.failures]
     lines += [line for can_write, line in found if can_write]
+    lines += [f"{each.name}: {line}" for each in ordered for line in each.advice]
     if control.get("operator_ready") is False:
         lines.append("the operator is not ready. Run failover if a cluster is dead, or else site")
     by_key = {each.database.key: each for each in statuses}
@@ -126,13 +130,10 @@ def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]
 
 def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> str:
     """Empty if it needs nothing of its own."""
-    for_volume, for_others = (status.engine.suggest_cure(sample["pod"], is_volume=each) for each in (True, False))
-    if sample.get("free", _FULL) < _FULL:
-        return (
-            "its volume is almost full. See docs/etcd/repair.md#larger-volumes"
-            if sample["linearizable"]
-            else f"its volume is full: {for_volume}"
-        )
+    for_others = f"run repair -e kubeblocks_database={status.name}"
+    for_volume = f"{for_others} -e repair_new_volumes={sample['pod']}"
+    if sample.get("free", _FULL) < _FULL and not sample["linearizable"]:
+        return f"its volume is full: {for_volume if status.can_write else for_others}"
     if sample["phase"] in ("Pending", "Terminating"):
         return f"{sample['phase']}. After a drain, uncordon its node. If its node or disk is lost, {for_volume}"
     is_broken = sample["error"] or (status.can_write and not sample["linearizable"])
@@ -149,10 +150,21 @@ def _describe_quorum(status: DatabaseStatus, coordinator: DatabaseStatus | None,
     return state.message
 
 
+def find_filling_volumes(statuses: Sequence[DatabaseStatus]) -> list[str]:
+    lines = []
+    for status in statuses:
+        for each in status.counted:
+            share = 1 - each["free"] / each["capacity"] if each.get("capacity") and "free" in each else 0
+            if share >= _FILLING:
+                cure = f"Raise {status.engine.name}_storage, and run site"
+                lines.append(f"{status.name}: the volume of {each['pod']} is {100 * share:.0f} % full. {cure}")
+    return lines
+
+
 def find_shared_leaders(statuses: Sequence[DatabaseStatus]) -> list[str]:
     return [
         f"{own.leader} has the leaders of {own.name} and {other.name}, so its loss stops writes for some seconds "
-        f"longer. To avoid that: switchover -e switchover_avoid={own.leader}"
+        f"longer. To avoid that: switchover -e kubeblocks_database={other.name} -e switchover_avoid={own.leader}"
         for own, other in product(statuses, repeat=2)
         if own.coordinator == other.database.key and own.leader and own.leader == other.leader
     ]

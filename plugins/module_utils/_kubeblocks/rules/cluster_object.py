@@ -54,6 +54,11 @@ def get_member_service(cluster: Mapping[str, Any], component: str) -> Mapping[st
     return next((service for each in specs for service in each.get("services") or [] if service.get("podService")), {})
 
 
+def get_storage(spec: Mapping[str, Any]) -> str:
+    """What the spec of a claim asks for."""
+    return str(((spec.get("resources") or {}).get("requests") or {}).get("storage", ""))
+
+
 def make_claim(storage: str, storage_class: str) -> dict[str, Any]:
     """``storage_class``: empty for the default of each cluster."""
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": storage}}}

@@ -64,9 +64,9 @@ class Database:
 
     @property
     def key(self) -> str:
-        """Its name in results, messages and records. Those in existing clusters have no component for an etcd."""
+        """Its name in results, messages and records. The component is left out where this collection has named it."""
         name = f"{self.namespace}/{self.name}"
-        return name if self.component == "etcd" else f"{name} {self.component}"
+        return name if self.component in ("etcd", "postgresql") else f"{name} {self.component}"
 
     @property
     def labels(self) -> dict[str, str]:

@@ -23,18 +23,20 @@ class ListedMember(TypedDict):
 
 
 class Space(TypedDict, total=False):
-    """Bytes of a database, and free ones in its volume."""
+    """Bytes of a database, and free ones and all in its volume."""
 
     size: int
     free: int
+    capacity: int
 
 
 class MemberState(TypedDict):
     """What a member knows. ``leader_id``: 0 if there is none. ``linearizable``: whether a read through this member
     reached the quorum. ``members``: the member list, from the leader only, because one is enough. ``cluster_version``:
     the format of the data, which only changes when all members have a new version. ``alarm``: the first active one,
-    because of which writes are refused. ``size`` and ``quota``: of its database in bytes, 0 if unknown. ``free``: bytes
-    in its volume. ``role``: in words, if leader or follower is not enough. ``details``: for its engine. All IDs are
+    because of which writes are refused. ``size`` and ``quota``: of its database in bytes, 0 if unknown. ``free`` and
+    ``capacity``: bytes in its volume. ``role``: in words, if leader or follower is
+    not enough. ``details``: for its engine. All IDs are
     decimal numbers."""
 
     cluster_id: str
@@ -48,6 +50,7 @@ class MemberState(TypedDict):
     size: NotRequired[int]
     quota: NotRequired[int]
     free: NotRequired[int]
+    capacity: NotRequired[int]
     role: NotRequired[str]
     details: NotRequired[Mapping[str, Any]]
 
@@ -120,16 +123,16 @@ def list_voters(database: Database, samples: Sequence[MemberSample]) -> list[Mem
 
 
 def make_free_script(folder: str) -> str:
-    """Bash commands that print the free space of a volume."""
-    return (
-        f'{{ read -r && read -r _ _ _ free _ && echo "free $((free * 1024))"; }} <<<"$(df -Pk {folder} 2>/dev/null)"\n'
-    )
+    """Bash commands that print the free space of a volume, and its capacity."""
+    report = 'echo "free $((free * 1024))" && echo "capacity $(((used + free) * 1024))"'
+    return f'{{ read -r && read -r _ _ used free _ && {report}; }} <<<"$(df -Pk {folder} 2>/dev/null)"\n'
 
 
 def parse_sizes(output: str) -> Space:
-    """From the lines ``free BYTES`` and ``size BYTES`` of a script."""
+    """From the lines ``free BYTES``, ``capacity BYTES`` and ``size BYTES`` of a script."""
     return cast(
-        "Space", {name: int(value) for name, value in re.findall(r"^(free|size) (\d{1,20})$", output, re.MULTILINE)}
+        "Space",
+        {name: int(value) for name, value in re.findall(r"^(free|capacity|size) (\d{1,20})$", output, re.MULTILINE)},
     )
 
 

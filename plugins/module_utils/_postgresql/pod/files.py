@@ -9,7 +9,7 @@ import shutil
 from pathlib import Path
 
 from .election import Vote
-from .places import COPY_PASSWORD, DATA, FILES, GUARDED, STREAM_PASSWORD, VOTE, get_host, get_name
+from .places import COPY_PASSWORD, DATA, FILES, GUARDED, REWINDER, STREAM_PASSWORD, VOTE, get_host, get_name
 
 
 def write_file(path: Path, text: str) -> None:
@@ -75,7 +75,7 @@ def take_passwords() -> None:
 
 def allow_copies(primary: str) -> None:
     if not COPY_PASSWORD.exists():
-        write_file(COPY_PASSWORD, _make_line(primary, "replicator") + _make_line(primary, "postgres"))
+        write_file(COPY_PASSWORD, _make_line(primary, "replicator") + _make_line(primary, REWINDER))
 
 
 def allow_streaming(primary: str) -> None:

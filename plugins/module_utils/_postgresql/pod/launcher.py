@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The first process in the container of a member. It keeps the guard running, and ends when Patroni does."""
+"""The first process in the container of a member. It keeps the guard running, and ends when Patroni does.
+
+SIGUSR1 stops Patroni and PostgreSQL. The container then stays while the file ``STOP`` exists.
+"""
 
 from __future__ import annotations
 
@@ -8,8 +11,10 @@ import signal
 import sys
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 
 from .places import COPY_PASSWORD, GUARDED
+from .volume import make_reserve
 
 _PAUSE = 0.5  # seconds until the guard is started again
 
@@ -18,18 +23,31 @@ def _start(module: str, variables: Mapping[str, str]) -> int:
     return os.posix_spawn(sys.executable, [sys.executable, "-m", f"{__package__}.{module}"], variables)
 
 
-def main() -> int:
-    # Patroni has no password for any member. It finds those that the guard allows in a file.
+def _start_patroni() -> int:
+    """It has no password for any member. It finds those that the guard allows in a file."""
     variables = {name: value for name, value in os.environ.items() if name not in GUARDED.values()}
-    patroni = _start("start_patroni", {**variables, "PGPASSFILE": str(COPY_PASSWORD)})
-    guard = _start("guard", os.environ)
-    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
-        signal.signal(number, lambda received, _frame: os.kill(patroni, received))
+    return _start("start_patroni", {**variables, "PGPASSFILE": str(COPY_PASSWORD)})
+
+
+def main() -> int:
+    make_reserve()
+    patroni, guard, received = _start_patroni(), _start("guard", os.environ), set[int]()
+
+    def pass_on(number: int, _frame: object) -> None:
+        received.add(number)
+        with suppress(ProcessLookupError):
+            os.kill(patroni, signal.SIGTERM if number == signal.SIGUSR1 else number)
+
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGUSR1):
+        signal.signal(number, pass_on)
     while True:
         pid, status = os.wait()  # also for the orphans of the container, such as PostgreSQL
         if pid == patroni:
-            return abs(os.waitstatus_to_exitcode(status))
-        if pid == guard:
+            if received - {signal.SIGHUP} != {signal.SIGUSR1}:
+                return abs(os.waitstatus_to_exitcode(status))
+            received.discard(signal.SIGUSR1)
+            patroni = _start_patroni()
+        elif pid == guard:
             sys.stderr.write(f"the guard has ended with {os.waitstatus_to_exitcode(status)}, and is started again\n")
             time.sleep(_PAUSE)
             guard = _start("guard", os.environ)

@@ -8,19 +8,30 @@ from pathlib import Path
 
 from .election import MEMBERS
 
-PORT, API_PORT, GUARD_PORT = 5432, 8008, 8009
+PORT, POOL_PORT, API_PORT, GUARD_PORT = 5432, 6432, 8008, 8009
 TEMPORARY = Path("/tmp")  # noqa: S108 - in a container, and gone with it
 VOLUME = Path("/home/postgres/pgdata")
 # Patroni and PostgreSQL only know DATA, a link to FILES. It exists while these are whole: see wrappers.py.
 DATA, FILES = VOLUME / "pgroot/data", VOLUME / "pgroot/files"
 VOTE = VOLUME / "vote.json"  # outside of the data, which is copied from other members
-PROGRAMS = Path("/opt/kubeblocks/pod")
+# While the second exists, PostgreSQL starts read-only, so that the room is not used up again at once.
+RESERVE, USED_RESERVE = VOLUME / "reserve", VOLUME / "reserve-used"
+PROGRAMS, SETTINGS = Path("/opt/kubeblocks/pod"), Path("/opt/kubeblocks/settings")
+CONFIGURATION = PROGRAMS / "patroni.json"
+# These two can change while the Pod runs.
+BOOTSTRAP, RESERVE_BYTES = SETTINGS / "bootstrap.json", SETTINGS / "reserve-bytes"
+SHARED_MEMORY = Path("/dev/shm")  # noqa: S108 - a volume of the Pod
+STOP = SHARED_MEMORY / "stop"  # PostgreSQL does not start while it exists. It outlives the container, and not the Pod
 PATRONI_FILE = TEMPORARY / "patroni.yml"
 GUARD_SOCKET = TEMPORARY / "guard.socket"
 # Passwords for the primary that this member has voted for: of the WAL receiver, and of pg_basebackup and pg_rewind.
 STREAM_PASSWORD, COPY_PASSWORD = TEMPORARY / "stream.pgpass", TEMPORARY / "copy.pgpass"
+REWINDER, POOLER = "rewinder", "pooler"  # the roles of pg_rewind and of PgBouncer
+POOL_USERS = TEMPORARY / "users.txt"
+# How a primary that stops lets the poolers pause, and how long it waits for their transactions. See pooler.py.
+HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS = "kubeblocks_hold", 7742356437364736613, 3
 # Account → its variable. Only the guard gets these.
-GUARDED = {"postgres": "POSTGRES_PASSWORD", "replicator": "REPLICATOR_PASSWORD", "guard": "GUARD_PASSWORD"}
+GUARDED = {REWINDER: "REWINDER_PASSWORD", "replicator": "REPLICATOR_PASSWORD", "guard": "GUARD_PASSWORD"}
 FAILOVER_SECONDS = "kubeblocks_failover_seconds"  # in Patroni's dynamic configuration
 DEFAULT_FAILOVER_SECONDS = 3
 

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from .election import EMPTY, PRIMARY, STANDBY, STARTING, STOPPED, Position
 from .files import write_file
-from .places import DATA, GUARDED, PORT, TEMPORARY, get_name, make_standby_names
+from .places import DATA, GUARDED, PORT, REWINDER, TEMPORARY, get_name, make_standby_names
 
 _WAL = DATA / "pg_wal"
 _SEGMENT_BYTES, _HEADER_BYTES = 2**24, 40
@@ -148,12 +148,12 @@ class Server:
         self.query("SELECT pg_promote(true, 10)")
 
     def prepare_database(self) -> bool:
-        """Set what Patroni must not know or change. False if it has to create its role first."""
+        """Set what Patroni must not know or change. False if it has to create its roles first."""
         from psycopg2.extensions import encrypt_password
 
-        if not self.query("SELECT 1 FROM pg_roles WHERE rolname = 'replicator'"):
+        if not self.query("SELECT 1 FROM pg_roles WHERE rolname = %s", REWINDER):
             return False
-        for account in ("postgres", "replicator"):
+        for account in (REWINDER, "replicator"):
             password = os.environ[GUARDED[account]]
             self.query(
                 f"ALTER ROLE {account} PASSWORD %s",

@@ -22,7 +22,7 @@ from .files import delete_data, link_data, write_file
 from .keys import Etcd
 from .patroni_api import answers
 from .peers import Peers, parse_state
-from .places import COPY_PASSWORD, FILES, GUARD_SOCKET, PATRONI_FILE, list_etcd_hosts
+from .places import BOOTSTRAP, CONFIGURATION, COPY_PASSWORD, FILES, GUARD_SOCKET, PATRONI_FILE, STOP, list_etcd_hosts
 
 _PAUSE = 0.1
 
@@ -87,18 +87,19 @@ def _end_creation(configuration: Mapping[str, Any]) -> None:
 
 def main() -> None:
     Path("/proc/self/comm").write_text("patroni")
+    while STOP.exists():
+        time.sleep(_PAUSE)
     patches.fix_etcd_errors()
     patches.drop_token_after_errors()
     patches.return_to_etcd_member(next(iter(list_etcd_hosts())), lambda host: answers(host, "/health", 0.5))
     patches.widen_failsafe(_hears_a_member)
-    whole = json.loads(os.environ["CONFIGURATION"])
-    without_creation = {name: value for name, value in whole.items() if name != "bootstrap"}
-    own = _await_data_or_source()
-    is_creator = election.may_create(own)
-    write_file(PATRONI_FILE, json.dumps(whole if is_creator else without_creation))
+    configuration = json.loads(CONFIGURATION.read_text())
+    is_creator = election.may_create(_await_data_or_source())
+    bootstrap = {"bootstrap": json.loads(BOOTSTRAP.read_text())} if is_creator else {}
+    write_file(PATRONI_FILE, json.dumps(configuration | bootstrap))
     if is_creator:
         _prepare_creation()
-        threading.Thread(target=_end_creation, args=[without_creation], daemon=True).start()
+        threading.Thread(target=_end_creation, args=[configuration], daemon=True).start()
     order_etcd_hosts()
     from patroni.__main__ import main as run_patroni
 

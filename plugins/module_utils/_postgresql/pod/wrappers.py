@@ -11,10 +11,11 @@ import os
 import subprocess
 import sys
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import NoReturn
 
 from .files import delete_data, link_data, unlink_data
-from .places import COPY_PASSWORD, DATA, FILES
+from .places import COPY_PASSWORD, DATA, FILES, STOP, USED_RESERVE
 
 # Otherwise they would wait for two hours if their source is lost.
 _TIMEOUTS = " connect_timeout=10 keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000"
@@ -29,7 +30,14 @@ def run_postgres(arguments: Sequence[str]) -> int:
         # On a new copy, it would add WAL to the timeline of the primary, and that would look like the latest commits.
         sys.stderr.write("not run: PostgreSQL recovers as a standby instead, which writes no WAL\n")
         return 1
-    _become("postgres", arguments)
+    is_server = arguments[:1] == ["-D"] and "-C" not in arguments
+    if is_server and STOP.exists():
+        sys.stderr.write("not run: a playbook has stopped this member\n")
+        return 1
+    with suppress(OSError):
+        FILES.chmod(0o700)  # Kubernetes may have opened it to the group of the volume
+    read_only = ["--default_transaction_read_only=on"] if is_server and USED_RESERVE.exists() else []
+    _become("postgres", [*arguments, *read_only])
 
 
 def run_rewind(arguments: Sequence[str]) -> int:

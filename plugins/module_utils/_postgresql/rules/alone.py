@@ -10,7 +10,7 @@ from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding
 from ..pod.election import EMPTY, PRIMARY, STANDBY
 from .members import Report
-from .objects import ANNOTATION
+from .setup import ANNOTATION
 
 ALONE = "postgresql.alone"  # a risk
 USED_NUMBER = f"{ANNOTATION}-alone"  # an annotation of the Cluster

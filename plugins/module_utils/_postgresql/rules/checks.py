@@ -6,36 +6,42 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Any
 
 from ..._kubeblocks.rules.cluster_object import parse_database, parse_size
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.quorum import QuorumState, get_failure_domain
-from ..._report import FatalFinding, Finding
+from ..._report import FatalFinding, Finding, format_size
 from ..pod.election import MEMBERS
 from ..pod.patches import FITS
-from .objects import Setup
-from .programs import read_programs
-from .settings import find_unsafe_parameters, get_programs
+from .parameters import Problem, find_misfits, find_refused, get_memory
+from .setup import Setup
 
-# Before 4.0.7, an etcd member that was cut off could demote a healthy primary.
-_OLDEST_PATRONI = (4, 0, 7)
+TESTED_PATRONI = ("4.1.0",)
+# Before the first, an etcd member that was cut off could demote a healthy primary. The second has another design.
+_OLDEST_PATRONI, _UNKNOWN_PATRONI = (4, 0, 7), (4, 2)
+# From these versions on, etcd wants a token for more calls. Patroni sends it from 4.1.1 on.
+_STRICT_ETCD, _PATRONI_FOR_STRICT_ETCD = {(3, 5): 28, (3, 6): 9}, (4, 1, 1)
 _NAME = re.compile(r"[a-z]([-a-z0-9]{0,28}[a-z0-9])?")
 # Above, Patroni's leader key ends first. Below, a few lost packets would be a failover.
 _FAILOVER_SECONDS = range(2, 16)
-_FIXED = ("version", "image", "storage", "storage_class", "resources")
+_LEAST_MEMORY = 2**28
+_MOVE = "Set it back. Or create a second PostgreSQL, and copy the data with pg_dump"
 
 
 def check_options(name: str, setup: Setup) -> list[Finding]:
-    problems = [
-        (f"postgresql_parameters has {each}", "commits could be lost, or Patroni sets it itself", "Remove it")
-        for each in find_unsafe_parameters(setup.parameters)
-    ]
+    problems, volume = (
+        [*find_refused(setup.parameters), *_find_resource_problems(setup.resources)],
+        parse_size(setup.storage),
+    )
     if not _NAME.fullmatch(name):
         cure = "Use at most 30 small letters, digits and dashes, with a letter first"
         problems.append((f"postgresql_name is {name!r}", "it becomes a part of the names of Services", cure))
-    if parse_size(setup.storage) < 2**30:
+    if volume < 2**30:
         problems.append((f"postgresql_storage is {setup.storage!r}", "the WAL would fill it", "Use 1Gi or more"))
+    else:
+        problems += find_misfits(setup.all_parameters, volume, get_memory(setup.resources))
     if setup.failover_seconds not in _FAILOVER_SECONDS:
         cure = f"Use {_FAILOVER_SECONDS[0]} to {_FAILOVER_SECONDS[-1]}"
         impact = "a failover would come too early, or no later than without it"
@@ -43,21 +49,73 @@ def check_options(name: str, setup: Setup) -> list[Finding]:
     return [FatalFinding("postgresql.option", name, *texts) for texts in problems]
 
 
+def _find_resource_problems(resources: Mapping[str, Any]) -> list[Problem]:
+    """What Kubernetes would only refuse when the old Pod is gone."""
+    impact, cure = "a new Pod would not start", "Correct postgresql_resources"
+    if resources.keys() - {"requests", "limits"} or not all(isinstance(each, dict) for each in resources.values()):
+        return [("postgresql_resources has something else than requests and limits", impact, cure)]
+    requests, limits = (
+        {name: _parse_quantity(value) for name, value in resources.get(kind, {}).items()}
+        for kind in ("requests", "limits")
+    )
+    invalid = [name for name, value in [*requests.items(), *limits.items()] if not value]
+    problems = [f"{name} in postgresql_resources is no quantity, such as 500m or 2Gi" for name in invalid]
+    problems += [
+        f"{name} is requested with {resources['requests'][name]}, but its limit is {resources['limits'][name]}"
+        for name, value in requests.items()
+        if value > (limits.get(name) or value)
+    ]
+    if 0 < limits.get("memory", 0) < _LEAST_MEMORY:
+        problems.append(
+            f"the limit of memory is {resources['limits']['memory']}, but a member needs {format_size(_LEAST_MEMORY)}"
+        )
+    return [(problem, impact, cure) for problem in problems]
+
+
+def _parse_quantity(value: object) -> float:
+    """0 if it is none."""
+    text = str(value)
+    if re.fullmatch(r"\d+(\.\d+)?m?", text):
+        return float(text.removesuffix("m")) / (1000 if text.endswith("m") else 1)
+    return parse_size(text)
+
+
 def check_change(database: Database, existing: Setup, requested: Setup, placement: Sequence[str]) -> list[Finding]:
     """``placement``: the requested one, which may be empty."""
-    values = {name: (getattr(existing, name), getattr(requested, name)) for name in _FIXED}
-    values["placement"] = (list(database.placement), list(placement or database.placement))
+    values = {
+        "version": (existing.version, requested.version, "another major version cannot read the data"),
+        "storage_class": (existing.storage_class, requested.storage_class, "the volumes cannot move"),
+        "placement": (list(database.placement), list(placement or database.placement), "the members cannot move"),
+    }
+    if parse_size(requested.storage) < parse_size(existing.storage):
+        values["storage"] = (existing.storage, requested.storage, "a volume cannot become smaller")
     return [
         FatalFinding(
             "postgresql.changed",
             database.key,
-            f"postgresql_{name} is {json.dumps(new)}, but it was created with {json.dumps(old)}",
-            "this collection cannot change that yet",
-            "Set it to the old value",
+            f"postgresql_{name} is {json.dumps(new)}, but it has {json.dumps(old)}",
+            impact,
+            _MOVE,
         )
-        for name, (old, new) in values.items()
+        for name, (old, new, impact) in values.items()
         if old != new
     ]
+
+
+def check_marks(database: Database, marked: Sequence[str]) -> list[Finding]:
+    """For a change that needs new Pods or volumes."""
+    impact = "its members need new Pods or volumes, and one more member away would stop writes"
+    cure = "Run failback first. Until then, use the earlier inventory and the earlier version of this collection"
+    message = f"{', '.join(marked)} is marked as unavailable"
+    return [FatalFinding("postgresql.marked", database.key, message, impact, cure)] if marked else []
+
+
+def check_new_volumes(database: Database, pods: Sequence[str], size: str) -> list[Finding]:
+    """``pods``: those whose volumes cannot grow. The id has the size, so that it does not hold for the next time."""
+    message = f"the StorageClass of {', '.join(pods)} does not let a volume grow to {size}"
+    impact = "one after the other, they would lose their volumes, and copy all data into new ones"
+    cure = "Add this id to kubeblocks_accept, or set allowVolumeExpansion if your storage can do that"
+    return [Finding(f"postgresql.new_volumes={size}", database.key, message, impact, cure)] if pods else []
 
 
 def check_domains(placement: Sequence[str], domains: Mapping[str, str]) -> list[Finding]:
@@ -104,25 +162,76 @@ def _find_etcd_problems(
     return problems
 
 
-def make_image_command(version: int) -> list[str]:
-    """For a Pod, whose last message is for ``check_image``."""
-    of_server = " ".join(f"{get_programs(version)}/{name}" for name in ("postgres", "pg_waldump"))
-    script = (
-        f"for each in bash curl python3 /usr/sbin/pgbouncer {of_server}; do "
-        'test -x "`command -v $each`" || echo "lacks $each"; done; '
-        'grep -q "^postgres:[^:]*:101:" /etc/passwd || echo "lacks a user postgres with the ID 101"; '
-        'python3 -c "import psycopg2" || echo "lacks psycopg2"; '
-        'patroni --version; python3 -c "$0"'
-    )
-    return ["sh", "-c", f"{{ {script}; }} >/dev/termination-log; true", read_programs()["patches.py"]]
+def _parse_version(text: str) -> tuple[int, ...]:
+    return tuple(int(part) for part in re.findall(r"\d{1,9}", text)[:3])
 
 
-def check_image(image: str, output: str) -> list[Finding]:
-    lacking = re.findall(r"^lacks ([\w /]+)$", output, re.MULTILINE)
-    version = re.search(r"^patroni (\d+)\.(\d+)\.(\d+)", output, re.MULTILINE)
-    if not version or tuple(map(int, version.groups())) < _OLDEST_PATRONI:
-        lacking.append(f"Patroni {'.'.join(map(str, _OLDEST_PATRONI))} or newer")
-    elif FITS not in output:
+def get_etcd_version(cluster: Mapping[str, Any] | None) -> str:
+    """Empty if it is unknown."""
+    components = cluster["spec"]["componentSpecs"] if cluster else []
+    return next((str(each.get("serviceVersion", "")) for each in components if each["name"] == "etcd"), "")
+
+
+def check_etcd_version(setup: Setup, version: str) -> list[Finding]:
+    """Whether the Patroni of this setup can use that version."""
+    etcd, patroni = _parse_version(version), _parse_version(setup.patroni)
+    if len(etcd) < 3 or not patroni:
+        return []
+    first_strict = _STRICT_ETCD.get((etcd[0], etcd[1]))
+    if first_strict is not None and (etcd[2] < first_strict or patroni >= _PATRONI_FOR_STRICT_ETCD):
+        return []
+    cure = "First set postgresql_image to one with Patroni 4.1.1 or newer" if first_strict else "Use etcd 3.5 or 3.6"
+    message = f"Patroni {setup.patroni} is not known to work with etcd {version}"
+    return [FatalFinding("postgresql.etcd", setup.etcd, message, "without etcd there is no failover", cure)]
+
+
+@dataclass(frozen=True)
+class Trial:
+    """The answer of pod/trial.py."""
+
+    lacks: Sequence[str] = ()
+    patroni: str = ""
+    errors: Sequence[str] = ()
+    values: Mapping[str, str] = field(default_factory=dict)
+
+
+def parse_trial(output: str) -> Trial:
+    try:
+        answer = json.loads(output.strip().splitlines()[-1])
+        lacks, errors = ([_clean(line) for line in answer.get(name, [])[:10]] for name in ("lacks", "errors"))
+        values = {str(name): str(value) for name, value in answer.get("values", {}).items()}
+        return Trial(lacks, _clean(answer.get("patroni", "")), errors, values)
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+        return Trial([f"a python3 that can run the trial ({_clean(output[-200:])})"])
+
+
+def _clean(text: str) -> str:
+    return "".join(each if each.isprintable() else " " for each in text[:300]).strip().rstrip(".")
+
+
+def check_trial(image: str, trial: Trial, output_of_patches: str) -> list[Finding]:
+    lacking, version = list(trial.lacks), _parse_version(trial.patroni)
+    if not lacking and not _OLDEST_PATRONI <= version < _UNKNOWN_PATRONI:
+        lacking.append(f"a Patroni from 4.0.7 to 4.1, and has {trial.patroni}")
+    elif not lacking and FITS not in output_of_patches:
         lacking.append("a Patroni that the patches of this collection fit")
-    impact, cure = "the members would not start, or not fail over safely", "Set postgresql_image or postgresql_version"
-    return [FatalFinding("postgresql.image", image, f"it lacks {', '.join(lacking)}", impact, cure)] if lacking else []
+    if lacking:
+        impact, cure = (
+            "the members would not start, or not fail over safely",
+            "Set postgresql_image or postgresql_version",
+        )
+        return [FatalFinding("postgresql.image", image, f"it lacks {', '.join(lacking)}", impact, cure)]
+    findings = list[Finding]()
+    if trial.errors:
+        message, impact = (
+            f"a trial says: {'; '.join(trial.errors)}",
+            "the members would ignore this, or not start again",
+        )
+        findings.append(FatalFinding("postgresql.option", "postgresql_parameters", message, impact, "Correct it"))
+    if trial.patroni not in TESTED_PATRONI:
+        message = f"it has Patroni {trial.patroni}, and we have only tested {', '.join(TESTED_PATRONI)}"
+        cure = "Use an image with that version. Or rehearse a failover with a test database, and accept this id"
+        findings.append(
+            Finding(f"postgresql.patroni={trial.patroni}", image, message, "it may fail over differently", cure)
+        )
+    return findings

@@ -16,7 +16,7 @@ from ..._report import format_size
 from ..pod.election import EMPTY, STANDBY, is_winner
 from ..pod.peers import parse_state
 from ..pod.places import GUARD_PORT, list_siblings, make_standby_names
-from .settings import SAFE_VALUES
+from .parameters import SAFE_VALUES
 
 MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
 _WAITING = "writes wait for a replica, because none confirms them. Run failover if a cluster is dead"
@@ -39,7 +39,8 @@ class Report:
     ``leader``: empty if it knows none. ``confirming``: the members that confirm the commits of this primary.
     ``settings``: empty if it does not reach etcd. ``pending``: parameters that wait for a restart. ``unsafe``: those
     with which the running server can lose commits. None if it was not asked, or did not answer. ``errors``: in its
-    configuration files."""
+    configuration files. ``lsn``: what its server has written or replayed. ``definition``: of its Pod. ``is_held``: a
+    playbook keeps its server from starting. ``is_read_only``: it was started with its reserve used."""
 
     pod: str
     scope: str = ""
@@ -57,6 +58,11 @@ class Report:
     guard: GuardReport | None = None
     unsafe: Sequence[str] | None = None
     errors: Sequence[str] = ()
+    lsn: int = 0
+    definition: str = ""
+    is_held: bool = False
+    is_read_only: bool = False
+    has_lost_slot: bool = False
 
     @property
     def is_working(self) -> bool:
@@ -84,6 +90,7 @@ def parse_report(pod: str, text: str) -> Report | None:
             report = _parse_patroni(pod, own, cluster, settings)
         else:
             report = Report(pod, state="Patroni does not respond")
+        report = replace(report, definition=_clean(lines.get("definition", "")), is_held="held" in lines)
         report = _add_guard(report, guard) if guard else report
         return _add_server(report, server) if server else report
     except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
@@ -127,7 +134,9 @@ def _add_guard(report: Report, answer: Mapping[str, Any]) -> Report:
 def _add_server(report: Report, answer: Mapping[str, Any]) -> Report:
     safe = {**SAFE_VALUES, "synchronous_standby_names": (make_standby_names(report.pod),)}
     unsafe = [name for name, values in safe.items() if answer["settings"][name] not in values]
-    return replace(report, unsafe=unsafe, errors=[_clean(each) for each in answer["errors"] or []])
+    report = replace(report, unsafe=unsafe, errors=[_clean(each) for each in answer["errors"] or []])
+    is_read_only, has_lost_slot = bool(answer.get("is_read_only")), bool(answer.get("has_lost_slot"))
+    return replace(report, lsn=int(answer.get("lsn") or 0), is_read_only=is_read_only, has_lost_slot=has_lost_slot)
 
 
 def _clean(text: str) -> str:
@@ -145,7 +154,18 @@ def make_state(report: Report) -> MemberState:
         ListedMember(id=get_id(pod), name=pod, learner=False, peer_urls=[], client_urls=[])
         for pod in list_siblings(report.pod)
     ]
-    shown = ("scope", "timeline", "lag", "is_primary", "confirming", "pending", "unsafe", "errors")
+    shown = (
+        "scope",
+        "timeline",
+        "lag",
+        "is_primary",
+        "confirming",
+        "pending",
+        "unsafe",
+        "errors",
+        "definition",
+        "is_read_only",
+    )
     commits_alone = {"synchronous_commit", "synchronous_standby_names"} & {*(report.unsafe or ())}
     return {
         "cluster_id": report.system_id,
@@ -169,8 +189,8 @@ def _describe_role(report: Report) -> str:
     guard = report.guard
     if report.is_primary:
         return f"primary, timeline {report.timeline}"
-    if guard is None:
-        return "its guard does not respond"
+    if guard is None or report.is_held:
+        return "stopped by a playbook" if guard else "its guard does not respond"
     if guard.number is None:
         return "new volume, waits for both other members" if guard.role == EMPTY else "has data, but no vote of its own"
     if report.is_streaming:
@@ -237,6 +257,10 @@ def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
         for pod, each in details.items()
         if each["unsafe"]
     ]
+    if any(each["is_read_only"] and each["is_primary"] for each in details.values()):
+        lines.append(
+            "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
+        )
     # The primary is replaced by two members that reach each other.
     replicas = [each["pod"] for each in samples if each["linearizable"] and not each["details"]["is_primary"]]
     return lines + [
@@ -249,7 +273,7 @@ def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
 def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
     details = {each["pod"]: each["details"] for each in samples if not each["error"]}
     lines = [
-        f"{pod} needs a restart for {', '.join(each['pending'])}. See docs/how-to/postgresql.md#change-parameters"
+        f"{pod} needs a restart for {', '.join(each['pending'])}. Run site"
         for pod, each in details.items()
         if each["pending"]
     ]
@@ -267,3 +291,9 @@ def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
     if any(each["is_paused"] for each in details.values()):
         lines.append("Patroni is paused, so nobody replaces a lost primary. Run patronictl resume in a member")
     return lines
+
+
+def find_outdated(samples: Sequence[MemberSample], definition: str) -> list[str]:
+    """``definition``: that of the Cluster."""
+    pods = [each["pod"] for each in samples if not each["error"] and each["details"]["definition"] != definition]
+    return [f"a change is not finished, and {', '.join(pods)} still need new Pods. Run site"] if pods else []

@@ -1,120 +1,111 @@
 # Private to this collection.
-"""The ComponentDefinition and the Cluster of a PostgreSQL. Pure functions."""
+"""Renders the objects of the members of a PostgreSQL from its setup. Pure functions."""
 
 from __future__ import annotations
 
 import base64
 import json
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from typing import Any
 
-from ..._kube.errors import ModuleError
 from ..._kube.ownership import OWN_LABELS
 from ..._kubeblocks.rules.agreement import make_id
-from ..._kubeblocks.rules.cluster_object import (
-    get_member_service,
-    make_claim,
-    make_placed_cluster,
-    parse_database,
-    parse_size,
-)
+from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster, parse_size
 from ..._kubeblocks.rules.database import Database
+from ..pod import launcher, places
 from ..pod.election import MEMBERS
-from ..pod.places import API_PORT, GUARD_PORT, GUARDED, PATRONI_FILE, PORT, PROGRAMS, TEMPORARY, VOLUME
-from .programs import START, read_programs
-from .settings import ETCD_PORT, POSTGRESQL, get_programs, make_file, make_settings
+from ..pod.places import (
+    API_PORT,
+    GUARD_PORT,
+    GUARDED,
+    PATRONI_FILE,
+    POOLER,
+    PORT,
+    PROGRAMS,
+    REWINDER,
+    TEMPORARY,
+    VOLUME,
+)
+from .programs import make_command, read_programs
+from .settings import POSTGRESQL, get_programs, make_bootstrap, make_configuration
+from .setup import ANNOTATION, Setup
 
-DEFINITION = "multicluster-patroni-"
-ANNOTATION = "kubeblocks.multicluster/postgresql"
 LABEL = ANNOTATION  # on what this collection creates for a PostgreSQL, with the name of its Cluster
+DEFINITION_VARIABLE = "DEFINITION"  # in a member: from which its Pod was made
 POD_SECURITY = {"runAsUser": 101, "runAsGroup": 103, "runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
 CONTAINER_SECURITY = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
 PORTS = {"postgresql": PORT, "patroni": API_PORT, "guard": GUARD_PORT}
-# Key in the Secret → its variable.
-ACCOUNTS = {**GUARDED, "patroni": "PATRONI_RESTAPI_PASSWORD", "etcd": "PATRONI_ETCD3_PASSWORD"}
+CONTAINER_PORTS = [{"name": name, "containerPort": port} for name, port in PORTS.items()]
+# Key in the Secret → its variable in a member.
+_PASSWORDS = {**GUARDED, "patroni": "PATRONI_RESTAPI_PASSWORD", "etcd": "PATRONI_ETCD3_PASSWORD"}
+ACCOUNTS = ("postgres", POOLER, *_PASSWORDS)
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 @dataclass(frozen=True)
-class Setup:
-    """What a PostgreSQL was created with. It is in an annotation of its Cluster, and so in the copies for a new control
-    plane. Only the last two ever change. ``scope``: its name in etcd. ``etcd``: namespace/name."""
+class Rendering:
+    """``definition`` and ``cluster``: for the control plane. ``config_maps``: for each data plane with a member."""
 
-    scope: str
-    etcd: str
-    version: int
-    image: str
-    storage: str
-    storage_class: str
-    resources: Mapping[str, Any]
-    parameters: Mapping[str, Any]
-    failover_seconds: int
-
-    @property
-    def definition(self) -> str:
-        """ComponentDefinitions cannot be changed, so each image has its own. Increase the number with any other
-        change."""
-        return f"{DEFINITION}2-{self.version}-{make_id(self.image)[:8]}"
-
-    @property
-    def prefix(self) -> str:
-        """Of its keys in etcd."""
-        return f"/service/{self.scope}/"
-
-    @property
-    def settings(self) -> dict[str, Any]:
-        return make_settings(self.parameters, parse_size(self.storage), self.failover_seconds)
-
-    def __str__(self) -> str:
-        return json.dumps(asdict(self), sort_keys=True)
+    definition: dict[str, Any]
+    cluster: dict[str, Any]
+    config_maps: list[dict[str, Any]]
 
 
-def get_setup(body: Mapping[str, Any]) -> Setup:
-    """``body``: the Cluster. Raises ModuleError if this collection did not create it."""
-    metadata = body["metadata"]
-    try:
-        return Setup(**json.loads(metadata["annotations"][ANNOTATION]))
-    except (LookupError, TypeError, ValueError) as problem:
-        raise ModuleError(
-            f"{metadata['namespace']}/{metadata['name']}: cannot work on this Cluster: it has no valid annotation "
-            f"{ANNOTATION}. It is another database, or one from an earlier version of this collection. Set "
-            "another postgresql_name."
-        ) from problem
+def render(database: Database, setup: Setup, policy: str) -> Rendering:
+    """``policy``: the terminationPolicy. The name of the definition changes when the members need new Pods."""
+    configuration = json.dumps(make_configuration(setup.version, database.pods[0]), indent=1)
+    programs = make_files(database, "programs", {**read_programs(), places.CONFIGURATION.name: configuration})
+    settings = _make_settings(database, setup)
+    volumes = [make_volume("programs", programs), make_volume("settings", settings)]
+    spec = _make_definition_spec(setup.version, _make_container(database, setup), volumes)
+    name = setup.definitions + make_id(json.dumps([spec, setup.resources], sort_keys=True))[:8]
+    spec["runtime"]["containers"][0]["env"] += make_variables({DEFINITION_VARIABLE: name})
+    annotations = {"kubeblocks.io/crd-api-version": "apps.kubeblocks.io/v1"}
+    metadata = {"name": name, "labels": dict(OWN_LABELS), "annotations": annotations}
+    definition = {
+        "apiVersion": "apps.kubeblocks.io/v1",
+        "kind": "ComponentDefinition",
+        "metadata": metadata,
+        "spec": spec,
+    }
+    return Rendering(definition, _make_cluster(database, setup, definition, policy), [programs, settings])
 
 
-def make_definition(setup: Setup) -> dict[str, Any]:
+def _make_settings(database: Database, setup: Setup) -> dict[str, Any]:
+    """What must reach a Pod that exists. So this is the one ConfigMap that is not named by its content."""
+    data = {
+        places.BOOTSTRAP.name: json.dumps(make_bootstrap(setup.settings), indent=1, sort_keys=True),
+        places.RESERVE_BYTES.name: str(min(parse_size(setup.storage) // 16, 2**30)),
+    }
+    metadata = make_metadata(database, f"{database.name}-settings")
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
+
+
+def _make_definition_spec(version: int, container: Mapping[str, Any], volumes: list[dict[str, Any]]) -> dict[str, Any]:
     """Without roles and actions. With them, KubeBlocks would add an agent that runs them for anybody who reaches it."""
     service = {"publishNotReadyAddresses": True, "ports": make_ports(PORTS)}
     return {
-        "apiVersion": "apps.kubeblocks.io/v1",
-        "kind": "ComponentDefinition",
-        "metadata": {
-            "name": setup.definition,
-            "labels": dict(OWN_LABELS),
-            "annotations": {"kubeblocks.io/crd-api-version": "apps.kubeblocks.io/v1"},
-        },
-        "spec": {
-            "provider": "kubeblocks.multicluster",
-            "description": "PostgreSQL with Patroni, with a member in each of three Kubernetes clusters",
-            "serviceKind": POSTGRESQL,
-            "serviceVersion": f"{setup.version}.0.0",  # required. The image decides the minor version
-            "podManagementPolicy": "Parallel",
-            "volumes": [{"name": "data"}],
-            "services": [{"name": "member", "podService": True, "disableAutoProvision": True, "spec": service}],
-            "runtime": {
-                "securityContext": {**POD_SECURITY, "fsGroup": 103, "fsGroupChangePolicy": "OnRootMismatch"},
-                "automountServiceAccountToken": False,
-                "enableServiceLinks": False,  # those of a Service named patroni would look like settings
-                "terminationGracePeriodSeconds": 60,
-                "containers": [make_container(setup.image, setup.version)],
-                "volumes": [{"name": "shared-memory", "emptyDir": {"medium": "Memory"}}],
-            },
+        "provider": "kubeblocks.multicluster",
+        "description": "PostgreSQL with Patroni, with a member in each of three Kubernetes clusters",
+        "serviceKind": POSTGRESQL,
+        "serviceVersion": f"{version}.0.0",  # required. The image decides the minor version
+        "podManagementPolicy": "Parallel",
+        "volumes": [{"name": "data"}],
+        "services": [{"name": "member", "podService": True, "disableAutoProvision": True, "spec": service}],
+        "runtime": {
+            "securityContext": {**POD_SECURITY, "fsGroup": 103, "fsGroupChangePolicy": "OnRootMismatch"},
+            "automountServiceAccountToken": False,
+            "enableServiceLinks": False,  # those of a Service named patroni would look like settings
+            "terminationGracePeriodSeconds": 60,
+            "containers": [container],
+            "volumes": [{"name": "shared-memory", "emptyDir": {"medium": "Memory"}}, *volumes],
         },
     }
 
 
-def make_container(image: str, version: int) -> dict[str, Any]:
+def _make_environment(database: Database, setup: Setup) -> list[dict[str, Any]]:
+    """None of it is in the Cluster, because KubeBlocks gives those variables to each container of the Pod."""
     fields = {"PATRONI_NAME": "metadata.name", "NAMESPACE": "metadata.namespace"}
     values = {
         "PATRONI_POSTGRESQL_CONNECT_ADDRESS": f"$(PATRONI_NAME).$(NAMESPACE).svc:{PORT}",
@@ -122,19 +113,28 @@ def make_container(image: str, version: int) -> dict[str, Any]:
         "PATRONI_ETCD3_USE_PROXIES": "true",  # the names that etcd advertises only work in its own namespace
         "PATRONI_SUPERUSER_USERNAME": "postgres",
         "PATRONI_REPLICATION_USERNAME": "replicator",
+        "PATRONI_REWIND_USERNAME": REWINDER,
+        "PATRONI_SCOPE": setup.scope,
+        "PATRONI_ETCD3_USERNAME": setup.scope,
+        "PATRONI_ETCD3_HOSTS": ",".join(setup.etcd_hosts),
         "PATRONI_RESTAPI_USERNAME": "patroni",
         "PATRONICTL_CONFIG_FILE": str(PATRONI_FILE),
-        "PATH": f"{PROGRAMS}:{get_programs(version)}:{_PATH}",
+        "PATH": f"{PROGRAMS}:{get_programs(setup.version)}:{_PATH}",
         "PYTHONPATH": str(PROGRAMS.parent),
         "PGHOST": str(TEMPORARY),
     }
     own = [{"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}} for name, path in fields.items()]
+    passwords = [make_password_variable(name, database, key) for key, name in _PASSWORDS.items()]
+    return [*own, *make_variables(values), *passwords]
+
+
+def _make_container(database: Database, setup: Setup) -> dict[str, Any]:
     return {
         "name": POSTGRESQL,
-        "image": image,
-        "command": START,
-        "env": [*own, *make_variables(values)],
-        "ports": [{"name": name, "containerPort": port} for name, port in PORTS.items()],
+        "image": setup.image,
+        "command": make_command(launcher),
+        "env": _make_environment(database, setup),
+        "ports": CONTAINER_PORTS,
         "securityContext": CONTAINER_SECURITY,
         "readinessProbe": {
             "httpGet": {"path": "/readiness", "port": API_PORT},
@@ -151,33 +151,23 @@ def make_container(image: str, version: int) -> dict[str, Any]:
         "volumeMounts": [
             {"name": "data", "mountPath": str(VOLUME)},
             {"name": "programs", "mountPath": str(PROGRAMS), "readOnly": True},
-            {"name": "shared-memory", "mountPath": "/dev/shm"},  # noqa: S108 - in a container
+            {"name": "settings", "mountPath": str(places.SETTINGS), "readOnly": True},
+            {"name": "shared-memory", "mountPath": str(places.SHARED_MEMORY)},
         ],
     }
 
 
-def make_cluster(database: Database, setup: Setup, etcd: Mapping[str, Any], policy: str) -> dict[str, Any]:
-    """``etcd``: its Cluster. The members use the same mesh. ``policy``: the terminationPolicy."""
-    store = parse_database(etcd, "etcd")
-    hosts = dict.fromkeys([*(store.members_in(context)[0] for context in database.placement), *store.pods])
-    values = {
-        "CONFIGURATION": make_file(setup.version, setup.settings, database.pods[0]),
-        "PATRONI_SCOPE": setup.scope,
-        "PATRONI_ETCD3_USERNAME": setup.scope,
-        "PATRONI_ETCD3_HOSTS": ",".join(f"{pod}.{store.namespace}.svc:{ETCD_PORT}" for pod in hosts),
-    }
-    passwords = [make_password_variable(name, database, key) for key, name in ACCOUNTS.items()]
-    annotations = get_member_service(etcd, "etcd").get("annotations") or {}
+def _make_cluster(database: Database, setup: Setup, definition: Mapping[str, Any], policy: str) -> dict[str, Any]:
+    service = {"name": "member", "podService": True, "serviceType": "ClusterIP", "annotations": dict(setup.mesh)}
     component = {
         "name": POSTGRESQL,
-        "componentDef": setup.definition,
+        "componentDef": definition["metadata"]["name"],
+        "serviceVersion": definition["spec"]["serviceVersion"],
         "replicas": MEMBERS,
         # If a cluster is lost during a rolling update, KubeBlocks cannot create the Pod that it has just deleted.
         "instanceUpdateStrategy": {"type": "OnDelete"},
-        "env": [*make_variables(values), *passwords],
         "resources": setup.resources,
-        "services": [{"name": "member", "podService": True, "serviceType": "ClusterIP", "annotations": annotations}],
-        "volumes": make_volumes(database),
+        "services": [service],
         "volumeClaimTemplates": [make_claim(setup.storage, setup.storage_class)],
     }
     cluster = make_placed_cluster(database.namespace, database.name, database.placement, policy, component)
@@ -185,17 +175,14 @@ def make_cluster(database: Database, setup: Setup, etcd: Mapping[str, Any], poli
     return cluster
 
 
-def make_programs(database: Database) -> dict[str, Any]:
-    """A ConfigMap that is named by its content, so that the files of a running member never change."""
-    name = f"{database.name}-programs-{make_id(json.dumps(read_programs()))[:10]}"
-    metadata = make_metadata(database, name)
-    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "immutable": True, "data": read_programs()}
+def make_files(database: Database, purpose: str, files: Mapping[str, str]) -> dict[str, Any]:
+    """A ConfigMap that is named by its content, so that the files of a running Pod never change."""
+    metadata = make_metadata(database, f"{database.name}-{purpose}-{make_id(json.dumps(files))[:10]}")
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "immutable": True, "data": dict(files)}
 
 
-def make_volumes(database: Database) -> list[dict[str, Any]]:
-    """Of the component."""
-    source = {"name": make_programs(database)["metadata"]["name"], "defaultMode": 0o555}
-    return [{"name": "programs", "configMap": source}]
+def make_volume(name: str, config_map: Mapping[str, Any]) -> dict[str, Any]:
+    return {"name": name, "configMap": {"name": config_map["metadata"]["name"], "defaultMode": 0o555}}
 
 
 def make_metadata(database: Database, name: str) -> dict[str, Any]:

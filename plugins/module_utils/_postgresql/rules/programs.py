@@ -1,11 +1,13 @@
 # Private to this collection.
-"""The files of the folder pod, as the members get them. Pure functions."""
+"""The files of the folder pod, as the Pods get them. Pure functions."""
 
 from __future__ import annotations
 
 import inspect
+from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
+from types import ModuleType
 
 from ..pod import (
     candidacy,
@@ -19,18 +21,27 @@ from ..pod import (
     patroni_api,
     peers,
     places,
+    pooler,
     server,
     start_patroni,
     start_patronictl,
+    trial,
+    volume,
     wrappers,
 )
 
 # Ansible only takes files along that a module imports.
 _MODULES = (
     *(candidacy, election, files, guard, keys, member, patroni_api, peers, places, server),
-    *(launcher, patches, start_patroni, start_patronictl, wrappers),
+    *(launcher, patches, start_patroni, start_patronictl, volume, wrappers),
 )
-START = ["python3", "-m", f"{places.PROGRAMS.name}.launcher"]
+HOLD_POOLERS = str(places.PROGRAMS / "hold-poolers")
+# See pod/pooler.py. On a standby it fails at once.
+_HOLD_POOLERS = f"""#!/bin/sh
+exec timeout {places.HOLD_SECONDS + 1} psql -Xq -o /dev/null -v ON_ERROR_STOP=1 -c 'SET synchronous_commit = local' \\
+  -c 'SET lock_timeout = {places.HOLD_SECONDS}000' -c 'NOTIFY {places.HOLD_CHANNEL}' \\
+  -c 'SELECT pg_advisory_lock({places.HOLD_LOCK})' 2>/dev/null
+"""
 # For Patroni's setting bin_name.
 WRAPPERS = {name: str(places.PROGRAMS / f"guarded-{name}") for name in wrappers.WRAPPERS}
 _COMMANDS = {
@@ -39,11 +50,34 @@ _COMMANDS = {
 }
 
 
+def make_command(module: ModuleType, *arguments: str) -> list[str]:
+    """For a container that has this file."""
+    return ["python3", "-m", f"{places.PROGRAMS.name}.{_get_name(module)}", *arguments]
+
+
+def make_checks() -> list[list[str]]:
+    """The commands for the trial and for the patches. They need no file in their container."""
+    return [["python3", "-c", inspect.getsource(module)] for module in (trial, patches)]
+
+
 @cache
 def read_programs() -> dict[str, str]:
-    """File name → content."""
-    sources = {f"{module.__name__.rpartition('.')[2]}.py": inspect.getsource(module) for module in _MODULES}
+    """File name → content, for a member."""
     commands = {
         name: f'#!/bin/sh\nexec python3 -m {places.PROGRAMS.name}.{words} "$@"\n' for name, words in _COMMANDS.items()
     }
-    return {"__init__.py": "", **sources, **commands}
+    return {**_read_sources(_MODULES), **commands, Path(HOLD_POOLERS).name: _HOLD_POOLERS}
+
+
+@cache
+def read_pooler() -> dict[str, str]:
+    """The same for PgBouncer."""
+    return _read_sources([election, places, pooler])
+
+
+def _read_sources(modules: Iterable[ModuleType]) -> dict[str, str]:
+    return {"__init__.py": "", **{f"{_get_name(module)}.py": inspect.getsource(module) for module in modules}}
+
+
+def _get_name(module: ModuleType) -> str:
+    return module.__name__.rpartition(".")[2]

@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import json
 import shlex
 from collections.abc import Mapping
 from typing import Any
@@ -19,33 +18,10 @@ from ..pod.places import (
     TEMPORARY,
     make_standby_names,
 )
-from .programs import WRAPPERS
+from .programs import HOLD_POOLERS, WRAPPERS
 
 POSTGRESQL = "postgresql"  # name of the engine
 ETCD_PORT = 2379
-# Parameter → the values with which no commit is lost.
-SAFE_VALUES = {
-    "fsync": ("on",),
-    "full_page_writes": ("on",),
-    "wal_log_hints": ("on",),
-    "synchronous_commit": ("on", "remote_apply"),
-}
-_OF_PATRONI = ("synchronous_standby_names", "listen_addresses", "port", "hot_standby", "unix_socket_directories")
-_PARAMETERS = {
-    **{name: values[0] for name, values in SAFE_VALUES.items()},
-    # PostgreSQL waits this long for a lost member before it stops, or connects to another one.
-    "wal_sender_timeout": "5s",
-    "wal_receiver_timeout": "5s",
-    "wal_retrieve_retry_interval": "200ms",  # a new primary cannot commit before a replica has connected
-    # The sessions of a lost cluster end within a minute, and their locks with them. By default that takes two hours.
-    "tcp_keepalives_idle": "20",
-    "tcp_keepalives_interval": "5",
-    "tcp_keepalives_count": "4",
-    "tcp_user_timeout": "40s",
-    "client_connection_check_interval": "5s",
-    "archive_mode": "on",  # a later change would need a restart
-    "archive_command": "/bin/true",
-}
 _ACCESS = [
     "local all all trust",
     "local replication all trust",  # only there does a standby say its timeline
@@ -54,10 +30,8 @@ _ACCESS = [
 ]
 
 
-def make_settings(parameters: Mapping[str, Any], volume_bytes: int, failover_seconds: int) -> dict[str, Any]:
-    """Patroni's dynamic configuration, which is in etcd. ``parameters``: the user's, for PostgreSQL."""
-    # For a member that is away. Without a limit, it would fill the volumes of the others.
-    kept = {"max_slot_wal_keep_size": f"{volume_bytes // 4 // 2**20}MB"}
+def make_settings(parameters: Mapping[str, str], failover_seconds: int) -> dict[str, Any]:
+    """Patroni's dynamic configuration, which is in etcd."""
     return {
         "ttl": 20,  # the shortest that Patroni allows
         "loop_wait": 2,
@@ -73,24 +47,10 @@ def make_settings(parameters: Mapping[str, Any], volume_bytes: int, failover_sec
             "use_pg_rewind": True,
             "remove_data_directory_on_rewind_failure": True,
             "use_slots": True,
-            "parameters": _PARAMETERS | kept | _normalize(parameters),
+            "parameters": dict(parameters),
             "pg_hba": _ACCESS,
         },
     }
-
-
-def _normalize(parameters: Mapping[str, Any]) -> dict[str, str]:
-    """PostgreSQL ignores the case of names. YAML reads on and off as booleans."""
-    return {
-        name.lower(): ("on" if value else "off") if isinstance(value, bool) else str(value)
-        for name, value in parameters.items()
-    }
-
-
-def find_unsafe_parameters(parameters: Mapping[str, Any]) -> list[str]:
-    """Those with which commits could be lost, or that Patroni sets itself."""
-    allowed = {**dict.fromkeys(_OF_PATRONI, ()), **SAFE_VALUES}
-    return [name for name, value in _normalize(parameters).items() if value not in allowed.get(name, (value,))]
 
 
 def make_patch(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
@@ -111,12 +71,14 @@ def _select_different(observed: Mapping[str, Any], desired: Mapping[str, Any]) -
     return {name: value for name, value in different.items() if value != {}}
 
 
-def make_file(version: int, settings: Mapping[str, Any], pod: str) -> str:
-    """Patroni's configuration file, which wins over what is in etcd. The ``settings`` in it only count when the
-    database is created. ``pod``: any member."""
-    initdb = [{"encoding": "UTF8"}, {"locale": "C.UTF-8"}, "data-checksums"]
-    content = {
-        "bootstrap": {"dcs": settings, "initdb": initdb},
+def make_bootstrap(settings: Mapping[str, Any]) -> dict[str, Any]:
+    """The part of Patroni's file that only counts when the database is created."""
+    return {"dcs": settings, "initdb": [{"encoding": "UTF8"}, {"locale": "C.UTF-8"}, "data-checksums"]}
+
+
+def make_configuration(version: int, pod: str) -> dict[str, Any]:
+    """The rest of that file, which wins over what is in etcd. ``pod``: any member."""
+    return {
         "restapi": {"listen": f"0.0.0.0:{API_PORT}", "request_queue_size": 64},  # all proxies may ask at once
         "postgresql": {
             "listen": f"0.0.0.0:{PORT}",
@@ -125,6 +87,7 @@ def make_file(version: int, settings: Mapping[str, Any], pod: str) -> str:
             "bin_name": WRAPPERS,
             "pgpass": str(STREAM_PASSWORD),  # without a password, Patroni only names it for the WAL receiver
             "pre_promote": shlex.join(make_guard_request("POST", "promote")),
+            "before_stop": HOLD_POOLERS,
             "use_unix_socket": True,
             "use_unix_socket_repl": True,
             "parameters": {
@@ -134,7 +97,6 @@ def make_file(version: int, settings: Mapping[str, Any], pod: str) -> str:
             "basebackup": [{"checkpoint": "fast"}],
         },
     }
-    return json.dumps(content).replace("$", "\\u0024")  # Kubernetes would replace $(NAME) and $$
 
 
 def make_guard_request(method: str, path: str) -> list[str]:

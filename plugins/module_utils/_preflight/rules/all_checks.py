@@ -19,7 +19,7 @@ from ..._kubeblocks.rules.context_record import (
     get_operator_endpoints,
     list_possible_control_planes,
 )
-from ..._kubeblocks.rules.engine import Engine
+from ..._kubeblocks.rules.engine import EngineRules
 from ..._kubeblocks.rules.former_members import check_taken_names, find_former_clusters
 from ..._kubeblocks.rules.placement import (
     check_dropped_contexts,
@@ -69,8 +69,8 @@ def run_all_checks(
     params: Mapping[str, Any],
     facts: Mapping[str, ContextFacts],
     tool_problems: Sequence[Mapping[str, str]],
-    engine: Engine,
-    others: Sequence[Engine] = (),
+    engine: EngineRules,
+    others: Sequence[EngineRules] = (),
 ) -> list[Finding]:
     """All findings, sorted by severity, then in the order of the inventory. ``others``: for further databases."""
     contexts = {context["name"]: context for context in params["contexts"]}
@@ -340,8 +340,8 @@ def _check_failure_domains(
     contexts: Mapping[str, Any],
     facts: Mapping[str, ContextFacts],
     params: Mapping[str, Any],
-    engine: Engine,
-    others: Sequence[Engine],
+    engine: EngineRules,
+    others: Sequence[EngineRules],
 ) -> list[Finding]:
     """Which data planes can fail together, and which failures the placement survives."""
     data = {entry["context"]: entry for entry in contexts.values() if entry["plane"] == "data"}

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ..._kubeblocks.rules.engine import Engine
+from ..._kubeblocks.rules.engine import EngineRules
 from ..._kubeblocks.rules.placement import check_placement_change, check_placement_names
 from ..._report import Finding
 from .context_facts import ContextFacts
@@ -17,7 +17,7 @@ _MEMBERS = 3
 
 def check_dependent(
     database: Mapping[str, Any],
-    engine: Engine,
+    engine: EngineRules,
     control: ContextFacts,
     default: Sequence[str],
     domains: Mapping[str, str],

@@ -1,0 +1,136 @@
+# Private to this collection.
+"""What the playbooks need from a database engine. CONTRIBUTING.md says how to add one.
+
+Functions with a client or a module raise ApiError or ModuleError.
+"""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, NamedTuple, TypeVar
+
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._module import Module
+from .._report import Finding
+from .leader import LeaderMove
+from .rules.database import Database
+from .rules.engine import EngineRules, Target, Times
+from .rules.members import ListedMember, MemberSample, MemberState, Space
+from .store import OpenStore, Store
+
+Body = Mapping[str, Any]  # an object of Kubernetes
+Clients = Mapping[str, Client]  # by context
+Result = dict[str, Any]  # of a module
+Part = TypeVar("Part")
+
+
+@dataclass(frozen=True)
+class BackupSource:
+    """The member from which a backup is taken. ``client``: of its cluster. ``facts``: fields of the manifest that are
+    known before (see Backup in _backup/rules/manifest.py). ``save``: writes the file at a path, and returns the other
+    fields, at least ``size`` and ``sha256``."""
+
+    client: Client
+    facts: Mapping[str, Any]
+    save: Callable[[Path], Mapping[str, Any]]
+
+
+class Inspection(NamedTuple):
+    """Lines for status. With ``failures`` it fails."""
+
+    failures: Sequence[str] = ()
+    advice: Sequence[str] = ()
+
+
+@dataclass(frozen=True)
+class Dependence:
+    """Of a database that keeps keys in another one, its coordinator. It is as safe as the weaker of the two.
+
+    ``get_coordinator`` and ``get_key_prefix``: from its Cluster. ``check_version``: whether it can use this version of
+    its coordinator. ``delete_remains``: of the Clusters that are gone, and whose keys the last argument accepts.
+    Returns their keys.
+    """
+
+    get_coordinator: Callable[[Body], str]
+    get_key_prefix: Callable[[Body], str]
+    check_version: Callable[[Body, str], list[Finding]]
+    delete_remains: Callable[[Module, Client, OpenStore, Callable[[str], bool]], list[str]]
+
+
+@dataclass(frozen=True)
+class Returning:
+    """For failback, and for all databases of the engine. With clients of the control plane and the data planes.
+
+    ``prepare``: before the mesh is connected, and again before the marks of these contexts are removed. Returns the
+    members that it has changed. ``finish``: when they are healthy again. ``read_start_failure``: why this Pod does not
+    start: "removed" from the member list, "bootstrapped" before it has lost its data, or empty.
+    """
+
+    prepare: Callable[[Module, Client, Clients, Collection[str]], list[str]]
+    finish: Callable[[Module, Client, Clients], None]
+    read_start_failure: Callable[[Client, Body], str]
+
+
+@dataclass(frozen=True)
+class Takeover:
+    """For a new control plane, and a database that is not made by a chart.
+
+    ``check``: why this Cluster must not be created again. ``prepare``: writes what it needs, and returns the Cluster.
+    """
+
+    check: Callable[[Body, Clients], list[str]]
+    prepare: Callable[[Client, Clients, Body], Body]
+
+
+@dataclass(frozen=True)
+class Parts:
+    """What only some engines have.
+
+    ``backup``: chooses a member with the latest writes, by the marked contexts and the recorded UIDs of all.
+    ``restore``: also gets the key prefixes of the databases that depend on it. ``open_store``: makes it a coordinator,
+    and gets the marked contexts. ``get_config_map_name``: of its configuration in the control plane.
+    ``read_member_list``: for a database without a leader. ``read_space``: of a member that does not respond.
+    ``time_addresses``: where a TCP connection does not show that an address works. ``inspect``: more checks of status
+    for a database that can write, with the data planes that respond.
+    """
+
+    backup: Callable[[Module, Database, Collection[str], Mapping[str, str]], BackupSource] | None = None
+    repair: Callable[[Module, Database], Result] | None = None
+    restore: Callable[[Module, Database, Sequence[str]], Result] | None = None
+    open_store: Callable[[Clients, Database, Collection[str]], Store] | None = None
+    dependence: Dependence | None = None
+    returning: Returning | None = None
+    takeover: Takeover | None = None
+    get_config_map_name: Callable[[str], str] | None = None
+    read_member_list: Callable[[Client, str, str, float], Sequence[ListedMember]] | None = None
+    read_space: Callable[[Client, str, str], Space] | None = None
+    time_addresses: Callable[[Client, str, str, Sequence[Target]], Times] | None = None
+    inspect: Callable[[Clients, Database, Sequence[MemberSample]], Inspection] | None = None
+
+
+class Engine(EngineRules):
+    """Each engine answers all of this, and has some of the ``parts``."""
+
+    leader_move: type[LeaderMove]
+    parts = Parts()
+
+    @abstractmethod
+    def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
+        """None if it does not respond yet. Its container runs. ``timeout``: seconds for one command."""
+
+    def get_coordinator(self, cluster: Body) -> str:
+        """Its key. Empty without one."""
+        return self.parts.dependence.get_coordinator(cluster) if self.parts.dependence else ""
+
+    def require(self, part: Part | None, database: Database, verb: str) -> Part:
+        """Raises ModuleError if this engine does not have that part."""
+        if part is None:
+            raise ModuleError(
+                f"{database.key}: cannot {verb} it: this collection does not do that for {self.name}. Use its own "
+                "tools, or check kubeblocks_database."
+            )
+        return part

@@ -1,0 +1,50 @@
+# Private to this collection.
+"""The termination policy DoNotTerminate, which keeps a database when somebody deletes its Cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from .._kube.errors import ModuleError
+from .._module import Module
+from .._report import Finding, select_blocking
+from .clusters import cluster_path
+
+_PROTECTED = "DoNotTerminate"
+
+
+def check_protection(cluster: Mapping[str, Any], policy: str) -> list[Finding]:
+    """Somebody may have set it with kubectl, and an inventory that does not know that must not take it away."""
+    if cluster["spec"].get("terminationPolicy") != _PROTECTED or policy == _PROTECTED:
+        return []
+    key = "{namespace}/{name}".format(**cluster["metadata"])
+    is_deleted = cluster["metadata"].get("deletionTimestamp")
+    return [
+        Finding(
+            f"cluster.unprotected={key}",
+            key,
+            f"it has the termination policy {_PROTECTED}, but {policy} was requested",
+            "its data would be deleted now" if is_deleted else "a deletion of its Cluster would delete its data",
+            f"Set its termination_policy to {_PROTECTED} in the inventory, or add this id to kubeblocks_accept",
+        )
+    ]
+
+
+def finish_deletion(module: Module, cluster: Mapping[str, Any]) -> None:
+    """Raises ModuleError if this Cluster has been deleted. Before that, it lifts the policy if that is accepted."""
+    metadata, policy = cluster["metadata"], module.params["termination_policy"]
+    if not metadata.get("deletionTimestamp"):
+        return
+    key = f"{metadata['namespace']}/{metadata['name']}"
+    if cluster["spec"].get("terminationPolicy") == _PROTECTED:
+        if policy == _PROTECTED or select_blocking(check_protection(cluster, policy), module.params["accept"]):
+            raise ModuleError(
+                f"{key}: cannot change it: somebody has deleted its Cluster, and only {_PROTECTED} keeps it running. "
+                "Kubernetes cannot take that back, so copy its data into a new database. To delete this one then, set "
+                f"its termination_policy to Delete, and add cluster.unprotected={key} to kubeblocks_accept."
+            )
+        if not module.check_mode:
+            path = cluster_path(metadata["namespace"], metadata["name"])
+            module.client().patch(path, {"spec": {"terminationPolicy": policy}})
+    raise ModuleError(f"{key}: it is being deleted. Remove it from the inventory, or wait until it is gone.")

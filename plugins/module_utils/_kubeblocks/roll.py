@@ -1,0 +1,100 @@
+# Private to this collection.
+"""Gives members new Pods one after the other, in the same way for all engines.
+
+All that it knows is in the Pods, so the next run goes on where a killed one has ended.
+"""
+
+from __future__ import annotations
+
+import time
+from abc import ABC, abstractmethod
+from collections import Counter
+from collections.abc import Callable, Mapping
+
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.objects import collection_path
+from .._kube.wait import wait_until
+from .._module import Module
+from .rules.database import Database
+from .rules.roll import MOVE_LEADER, REFUSE, WAIT, RollMember, RollView, Step, choose_step
+
+STUCK_SECONDS = 20.0  # a member that only restarts is back sooner
+_LOST_SECONDS = 30.0  # after which the run ends, so that failover can have the Lease
+_MOST_STEPS = 4  # for one member. A change can take two Pods and two moves of the leader
+
+
+def get_pod_path(database: Database, pod: str) -> str:
+    return f"{collection_path('v1', 'Pod', database.namespace)}/{pod}"
+
+
+class Roll(ABC):
+    """``clients``: of the clusters with members that are not marked. ``lock``: called before each step."""
+
+    def __init__(
+        self, module: Module, database: Database, clients: Mapping[str, Client], lock: Callable[[], object] = bool
+    ) -> None:
+        self.module, self.database, self.clients, self.lock = module, database, clients, lock
+        self.replaced: list[str] = []
+        self._since: dict[str, float] = {}  # Pod and its UID, or "" for the clusters → since when they do not work
+
+    @abstractmethod
+    def observe(self) -> RollView:
+        """Raises no ApiError for a cluster that does not respond."""
+
+    @abstractmethod
+    def move_leader(self, member: RollMember) -> None:
+        """All others are done, and all are healthy. Afterwards it does not lead, or needs no new Pod any more."""
+
+    def replace(self, member: RollMember) -> None:
+        self.module.display(f"{self.database.key}: replace {self.describe(member)}")
+        self.get_client(member.pod).delete(get_pod_path(self.database, member.pod), uid=member.uid)
+        self.replaced.append(member.pod)
+
+    def get_client(self, pod: str) -> Client:
+        return self.clients[self.database.get_context(pod)]
+
+    def describe(self, member: RollMember) -> str:
+        return f"{member.pod} ({self.database.get_context(member.pod)}): {member.reason}"
+
+    def run(self) -> None:
+        """Until no member needs a new Pod, and all work. Raises ApiError and ModuleError."""
+        counts = Counter[str]()
+        while (step := self._await_step()).member:
+            member = step.member
+            counts[member.pod] += 1
+            if step.kind == REFUSE or counts[member.pod] > _MOST_STEPS:
+                why = f"{step.missing[0]}. Run failback first" if step.missing else "new Pods have not changed that"
+                raise ModuleError(f"{self.database.key}: cannot replace {self.describe(member)}: {why}.")
+            self.lock()
+            (self.move_leader if step.kind == MOVE_LEADER else self.replace)(member)
+
+    def _await_step(self) -> Step:
+        steps, timeout = list[Step](), self.module.params["wait_timeout"]
+
+        def find_missing() -> list[str]:
+            view = self.observe()
+            seconds = self._count_seconds(view)
+            if view.unreachable and seconds[""] >= _LOST_SECONDS:
+                raise ModuleError(
+                    f"{self.database.key}: stopped, because {'; '.join(view.unreachable)}. If a cluster is dead, run "
+                    "failover now: until then, a member without a Pod gets none. Then run again."
+                )
+            stuck = [each.pod for each in view.members if seconds[each.pod] >= STUCK_SECONDS]
+            steps[:] = [choose_step(view, stuck)]
+            return list(steps[0].missing) if steps[0].kind == WAIT else []
+
+        if missing := wait_until(find_missing, timeout, self.module.display, subject=self.database.key, back_off=True):
+            raise ModuleError(
+                f"{self.database.key} does not work after {timeout:g} s: {'; '.join(missing)}. No other member was "
+                "restarted. Check the logs and events of these Pods, then run again: with the earlier inventory if a "
+                "change is the cause. The run continues from here."
+            )
+        return steps[0]
+
+    def _count_seconds(self, view: RollView) -> Counter[str]:
+        """For how long each Pod has not been healthy. Under "": for how long a cluster has not responded."""
+        now = time.monotonic()
+        failing = [f"{each.pod} {each.uid}" for each in view.members if not each.is_healthy]
+        self._since = {key: self._since.get(key, now) for key in [*failing, *([""] if view.unreachable else [])]}
+        return Counter({key.partition(" ")[0]: int(now - since) for key, since in self._since.items()})

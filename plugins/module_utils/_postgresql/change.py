@@ -1,0 +1,228 @@
+# Private to this collection.
+"""Changes an existing PostgreSQL: first its volumes, then its parameters and members, and its proxies last."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+from .._contexts import Contexts
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.exposure import LOAD_BALANCER
+from .._kube.objects import contains, object_path, summarize_steps
+from .._kube.wait import wait_until
+from .._kubeblocks.client_services import apply_client_services, make_exposure
+from .._kubeblocks.cluster_copies import save_copies
+from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.marks import connect_unmarked
+from .._kubeblocks.missing_objects import create_missing_objects
+from .._kubeblocks.protection import check_protection, finish_deletion
+from .._kubeblocks.rules.cluster_object import parse_database
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.store import OpenStore
+from .._module import Module, join_results
+from .cluster import apply_objects, plan_objects, refuse, replace_options, write_objects
+from .members import read_members
+from .passwords import read_passwords, set_passwords
+from .remains import delete_unused
+from .roll import SetupRoll
+from .rules.accounts import list_wrong_roles
+from .rules.changes import Members
+from .rules.checks import (
+    check_change,
+    check_etcd_version,
+    check_marks,
+    check_new_volumes,
+    check_options,
+    get_etcd_version,
+)
+from .rules.members import find_member_warnings
+from .rules.objects import render
+from .rules.proxy import make_external_services, make_proxy
+from .rules.settings import POSTGRESQL
+from .rules.setup import Setup, get_setup
+from .trial import try_in_container, try_in_new_pod
+from .volumes import Growth, GrowthRoll, plan_growth
+
+
+@dataclass(frozen=True)
+class Change:
+    """``cluster``: as it is now. ``clients``: of the data planes that are not marked. ``lock``: takes the Lease."""
+
+    module: Module
+    cluster: dict[str, Any]
+    lock: Callable[[], object]
+    clients: Mapping[str, Client]
+
+    @property
+    def database(self) -> Database:
+        return parse_database(self.cluster, POSTGRESQL)
+
+    def plan(self, members: Members) -> tuple[Setup, Growth]:
+        """Raises ModuleError with all reasons against it."""
+        module, database, existing = self.module, self.database, get_setup(self.cluster)
+        setup = replace_options(existing, module.params)
+        findings = check_options(database.name, setup)
+        findings += check_change(database, existing, setup, module.params["placement"])
+        refuse(module, findings + check_protection(self.cluster, module.params["termination_policy"]), "change")
+        if module.params["etcd"] != existing.etcd:
+            module.warn(f"{database.key}: it stays with {existing.etcd}. It cannot move to another etcd.")
+        growth = plan_growth(self.clients, database, members, setup.storage)
+        is_new = render(database, setup, "").definition["metadata"]["name"] != database.definition
+        has_down = any(each.is_down for each in members.by_pod.values())
+        findings = check_new_volumes(database, growth.new, setup.storage)
+        if (is_new and not has_down) or setup.storage != existing.storage or growth.new:
+            findings += check_marks(database, members.marked)
+        refuse(module, findings, "change")
+        return (setup if setup.tried == setup.trial_id else self._try(setup, members)), growth
+
+    def _try(self, setup: Setup, members: Members) -> Setup:
+        """Check mode makes no Pod, and uses that of a member if it has the image."""
+        module, database = self.module, self.database
+        if module.check_mode:
+            running = [each for each in members.by_pod.values() if each.report and each.body]
+            usable = [
+                each for each in running if each.body and each.body["spec"]["containers"][0]["image"] == setup.image
+            ]
+            if not usable:
+                module.warn(f"{database.key}: its image and its parameters are only tried without --check.")
+                return replace(setup, values={})
+            pod = min(usable, key=lambda each: each.is_primary).pod
+            tried, findings = try_in_container(self._get_client(pod), (database.namespace, pod, POSTGRESQL), setup)
+        else:
+            tried, findings = try_in_new_pod(module, self._get_client(next(iter(members.by_pod))), database, setup)
+        if tried.patroni != setup.patroni:
+            etcd = module.client().get(cluster_path(*setup.etcd.split("/")))
+            findings += check_etcd_version(tried, get_etcd_version(etcd))
+        else:  # a person has accepted it before
+            findings = [each for each in findings if not each.acceptable]
+        refuse(module, findings, "change")
+        return tried
+
+    def _get_client(self, pod: str) -> Client:
+        return self.clients[self.database.get_context(pod)]
+
+    def lock_cluster(self) -> None:
+        """Raises ModuleError if another run has changed it since it was read."""
+        self.lock()
+        now = self.module.client().get(object_path(self.cluster), missing_ok=False)
+        if get_setup(now) != get_setup(self.cluster):
+            raise ModuleError(f"{self.database.key}: another run has just changed it. Run again.")
+
+    def grow(self, growth: Growth, size: str) -> dict[str, Any]:
+        lines = [f"enlarge the volume of {pod} to {size}" for pod in growth.in_place]
+        lines += [f"give {pod} a new volume of {size}" for pod in growth.new]
+        if lines and not self.module.check_mode:
+            self.lock()
+            GrowthRoll(self.module, self.clients, self.cluster, self.lock).grow(growth, size)
+        return _describe(self.module, self.database, lines)
+
+
+def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore) -> dict[str, Any]:
+    """Raises ModuleError if it is refused, or does not work in time."""
+    finish_deletion(module, cluster)
+    work = Change(module, cluster, lock, connect_unmarked(module))
+    members = read_members(work.clients, work.database)
+    if members.unreachable or not members.by_pod:
+        reason = "; ".join(members.unreachable) or "all its clusters are marked"
+        raise ModuleError(f"{work.database.key}: cannot compare it with the inventory: {reason}. Run status.")
+    setup, growth = work.plan(members)
+    rendering = render(work.database, setup, module.params["termination_policy"])
+    is_changed = not contains(cluster, rendering.cluster)
+    if is_changed and not module.check_mode:
+        work.lock_cluster()
+    grown = work.grow(growth, setup.storage)
+    written = write_objects(module, cluster, rendering, None, stores)
+    roll = SetupRoll(module, work.clients, rendering.cluster, lock)
+    roll.known = None if grown["changed"] or written["changed"] else members
+    if setup.settings != get_setup(cluster).settings:
+        roll.retried = {each.uid for each in members.by_pod.values() if each.is_down}
+    return join_results(grown, written, complete(roll, is_new=False))
+
+
+def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
+    """Wait until all members run as the setup says, and open it to clients. Raises ModuleError."""
+    module, database = roll.module, roll.database
+    copies, was_helped = (
+        save_copies(module),
+        False,
+    )  # now, so that a new control plane knows of a change that is half done
+    if module.check_mode:
+        roll.read()
+        roll.apply_settings()
+        rolled = _describe(module, database, [f"restart {roll.describe(each)}" for each in roll.list_outdated()])
+    else:
+        if not is_new and (roll.known or roll.read()).find_problems():
+            with_members = {name: client for name, client in roll.clients.items() if database.members_in(name)}
+            was_helped = bool(create_missing_objects(module, roll.control, with_members, database))
+        roll.run()
+        _require_writes(roll)
+        roll.require_parameters()
+        was_helped |= _set_first_passwords(roll)
+        rolled = {"changed": bool(roll.replaced)}
+    settings = {"changed": bool(roll.patches), "diff": roll.patches}
+    opened = [_open_to_clients(module, client, database, roll.setup) for client in roll.clients.values()]
+    if not (module.check_mode or roll.members.marked):
+        was_helped |= delete_unused(roll.control, roll.clients, database, roll.setup, roll.lock)
+    later = [save_copies(module)] if is_new or copies["changed"] else []  # the operator adds to the Cluster
+    return join_results(copies, *later, settings, rolled, *opened, {"changed": was_helped, "restarted": roll.replaced})
+
+
+def _describe(module: Module, database: Database, lines: list[str]) -> dict[str, Any]:
+    """A result for steps that no object shows."""
+    module.display(*(f"{database.key}: {'would ' if module.check_mode else ''}{line}" for line in lines))
+    return {"changed": bool(lines), "diff": {"prepared": "\n".join(f"{database.key}: {line}" for line in lines)}}
+
+
+def _require_writes(roll: SetupRoll) -> None:
+    for warning in find_member_warnings(roll.members.samples):
+        if "needs a restart" not in warning:  # Patroni may still say so for a moment
+            roll.module.warn(f"{warning}.")
+    if alarms := [alarm for each in roll.members.samples if (alarm := each.get("alarm"))]:
+        raise ModuleError(f"{roll.database.key} does not work: {alarms[0]}.")
+
+
+def _set_first_passwords(roll: SetupRoll) -> bool:
+    """A password that somebody has changed is left to repair: applications may use the new one."""
+    primary, database = roll.members.primary, roll.database
+    if primary is None or not primary.roles:
+        raise ModuleError(f"{database.key}: cannot check its passwords: no primary has answered. Run again.")
+    passwords = read_passwords(roll.control, roll.clients, database)
+    wrong = list_wrong_roles(primary.roles, passwords)
+    if changed := [role for role in wrong if primary.roles.get(role)]:
+        roll.module.warn(
+            f"{database.key}: {', '.join(changed)} cannot log in with the password in the Secret. Run status."
+        )
+    if missing := {role: passwords[role] for role in wrong if role not in changed}:
+        set_passwords(roll.get_client(primary.pod), database, primary.pod, primary.roles, missing)
+    return bool(missing)
+
+
+def _open_to_clients(module: Module, client: Client, database: Database, setup: Setup) -> dict[str, Any]:
+    """Update the proxies of one data plane and wait for them, and then its Service for clients outside."""
+    params, objects = module.params, make_proxy(database, setup, client.context)
+    steps = plan_objects(client, objects)
+
+    def find_missing() -> list[str]:
+        body = client.get(object_path(objects[-1]), missing_ok=False)
+        counts = {body["status"].get(key) for key in ("replicas", "updatedReplicas", "readyReplicas")}
+        is_seen = body["status"].get("observedGeneration") == body["metadata"]["generation"]
+        name = f"{database.namespace}/{body['metadata']['name']}"
+        return (
+            []
+            if is_seen and counts == {body["spec"]["replicas"]}
+            else [f"{client.context}: Deployment {name} is not ready"]
+        )
+
+    if not module.check_mode:
+        apply_objects(steps)
+        if missing := wait_until(find_missing, params["wait_timeout"], module.display):
+            raise ModuleError(f"{missing[0]} after {params['wait_timeout']} s. Check its Pods, then run again.")
+    of_etcd = Contexts(params)[client.context]["clients"]
+    options = {**of_etcd, "exposure": params["client_exposure"] or of_etcd["exposure"], "wait": True, "wait_sleep": 1.0}
+    local = replace(module, params={**params, **options, "context": client.context})
+    exposure = make_exposure(local.params, several=of_etcd["exposure"] == LOAD_BALANCER)
+    opened = apply_client_services(local, client, database, make_external_services(database, client.context, exposure))
+    return join_results(opened, summarize_steps([step for _client, step in steps]))

@@ -1,0 +1,47 @@
+# Private to this collection.
+"""Reads all that site and repair need to know of the members, with one command in each."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from .._kube.client import Client
+from .._kube.errors import get_reason
+from .._kube.parallel import query_all
+from .._kubeblocks.members import query_member
+from .._kubeblocks.roll import get_pod_path
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.members import MemberState
+from .._kubeblocks.volumes import get_claim_path
+from .patroni import describe_member, parse_state
+from .rules.accounts import parse_roles
+from .rules.changes import Member, Members, parse_settings
+from .rules.members import parse_report
+from .rules.settings import POSTGRESQL
+
+_COMMAND_SECONDS, _SECONDS = 4.0, 60.0
+
+
+def read_members(clients: Mapping[str, Client], database: Database) -> Members:
+    """``clients``: of the clusters that are not marked."""
+    pods = [pod for pod in database.pods if database.get_context(pod) in clients]
+    found, errors = query_all(pods, lambda pod: _read(clients[database.get_context(pod)], database, pod), _SECONDS)
+    unreachable = [f"{database.get_context(pod)}: {get_reason(error)}" for pod, error in errors.items()]
+    marked = [context for context in database.placement if context not in clients]
+    return Members({pod: found.get(pod) or Member(pod) for pod in pods}, unreachable, marked)
+
+
+def _read(client: Client, database: Database, pod: str) -> Member:
+    member = Member(pod, client.get(get_pod_path(database, pod)), client.get(get_claim_path(database, pod)))
+    if member.body is None:
+        return member
+    outputs = [""]
+
+    def ask(_client: Client, namespace: str, _pod: str, timeout: float) -> MemberState | None:
+        outputs[0] = describe_member(client, namespace, pod, timeout)
+        return parse_state(pod, outputs[0])
+
+    sample, (output,) = query_member(client, member.body, POSTGRESQL, ask, _COMMAND_SECONDS), outputs
+    report = None if sample["error"] else parse_report(pod, output)
+    return replace(member, sample=sample, report=report, settings=parse_settings(output), roles=parse_roles(output))

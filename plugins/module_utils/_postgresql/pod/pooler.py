@@ -1,0 +1,97 @@
+# Private to this collection.
+"""The first process in the container of PgBouncer. It holds back transactions while the primary stops on purpose.
+
+It keeps a shared lock on the primary. Before that stops, it sends a notification and waits for the lock: see
+``hold-poolers`` in rules/programs.py. So nobody must know where the poolers are, and none stays paused.
+"""
+
+from __future__ import annotations
+
+import os
+import select
+import signal
+import subprocess
+import sys
+import threading
+import time
+from contextlib import closing, suppress
+from typing import Any
+
+from .places import HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, POOL_PORT, POOL_USERS, POOLER, PORT, PROGRAMS, TEMPORARY
+
+_PAUSE_SECONDS = 10.0  # at most until the primary stops, and again until there is a new one
+_LEAVE_SECONDS = 3.0  # in which the Service stops sending clients to a Pod that is being deleted
+_IS_SUPERUSER = "SELECT FROM pg_stat_activity WHERE pid = ANY (%s) AND usename = 'postgres'"
+
+
+def _connect(seconds: float) -> Any:
+    """To the primary, through the HAProxy of this Pod. None if there is none within this time."""
+    import psycopg2  # the image has it, and the Ansible host does not
+
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        with suppress(psycopg2.Error):
+            address = f"host=127.0.0.1 port={PORT} dbname=postgres user={POOLER} connect_timeout=3"
+            connection = psycopg2.connect(address, options="-c search_path=pg_catalog -c idle_session_timeout=0")
+            connection.autocommit = True
+            return connection
+        time.sleep(0.05 if seconds <= _PAUSE_SECONDS else 1)
+    return None
+
+
+def _await_request(connection: Any) -> None:
+    """Each user can send a notification, so its sender is checked."""
+    cursor = connection.cursor()
+    cursor.execute(f"LISTEN {HOLD_CHANNEL}; SELECT pg_advisory_lock_shared({HOLD_LOCK})")
+    while True:
+        if not connection.notifies:
+            select.select([connection], [], [])
+        connection.poll()
+        senders = [each.pid for each in connection.notifies]
+        connection.notifies.clear()
+        cursor.execute(_IS_SUPERUSER, [senders])
+        if cursor.rowcount:
+            return
+
+
+def _pause(connection: Any) -> None:
+    """Returns or raises when the primary has stopped. Open transactions have some time to end before that."""
+    command = ["psql", "-Xq", f"--host={TEMPORARY}", f"--port={POOL_PORT}", "-U", "pgbouncer", "-c", "PAUSE"]
+    with suppress(subprocess.TimeoutExpired):
+        subprocess.run(command, timeout=HOLD_SECONDS, check=False)
+    connection.cursor().execute("SELECT pg_advisory_unlock_all()")
+    end = time.monotonic() + _PAUSE_SECONDS
+    while select.select([connection], [], [], max(0, end - time.monotonic()))[0] and time.monotonic() < end:
+        connection.poll()
+
+
+def _follow_primary(pgbouncer: subprocess.Popen[bytes]) -> None:
+    import psycopg2
+
+    connection = None
+    while True:
+        connection, is_paused = connection or _connect(float("inf")), False
+        with closing(connection), suppress(psycopg2.Error):
+            _await_request(connection)
+            is_paused = True
+            _pause(connection)
+        connection = _connect(_PAUSE_SECONDS) if is_paused else None
+        if is_paused:
+            pgbouncer.send_signal(signal.SIGUSR2)  # resume
+        else:
+            time.sleep(1)
+
+
+def main() -> int:
+    POOL_USERS.touch(0o600)
+    POOL_USERS.write_text(f'"{POOLER}" "{os.environ["PGPASSWORD"]}"\n')
+    pgbouncer = subprocess.Popen(["/usr/sbin/pgbouncer", str(PROGRAMS / "pgbouncer.ini")])
+    # With this signal, PgBouncer ends when its open transactions have.
+    ending = threading.Timer(_LEAVE_SECONDS, pgbouncer.send_signal, [signal.SIGINT])
+    signal.signal(signal.SIGTERM, lambda _number, _frame: None if ending.ident else ending.start())
+    threading.Thread(target=_follow_primary, args=[pgbouncer], daemon=True).start()
+    return abs(pgbouncer.wait())
+
+
+if __name__ == "__main__":
+    sys.exit(main())

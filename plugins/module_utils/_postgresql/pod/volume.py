@@ -1,0 +1,45 @@
+# Private to this collection.
+"""The reserve on the volume, and what repair does to the volume of a member that it has stopped."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+from contextlib import suppress
+
+from .files import delete_data
+from .places import FILES, RESERVE, RESERVE_BYTES, STOP, USED_RESERVE, VOLUME
+
+
+def make_reserve() -> None:
+    """A file that repair deletes when all volumes are full. It is only made while that leaves enough room."""
+    with suppress(OSError, ValueError):
+        size = int(RESERVE_BYTES.read_text())
+        if not USED_RESERVE.exists() and shutil.disk_usage(VOLUME).free > 2 * size:
+            with RESERVE.open("ab") as file:
+                os.posix_fallocate(file.fileno(), 0, size)
+
+
+def use_reserve() -> None:
+    """A full volume may have no room for another file, so the reserve itself becomes the mark."""
+    if RESERVE.exists():
+        RESERVE.rename(USED_RESERVE)
+    USED_RESERVE.write_bytes(b"")
+
+
+def _is_stopped() -> bool:
+    return STOP.exists() and subprocess.run(["pg_ctl", "status", "-sD", FILES], check=False).returncode != 0
+
+
+def main(command: str) -> int:
+    if not _is_stopped():
+        sys.stdout.write("this member is not stopped\n")
+        return 1
+    {"delete-data": delete_data, "use-reserve": use_reserve}[command]()
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1]))

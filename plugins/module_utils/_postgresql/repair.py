@@ -1,0 +1,174 @@
+# Private to this collection.
+"""Repairs the members of a PostgreSQL. The cures that delete nothing come first."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
+from typing import Any
+
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.wait import wait_until
+from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.marks import connect_unmarked
+from .._kubeblocks.missing_objects import create_missing_objects
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.roll import RollMember
+from .._module import Module
+from .._report import format_table
+from .._run_lock import make_lock
+from .passwords import read_passwords, set_passwords
+from .patroni import change_volume, reaches, run_sql
+from .roll import MemberRoll, is_doomed
+from .rules.accounts import list_wrong_roles
+from .rules.changes import Member, Members
+from .rules.repair import DROP_LOST_SLOTS, NEW_COPY, NEW_POD, NEW_VOLUME, choose_cure, needs_reserve
+from .volumes import give_new_volume, require_claim, stopped, without_own_commits
+
+_WATCH_SECONDS = 30.0  # longer than the guard and Patroni need to help a member themselves
+_READ_ONLY = (
+    "{key} is read-only, because its volumes are full. Raise postgresql_storage, and run site. Or drop tables after "
+    "SET default_transaction_read_only = off, and run repair again"
+)
+
+
+class Repair(MemberRoll):
+    """``steps``: what it has done, or would do in check mode, a line each."""
+
+    def __init__(
+        self, module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
+    ) -> None:
+        super().__init__(module, clients, cluster, lock)
+        self.steps: list[str] = []
+        self._cures: dict[str, tuple[str, str]] = {}  # Pod → cure and reason, until it has got that
+
+    def announce(self, text: str) -> bool:
+        """Whether to do it."""
+        self.steps.append(text)
+        self.module.display(f"{self.database.key}: {'would ' if self.module.check_mode else ''}{text}")
+        if not self.module.check_mode:
+            self.lock()
+        return not self.module.check_mode
+
+    def use_reserves(self) -> None:
+        """All start again read-only, so that none can fill the others again."""
+        pods = [pod for pod, member in self.members.by_pod.items() if member.has_container]
+        if needs_reserve(self.members) and self.announce(f"use the reserves of {', '.join(pods)}, which are full"):
+            with stopped(self, pods):
+                for pod in pods:
+                    change_volume(self.get_client(pod), self.database.namespace, pod, "use-reserve")
+            wait_until(self._find_problems, self.module.params["wait_timeout"] / 5, self.module.display)
+
+    def reset_passwords(self) -> None:
+        primary = self.members.primary
+        if primary is None or not primary.roles:
+            return
+        passwords = read_passwords(self.control, self.clients, self.database)
+        wrong = list_wrong_roles(primary.roles, passwords)
+        if wrong and self.announce(f"give {', '.join(wrong)} the password that is in the Secret"):
+            set_passwords(
+                self.get_client(primary.pod),
+                self.database,
+                primary.pod,
+                primary.roles,
+                {each: passwords[each] for each in wrong},
+            )
+
+    def drop_lost_slots(self) -> None:
+        """PostgreSQL 18 does not let a member stream through one. Patroni creates them again."""
+        for pod, report in self.members.reports.items():
+            if report.has_lost_slot and self.announce(f"drop the slots in {pod} whose WAL is gone"):
+                run_sql(self.get_client(pod), self.database.namespace, pod, [DROP_LOST_SLOTS])
+
+    def _find_problems(self) -> list[str]:
+        return self.read().find_problems()
+
+    def choose_cures(self, named: Sequence[str]) -> None:
+        """Watch the members that do not work for a while."""
+        if not self.module.check_mode:
+            self.observe()  # which starts a member that a killed run has left stopped
+        history, end = [self.read()], time.monotonic() + _WATCH_SECONDS
+        while history[-1].find_problems() and time.monotonic() < end:
+            time.sleep(2)
+            history.append(self.read())
+        for pod in self.members.by_pod:
+            cure, reason = choose_cure(pod, history, is_named=pod in named)
+            if cure and self.announce(f"give {pod} {cure}: {reason}"):
+                self._cures[pod] = (cure, reason)
+
+    def find_reason(self, member: Member) -> str:
+        return self._cures.get(member.pod, ("", ""))[1]
+
+    def replace(self, member: RollMember) -> None:
+        cure, client = self._cures.pop(member.pod)[0], self.get_client(member.pod)
+        if cure == NEW_POD:
+            super().replace(member)
+        elif cure == NEW_COPY:
+            self._require_source(member.pod)
+            with without_own_commits(self, member.pod):
+                change_volume(client, self.database.namespace, member.pod, "delete-data")
+            self.drop_lost_slots()
+        else:
+            if not is_doomed(self.members.by_pod[member.pod]):
+                require_claim(self.module, client, self.database, self.setup)
+            give_new_volume(self, member)
+            self.drop_lost_slots()
+
+    def _require_source(self, pod: str) -> None:
+        """Otherwise the network is the cause, and no copy could be made either."""
+        primary = self.members.primary
+        if not (primary and reaches(self.get_client(pod), self.database.namespace, pod, primary.pod)):
+            raise ModuleError(f"{pod}: will not delete its data: it does not reach a primary. Check the network.")
+
+    def repair(self, named: Sequence[str]) -> None:
+        """``named``: the members that may get new volumes. The members have been read."""
+        self.use_reserves()
+        self.reset_passwords()
+        self.drop_lost_slots()
+        self.choose_cures(named)
+        if self.module.check_mode:
+            return
+        # A member that does not work need not wait for the others, who may need a cure too.
+        for member in self.list_outdated():
+            if not member.is_healthy and (member.uid or self._cures[member.pod][0] == NEW_VOLUME):
+                self.replace(member)
+        self.run()
+
+
+def repair(module: Module, database: Database) -> dict[str, Any]:
+    """The result of the module database_repair. Raises ModuleError unless all members work in the end."""
+    control, named = module.client(), module.params["new_volumes"]
+    cluster = control.get(cluster_path(database.namespace, database.name), missing_ok=False)
+    clients = {name: each for name, each in connect_unmarked(module).items() if name in database.placement}
+    _check_options(module, database, clients)
+    with ExitStack() as stack:
+        work = Repair(module, clients, cluster, make_lock(module, stack))
+        table = _format_members(database, work.read())
+        module.display(*table)
+        if work.members.unreachable:
+            raise ModuleError(f"{database.key}: not repaired: {work.members.unreachable[0]}. Run failover first.")
+        if not module.check_mode:
+            work.steps += create_missing_objects(module, control, clients, database)
+        work.repair(named)
+    if any(each.is_read_only for each in work.members.reports.values()):
+        module.warn(f"{_READ_ONLY.format(key=database.key)}.")
+    left_out = database.unavailable_members(work.members.marked)
+    return {"changed": bool(work.steps), "steps": work.steps, "left_out": left_out, "table": table}
+
+
+def _check_options(module: Module, database: Database, clients: Mapping[str, Client]) -> None:
+    if used := [name for name in ("marked", "compact", "cluster_id") if module.params[name]]:
+        raise ModuleError(f"{database.key}: repair_{used[0]} is only for etcd. Leave it out.")
+    for pod in module.params["new_volumes"]:
+        if pod not in database.pods:
+            raise ModuleError(f"{database.key}: it has no member {pod}, but {', '.join(database.pods)}. Correct that.")
+        if database.get_context(pod) not in clients:
+            raise ModuleError(f"{pod}: cannot replace its volume, because its cluster is marked. Run failback first.")
+
+
+def _format_members(database: Database, members: Members) -> list[str]:
+    states = {each["pod"]: each["error"] or each["role"] for each in members.samples}
+    rows = [(pod, database.get_context(pod), states.get(pod, "no Pod")) for pod in members.by_pod]
+    return format_table([("MEMBER", "CONTEXT", "STATE"), *rows])

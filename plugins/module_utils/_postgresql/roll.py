@@ -1,0 +1,171 @@
+# Private to this collection.
+"""Replaces the members of a PostgreSQL until all run as its setup says."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+from .._kube.client import Client
+from .._kube.errors import ApiError, ModuleError
+from .._kube.objects import restrict_to
+from .._kubeblocks.roll import Roll
+from .._kubeblocks.rules.cluster_object import parse_database
+from .._kubeblocks.rules.roll import RollMember, RollView
+from .._kubeblocks.volumes import get_owner_path, request_missing_claims
+from .._module import Module
+from .leader import Switchover
+from .members import read_members
+from .patroni import allow_writes, release, send
+from .rules.changes import Member, Members, find_reason, get_definition, make_view
+from .rules.settings import POSTGRESQL, make_patch
+from .rules.setup import get_setup
+
+_RELOAD_SECONDS = 8.0  # in which Patroni passes new parameters on by itself
+
+
+class MemberRoll(Roll):
+    """It only waits until all members work. Subclasses give reasons. ``members``: as they were last read."""
+
+    def __init__(
+        self, module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
+    ) -> None:
+        super().__init__(module, parse_database(cluster, POSTGRESQL), clients, lock)
+        self.control, self.setup, self.members = module.client(), get_setup(cluster), Members({})
+
+    def find_reason(self, member: Member) -> str:
+        return ""
+
+    def find_obstacles(self) -> list[str]:
+        """Called while a member has a reason."""
+        return []
+
+    def read(self) -> Members:
+        self.members = read_members(self.clients, self.database)
+        return self.members
+
+    def list_outdated(self) -> list[RollMember]:
+        """The primary last."""
+        return sorted((each for each in self._make_view().members if each.reason), key=lambda each: each.is_leader)
+
+    def observe(self) -> RollView:
+        self.read()
+        with suppress(ApiError):  # the view says what is wrong, and the next round tries again
+            self.adjust()
+        view = self._make_view()
+        return replace(view, obstacles=self.find_obstacles()) if any(each.reason for each in view.members) else view
+
+    def _make_view(self) -> RollView:
+        return make_view(self.members, {pod: self.find_reason(each) for pod, each in self.members.by_pod.items()})
+
+    def adjust(self) -> None:
+        """What needs no new Pod. A killed run may have left a member stopped, or without a claim."""
+        for pod, member in self.members.by_pod.items():
+            if member.report and member.report.is_held and not is_doomed(member):
+                self.lock()  # or the run that has stopped it is still at work
+                release(self.get_client(pod), self.database.namespace, pod)
+            if member.body and member.claim is None:
+                request_missing_claims(self.control, self.database)
+
+    def move_leader(self, member: RollMember) -> None:
+        self.module.display(f"{self.database.key}: move the primary away from {self.describe(member)}")
+        move = Switchover(self.clients, self.database, avoided=[self.database.get_context(member.pod)])
+        choice = move.choose()
+        if choice.problem:
+            raise ModuleError(f"{self.database.key}: cannot move the primary: {choice.problem}. Run again later.")
+        move.apply(choice)
+
+    def replace(self, member: RollMember) -> None:
+        found = self.members.by_pod[member.pod]
+        if is_doomed(found):
+            raise ModuleError(
+                f"{member.pod}: will not replace its Pod, because its volume is being deleted and would go with it. "
+                f"Run repair -e kubeblocks_database={self.database.key} -e repair_new_volumes={member.pod}"
+            )
+        if found.report and found.report.is_read_only and found.has_room:
+            allow_writes(self.get_client(member.pod), self.database.namespace, member.pod)
+        super().replace(member)
+
+
+def is_doomed(member: Member) -> bool:
+    """Whether its claim has been deleted, and only its Pod still keeps the volume."""
+    return member.claim is not None and bool(member.claim["metadata"].get("deletionTimestamp"))
+
+
+class SetupRoll(MemberRoll):
+    """``retried``: the UIDs of Pods that get a successor if they do not run, because their settings have changed.
+    ``known``: members that were just read, so that a run without changes reads them only once."""
+
+    def __init__(
+        self, module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
+    ) -> None:
+        super().__init__(module, clients, cluster, lock)
+        self.known: Members | None = None
+        self.retried: set[str] = set()
+        self.patches: list[dict[str, Any]] = []  # of Patroni's configuration, for --diff
+        self._reloaded = time.monotonic()
+
+    def read(self) -> Members:
+        self.members, self.known = self.known or super().read(), None
+        return self.members
+
+    def find_reason(self, member: Member) -> str:
+        reason = find_reason(member, self.members, self.setup, self.database.definition)
+        return reason or ("it does not run" if member.is_down and member.uid in self.retried else "")
+
+    def find_obstacles(self) -> list[str]:
+        try:
+            workload = self.control.get(get_owner_path(self.database, "InstanceSet"))
+        except ApiError as problem:
+            return [str(problem)]
+        is_known = workload and get_definition(workload["spec"]["template"]["spec"]) == self.database.definition
+        return [] if is_known else ["the operator has not processed the new definition"]
+
+    def observe(self) -> RollView:
+        """No member that works is replaced before all have read the parameters, or the order could be wrong."""
+        view = super().observe()
+        members = self.members.by_pod.values()
+        unread = [f"{each.pod} has not read its parameters" for each in members if not each.has_loaded(self.setup)]
+        return replace(view, problems=view.problems or unread)
+
+    def adjust(self) -> None:
+        super().adjust()
+        self.apply_settings()
+        if time.monotonic() - self._reloaded > _RELOAD_SECONDS:
+            self._reloaded = time.monotonic()
+            # Patroni does not pass on what it has got while PostgreSQL was starting.
+            for pod, member in self.members.by_pod.items():
+                if member.settings and not member.has_loaded(self.setup):
+                    send(self.get_client(pod), self.database.namespace, pod, "POST reload", {})
+
+    def apply_settings(self) -> None:
+        """Patroni's dynamic configuration, which reaches all members through etcd. Raises ApiError."""
+        report = next((each for each in self.members.reports.values() if each.settings), None)
+        if report and (patch := make_patch(report.settings, self.setup.settings)):
+            if not self.module.check_mode:
+                send(self.get_client(report.pod), self.database.namespace, report.pod, "PATCH config", patch)
+            self.patches = self.patches or [{"before": restrict_to(report.settings, patch), "after": patch}]
+            self._reloaded = time.monotonic()
+
+    def move_leader(self, member: RollMember) -> None:
+        """A lower limit can only begin on the primary: as a standby, it would have to keep the higher one."""
+        primary = self.members.by_pod[member.pod]
+        if not primary.compare(self.setup).lowered:
+            super().move_leader(member)
+            return
+        self.module.display(f"{self.database.key}: restart the primary {self.describe(member)}")
+        send(self.get_client(member.pod), self.database.namespace, member.pod, "POST restart", {}, holds_poolers=True)
+        self.replaced.append(member.pod)
+
+    def require_parameters(self) -> None:
+        """Raises ModuleError for those that are not in effect."""
+        lines = [
+            f"{name} in {pod}: {why}."
+            for pod, member in self.members.by_pod.items()
+            for name, why in member.compare(self.setup).overridden.items()
+        ]
+        if lines:
+            raise ModuleError("\n  ".join([f"{self.database.key}: these parameters are not in effect:", *lines]))

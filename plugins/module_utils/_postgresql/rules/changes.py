@@ -1,0 +1,188 @@
+# Private to this collection.
+"""Why a member needs a new Pod, and whether it may lose its data. Pure functions."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
+from ..._kubeblocks.rules.roll import RollMember, RollView
+from ..pod.election import EMPTY, MEMBERS, STOPPED
+from .members import Report, find_dangers, find_member_problems, split_output
+from .objects import DEFINITION_VARIABLE
+from .parameters import LOADED, Differences, Setting, compare
+from .settings import POSTGRESQL
+from .setup import Setup
+
+READ_SETTINGS = f"""
+SELECT concat('settings ', jsonb_object_agg(lower(name), jsonb_build_array(
+    reset_val, context, source, coalesce(sourcefile, ''), pending_restart))
+  || jsonb_build_object('{LOADED}', jsonb_build_array(current_setting('{LOADED}', true), '', '', '', false)))
+FROM pg_settings
+"""  # noqa: S608 - constants
+_ROOM = 0.25  # of a volume must be free before a member that has used its reserve may write again
+
+
+def parse_settings(output: str) -> dict[str, Setting]:
+    """Empty if the server has not answered READ_SETTINGS."""
+    try:
+        rows = json.loads(split_output(output)["settings"]).items()
+        return {
+            name: Setting(str(value), str(context), str(source), str(file), bool(is_pending))
+            for name, (value, context, source, file, is_pending) in rows
+            if re.fullmatch(r"[\w.]{1,99}", name)
+        }
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+        return {}
+
+
+@dataclass(frozen=True)
+class Member:
+    """``body`` and ``claim``: its Pod and its PersistentVolumeClaim. ``sample``: None without a Pod. ``report``: None
+    if it does not respond. ``settings`` and ``roles``: from pg_settings and pg_authid, empty unless its server runs."""
+
+    pod: str
+    body: Mapping[str, Any] | None = None
+    claim: Mapping[str, Any] | None = None
+    sample: MemberSample | None = None
+    report: Report | None = None
+    settings: Mapping[str, Setting] = field(default_factory=dict)
+    roles: Mapping[str, str] = field(default_factory=dict, repr=False)
+
+    @property
+    def uid(self) -> str:
+        """Empty without a Pod, and while that ends."""
+        return "" if not self.body or self.body["metadata"].get("deletionTimestamp") else self.body["metadata"]["uid"]
+
+    @property
+    def has_container(self) -> bool:
+        return self.body is not None and get_pod_phase(self.body, POSTGRESQL) == "Running"
+
+    @property
+    def role(self) -> str:
+        """As its guard says it. Empty if that does not respond."""
+        return self.report.guard.role if self.report and self.report.guard else ""
+
+    @property
+    def is_down(self) -> bool:
+        """A member that only does not answer may well run."""
+        is_waiting = self.role == EMPTY or (self.role == STOPPED and not self.settings)
+        return self.body is not None and not self.is_healthy and (not self.has_container or is_waiting)
+
+    @property
+    def is_healthy(self) -> bool:
+        return self.report is not None and self.report.is_healthy and self.report.guard is not None
+
+    @property
+    def is_primary(self) -> bool:
+        return self.report is not None and self.report.is_primary
+
+    @property
+    def has_room(self) -> bool:
+        return self.sample is not None and self.sample.get("free", 0) > _ROOM * self.sample.get("capacity", 0)
+
+    def has_loaded(self, setup: Setup) -> bool:
+        return LOADED in self.settings and self.settings[LOADED].value == setup.all_parameters[LOADED]
+
+    def compare(self, setup: Setup) -> Differences:
+        return compare(setup.values, self.settings) if self.settings else Differences()
+
+
+@dataclass(frozen=True)
+class Members:
+    """At one time. ``unreachable``: a line for each cluster that does not respond. ``marked``: those that were not
+    asked."""
+
+    by_pod: Mapping[str, Member]
+    unreachable: Sequence[str] = ()
+    marked: Sequence[str] = ()
+
+    @property
+    def samples(self) -> list[MemberSample]:
+        return [each.sample for each in self.by_pod.values() if each.sample]
+
+    @property
+    def reports(self) -> dict[str, Report]:
+        return {pod: each.report for pod, each in self.by_pod.items() if each.report}
+
+    @property
+    def primary(self) -> Member | None:
+        return next((each for each in self.by_pod.values() if each.is_primary and each.is_healthy), None)
+
+    def find_problems(self) -> list[str]:
+        return find_member_problems(self.samples, MEMBERS, len(self.marked))
+
+
+def get_definition(pod_spec: Mapping[str, Any]) -> str:
+    """From which this Pod, or template of Pods, was made."""
+    variables = pod_spec["containers"][0].get("env") or []
+    return next((str(each.get("value")) for each in variables if each["name"] == DEFINITION_VARIABLE), "")
+
+
+def list_restart_parameters(member: Member, members: Members, setup: Setup) -> list[str]:
+    """Those that a restart would apply now. A standby takes a lower limit only after the primary has."""
+    primary = members.primary
+    later = primary.compare(setup).lowered if primary and primary.pod != member.pod else []
+    return [name for name in member.compare(setup).restart if name not in later]
+
+
+def find_reason(member: Member, members: Members, setup: Setup, definition: str) -> str:
+    """Why it needs a new Pod. Empty if it does not."""
+    if member.body and get_definition(member.body["spec"]) != definition:
+        has_image = member.body["spec"]["containers"][0]["image"] == setup.image
+        return "other resources or programs" if has_image else "another image"
+    if names := list_restart_parameters(member, members, setup):
+        return f"a restart for {', '.join(names)}"
+    return "its volume has room again" if member.report and member.report.is_read_only and member.has_room else ""
+
+
+def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[str] = ()) -> RollView:
+    """``reasons``: by Pod."""
+    rolled = [
+        RollMember(pod, each.uid, reasons.get(pod, ""), each.is_healthy, each.is_down, each.is_primary)
+        for pod, each in members.by_pod.items()
+    ]
+    problems = members.find_problems()
+    if not problems and any(reasons.values()):
+        problems = [line.partition(". ")[0] for line in find_dangers(members.samples)]
+        problems += [f"{pod} does not reach etcd" for pod, each in members.reports.items() if not each.settings]
+    return RollView(rolled, problems, members.marked, members.unreachable, obstacles)
+
+
+def is_stopped(member: Member) -> bool:
+    """Whether it can confirm no commit: its container does not run, or PostgreSQL is kept from starting."""
+    is_held = member.report is not None and member.report.is_held and member.role in (STOPPED, EMPTY)
+    return is_held or not member.has_container
+
+
+def find_data_obstacle(pod: str, earlier: Mapping[str, Report], now: Mapping[str, Report]) -> str:
+    """Why this member may have a commit that one of the others lacks. Empty if it has none.
+
+    ``earlier``: read after it had stopped. The primary of the latest vote has all commits, and there is no later vote
+    without one of these two. So the replica has them too, when it has replayed what the primary had then.
+    """
+    others = [each for name, each in now.items() if name != pod and each.guard]
+    primary = next((each for each in others if each.is_primary and each.is_healthy), None)
+    if primary is None or primary.guard is None or primary.guard.number != primary.timeline:
+        return "neither of the others is an elected primary"
+    votes = [each.guard.number or 0 for each in now.values() if each.guard]
+    before = earlier.get(primary.pod)
+    if max(votes) > primary.timeline or not (before and before.is_primary and before.timeline == primary.timeline):
+        return "the primary has just changed"
+    # If it is alone, a person has given up both others.
+    return "" if primary.guard.is_alone else _find_replica_obstacle(primary, others, before.lsn)
+
+
+def _find_replica_obstacle(primary: Report, others: Sequence[Report], lsn: int) -> str:
+    replica = next((each for each in others if each.pod in primary.confirming and each.is_streaming), None)
+    if replica is None or replica.guard is None:
+        return f"the third member does not stream from {primary.pod}"
+    if (replica.system_id, replica.timeline, replica.guard.number) != (primary.system_id, *[primary.timeline] * 2):
+        return f"{replica.pod} does not follow {primary.pod} yet"
+    if not 0 < lsn <= replica.lsn:
+        return f"{replica.pod} does not have all commits yet"
+    return ""

@@ -1,0 +1,179 @@
+# Private to this collection.
+"""The parameters of PostgreSQL: their defaults, those that are refused, and those in effect. Pure functions."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from ..._kubeblocks.rules.agreement import make_id
+from ..._kubeblocks.rules.cluster_object import parse_size
+from ..._report import format_size
+
+# A parameter of our own, whose value shows which of the others a server has read.
+LOADED = "kubeblocks.parameters"
+# Parameter → the values with which no commit is lost.
+SAFE_VALUES = {
+    "fsync": ("on",),
+    "full_page_writes": ("on",),
+    "wal_log_hints": ("on",),
+    "synchronous_commit": ("on", "remote_apply"),
+}
+# A standby does not start with less than its primary runs with. The values are Patroni's defaults.
+_AT_LEAST_THE_PRIMARYS = {
+    "max_connections": "100",
+    "max_locks_per_transaction": "64",
+    "max_prepared_transactions": "0",
+    "max_wal_senders": "10",
+    "max_worker_processes": "8",
+}
+_DEFAULTS = {
+    **{name: values[0] for name, values in SAFE_VALUES.items()},
+    **_AT_LEAST_THE_PRIMARYS,
+    # Patroni passes these on the command line too, so PostgreSQL does not notice when one is removed.
+    "wal_level": "replica",
+    "max_replication_slots": "10",
+    "track_commit_timestamp": "off",
+    # PostgreSQL waits this long for a lost member before it stops, or connects to another one.
+    "wal_sender_timeout": "5s",
+    "wal_receiver_timeout": "5s",
+    "wal_retrieve_retry_interval": "200ms",  # a new primary cannot commit before a replica has connected
+    # The sessions of a lost cluster end within a minute, and their locks with them. By default that takes two hours.
+    "tcp_keepalives_idle": "20",
+    "tcp_keepalives_interval": "5",
+    "tcp_keepalives_count": "4",
+    "tcp_user_timeout": "40s",
+    "client_connection_check_interval": "5s",
+    "archive_mode": "on",  # a later change would need a restart
+    "archive_command": "/bin/true",
+}
+# These say where the files are, whom a member follows, and how it is reached.
+_RESERVED = re.compile(
+    r"synchronous_standby_names|listen_addresses|port|hot_standby|unix_socket_\w+|cluster_name|data_directory"
+    r"|(hba|ident|config|external_pid|promote_trigger)_file|include\w*|primary_\w+|kubeblocks\..*"
+    r"|(restore|recovery_end|archive_cleanup)_command|recovery_(target\w*|min_apply_delay)"
+)
+_NAME = re.compile(r"[a-z_][a-z0-9_]*(\.[a-z_][a-z0-9_]*)*")
+_MIB = 2**20
+_UNITS = {"B": 1, "kB": 2**10, "MB": _MIB, "GB": 2**30, "TB": 2**40}
+# Parameter → the bytes of a value without a unit.
+_IN_MEMORY = {"shared_buffers": 8192, "work_mem": 1024, "maintenance_work_mem": 1024}
+_ON_VOLUME = {"max_wal_size": _MIB, "min_wal_size": _MIB, "wal_keep_size": _MIB, "max_slot_wal_keep_size": _MIB}
+_MOST = 0.75  # of the memory for one parameter, and of the volume for the WAL
+# Values from these sources only hold for the session that asks.
+_OF_SESSION = ("client", "user", "database", "database user", "global", "session", "override")
+Problem = tuple[str, str, str]  # what is wrong, its impact, and its cure
+
+
+def get_memory(resources: Mapping[str, Any]) -> int:
+    """Bytes that a member may use. 0 if that is unknown."""
+    limit, request = (str((resources.get(kind) or {}).get("memory", "")) for kind in ("limits", "requests"))
+    return parse_size(limit) or parse_size(request)
+
+
+def make_parameters(requested: Mapping[str, Any], volume: int, memory: int) -> dict[str, str]:
+    """All that the members get. ``volume`` and ``memory``: in bytes."""
+    sizes = {
+        "max_wal_size": min(volume // 8, 16 * 2**30),
+        "wal_keep_size": min(volume // 32, 128 * _MIB),
+        "max_slot_wal_keep_size": volume // 4,  # without a limit, a member that is away fills the volumes of the others
+    }
+    if memory:
+        sizes |= {"shared_buffers": memory // 4, "effective_cache_size": memory * 3 // 4}
+        sizes |= {"maintenance_work_mem": min(memory // 16, 2**30)}
+    parameters = _DEFAULTS | {name: f"{size // _MIB}MB" for name, size in sizes.items()} | _normalize(requested)
+    return parameters | {LOADED: make_id(json.dumps(parameters, sort_keys=True))}
+
+
+def _normalize(parameters: Mapping[str, Any]) -> dict[str, str]:
+    """PostgreSQL ignores the case of names."""
+    return {str(name).lower(): _format_value(value) for name, value in parameters.items()}
+
+
+def _format_value(value: Any) -> str:
+    """YAML reads on and off as booleans."""
+    if isinstance(value, bool):
+        return "on" if value else "off"
+    return ", ".join(map(_format_value, value)) if isinstance(value, list) else str(value)
+
+
+def find_refused(requested: Mapping[str, Any]) -> Iterator[Problem]:
+    """What PostgreSQL would accept, or could not even be asked."""
+    names = [str(name).lower() for name in requested]
+    for name, value in zip(names, requested.values(), strict=True):
+        start, text = f"postgresql_parameters has {name!r}", _format_value(value)
+        parts = value if isinstance(value, list) else [value]
+        if not _NAME.fullmatch(name) or names.count(name) > 1:
+            yield start, "this is not the name of a parameter, or it is there twice", "Correct it"
+        elif _RESERVED.fullmatch(name):
+            yield start, "this collection or Patroni sets it, and the members depend on that", "Remove it"
+        elif text not in SAFE_VALUES.get(name, (text,)):
+            yield start, "commits could be lost with this value", "Remove it"
+        elif not all(isinstance(part, (str, int, float)) for part in parts):
+            yield start, "its value is not a text, a number or a list of these", 'For an empty text, write ""'
+        elif not text.isprintable():
+            yield start, "its value has a line break or a tab", "In YAML, begin a long value with >- instead of >"
+
+
+def _parse_bytes(text: str, unit: int) -> int:
+    """0 for what is no size: the trial refuses that."""
+    match = re.fullmatch(r"\s*(-?\d+(?:\.\d+)?)\s*([kMGT]?B)?\s*", text)
+    return int(float(match[1]) * (_UNITS[match[2]] if match[2] else unit)) if match else 0
+
+
+def find_misfits(parameters: Mapping[str, str], volume: int, memory: int) -> Iterator[Problem]:
+    """``parameters``: from make_parameters."""
+    sizes = {name: _parse_bytes(parameters.get(name, ""), unit) for name, unit in (_IN_MEMORY | _ON_VOLUME).items()}
+    for name in _IN_MEMORY:
+        if memory and sizes[name] > _MOST * memory:
+            message = f"{name} is {format_size(sizes[name])}, but a member has {format_size(memory)} of memory"
+            yield message, "the members would be killed", "Lower it, or raise the limit in postgresql_resources"
+    if sizes["max_slot_wal_keep_size"] < 0:
+        yield "max_slot_wal_keep_size has no limit", "a member that is away would fill the other volumes", "Remove it"
+    largest = sorted(_ON_VOLUME, key=sizes.__getitem__)[-2:]
+    if (wal := sum(sizes[name] for name in largest)) > _MOST * volume:
+        message = f"{' and '.join(largest)} allow {format_size(wal)} of WAL, but a volume has {format_size(volume)}"
+        yield message, "the WAL would fill all three volumes", "Lower them, or raise postgresql_storage"
+
+
+class Setting(NamedTuple):
+    """A row of pg_settings. ``file``: from which it was read."""
+
+    value: str
+    context: str
+    source: str
+    file: str
+    is_pending: bool
+
+
+@dataclass(frozen=True)
+class Differences:
+    """Between what a server should run with, and what it does. ``restart``: parameters that a restart applies.
+    ``lowered``: those among them that a standby only takes after its primary. ``overridden``: name → why."""
+
+    restart: list[str] = field(default_factory=list)
+    lowered: list[str] = field(default_factory=list)
+    overridden: dict[str, str] = field(default_factory=dict)
+
+
+def compare(values: Mapping[str, str], running: Mapping[str, Setting]) -> Differences:
+    """``values``: from the trial. ``running``: of a server that has read these parameters."""
+    found = Differences([name for name, each in running.items() if each.is_pending and name not in values])
+    for name, value in values.items():
+        setting = running.get(name)
+        if setting is None:
+            found.restart.append(name)  # of a library that it has not loaded yet
+        elif setting.value == value or setting.source in _OF_SESSION:
+            continue
+        elif setting.file.endswith("postgresql.auto.conf") and not setting.is_pending:
+            found.overridden[name] = f"ALTER SYSTEM has set it. Run ALTER SYSTEM RESET {name} there"
+        elif setting.context == "postmaster" or setting.source == "command line":
+            found.restart.append(name)
+            if name in _AT_LEAST_THE_PRIMARYS and setting.value.isdecimal() and int(value) < int(setting.value):
+                found.lowered.append(name)
+        else:
+            found.overridden[name] = "it has another value. Check the log of this Pod"
+    return found

@@ -1,0 +1,97 @@
+# Private to this collection.
+"""The configuration files of HAProxy and PgBouncer. Pure functions."""
+
+from __future__ import annotations
+
+from ..._kubeblocks.rules.database import Database
+from ..pod.places import API_PORT, POOL_PORT, POOL_USERS, POOLER, PORT, PROGRAMS, TEMPORARY
+
+READ_PORT = 5433
+_HAPROXY = """\
+global
+  maxconn 4000
+  nbthread 2
+  log stdout format raw local0 notice
+resolvers cluster
+  parse-resolv-conf
+  timeout resolve 10s
+  hold nx 1d
+  hold timeout 1d
+  hold refused 1d
+  hold other 1d
+defaults
+  mode tcp
+  log global
+  retries 0
+  timeout connect 2s
+  timeout check 2s
+  timeout client 24d
+  timeout server 24d
+  option clitcpka
+  option srvtcpka
+  option httpchk
+  default-server check port {api_port} rise 1 fall 2 resolvers cluster init-addr libc,none
+  default-server observe layer4 error-limit 1 on-error mark-down on-marked-down shutdown-sessions
+listen write
+  bind :{port}
+  tcp-request connection reject unless {{ nbsrv(write) eq 1 }}
+  http-check send meth GET uri /primary
+  # The status is already 200 while a standby with the leader key waits for a vote.
+  http-check expect string '"role": "primary"'
+  http-check expect status 200
+  default-server inter 1s fastinter 250ms downinter 500ms
+{writers}
+listen read
+  bind :{read_port}
+  option allbackups
+  tcp-request connection reject unless {{ nbsrv(read) ge 1 }}
+  http-check send meth OPTIONS uri /read-only
+  http-check expect status 200
+  default-server inter 2s fastinter 1s
+{readers}
+"""
+# HAProxy's resolver does not know search domains, and clusters can have any domain.
+START_HAPROXY = rf"""#!/bin/sh
+DOMAIN=$(tr ' ' '\n' </etc/resolv.conf | grep -m 1 '^svc\.')
+export DOMAIN
+exec haproxy -W -db -f {PROGRAMS}/haproxy.cfg
+"""
+# When the Service and PgBouncer need no new connection, HAProxy only serves those that it has. The hook ends with it.
+STOP_HAPROXY = """#!/bin/sh
+sleep 5
+kill -USR1 1
+sleep 3600
+"""
+# It runs with the right to read all data in the client's database, whose owner could define operators with these names.
+_PASSWORD_QUERY = (
+    "SELECT usename, passwd FROM pg_catalog.pg_shadow WHERE usename OPERATOR(pg_catalog.=) $1 "  # noqa: S105 - a query
+    "AND (valuntil IS NULL OR valuntil OPERATOR(pg_catalog.>) pg_catalog.now())"
+)
+PGBOUNCER = f"""\
+[databases]
+* = host=127.0.0.1 port={PORT} auth_user={POOLER}
+[pgbouncer]
+listen_addr = 0.0.0.0
+listen_port = {POOL_PORT}
+auth_type = scram-sha-256
+auth_file = {POOL_USERS}
+auth_query = {_PASSWORD_QUERY}
+unix_socket_dir = {TEMPORARY}
+pool_mode = transaction
+max_client_conn = 1000
+default_pool_size = 10
+server_login_retry = 1
+server_connect_timeout = 3
+query_wait_timeout = 30
+client_login_timeout = 30
+ignore_startup_parameters = extra_float_digits
+log_connections = 0
+log_disconnections = 0
+"""
+
+
+def configure_haproxy(database: Database, context: str) -> str:
+    servers = {pod: f'  server {pod} "{pod}.{database.namespace}.${{DOMAIN}}:{PORT}"' for pod in database.pods}
+    readers = [line if pod in database.members_in(context) else f"{line} backup" for pod, line in servers.items()]
+    ports = {"port": PORT, "read_port": READ_PORT, "api_port": API_PORT}
+    return _HAPROXY.format(writers="\n".join(servers.values()), readers="\n".join(readers), **ports)

@@ -1,0 +1,69 @@
+# Private to this collection.
+"""Which cure a member of PostgreSQL needs. Whether it may lose its data is decided in changes.py. Pure functions."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ..pod.election import EMPTY, STANDBY, STOPPED
+from .changes import Member, Members
+
+NEW_POD, NEW_COPY, NEW_VOLUME = "a new Pod", "a new copy of the data", "a new volume"
+DROP_LOST_SLOTS = (
+    "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "
+    "WHERE wal_status = 'lost' AND slot_type = 'physical' AND NOT active"
+)
+_FULL = 2**25  # bytes; with less, there is no room for the next two files of the WAL
+
+
+def _is_full(member: Member) -> bool:
+    return member.sample is not None and member.sample.get("free", _FULL) < _FULL
+
+
+def needs_reserve(members: Members) -> bool:
+    """A single member whose volume is full gets a new copy or a new volume instead, while the others go on."""
+    full = [each for each in members.by_pod.values() if _is_full(each)]
+    working = [each for each in members.by_pod.values() if each.is_healthy and each not in full]
+    is_begun = any(each.is_read_only for each in members.reports.values())
+    return bool(full) and (len(working) < 2 or is_begun)
+
+
+def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tuple[str, str]:
+    """The cure and its reason, or two empty strings. ``history``: several readings, the latest last. ``is_named``: a
+    person has asked for a new volume."""
+    states = [each.by_pod[pod] for each in history]
+    now = states[-1]
+    if now.claim and now.claim["metadata"].get("deletionTimestamp") and is_named:
+        return NEW_VOLUME, "the old one is being deleted"
+    if any(each.is_healthy for each in states):
+        has_room = now.report and now.report.is_read_only and now.has_room
+        return (NEW_POD, "its volume has room again") if has_room else ("", "")
+    if is_named and not (now.role == EMPTY and now.claim and not _is_full(now) and _is_waiting(states)):
+        return NEW_VOLUME, "it does not work"
+    if not any(each.role for each in states):
+        return (NEW_POD, "it does not run") if now.uid and not any(each.settings for each in states) else ("", "")
+    reason = _find_data_problem(states, history[-1])
+    return (NEW_COPY, reason) if reason else ("", "")
+
+
+def _is_waiting(states: Sequence[Member]) -> bool:
+    """Whether it has got a new volume already: it waits for the others, or copies their data."""
+    sizes = {each.sample.get("free") for each in states if each.sample}
+    guard = states[-1].report and states[-1].report.guard
+    return len(sizes) > 1 or bool(guard and guard.number is None and len(guard.heard) < 2)
+
+
+def _find_data_problem(states: Sequence[Member], members: Members) -> str:
+    """Empty if it makes progress, or does not hear a primary."""
+    report, primary = states[-1].report, members.primary
+    if not (report and report.guard and primary and primary.pod in report.guard.heard):
+        return ""
+    roles = {each.role for each in states}
+    if EMPTY in roles or any(each.report and each.report.is_streaming for each in states):
+        return ""
+    if report.guard.number is None:
+        return "its data has an unknown age"
+    if STOPPED in roles and STANDBY not in roles:
+        return "PostgreSQL does not start"
+    positions = {each.report.lsn for each in states if each.report and each.role == STANDBY}
+    return "it cannot follow the primary" if len(positions) == 1 else ""

@@ -1,0 +1,89 @@
+# Private to this collection.
+"""All that the objects of a PostgreSQL are made from. Pure functions."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+from ..._kube.errors import ModuleError
+from ..._kubeblocks.rules.agreement import make_id
+from ..._kubeblocks.rules.cluster_object import parse_size
+from .parameters import get_memory, make_parameters
+from .settings import make_settings
+
+DEFINITION = "multicluster-patroni-"
+ANNOTATION = "kubeblocks.multicluster/postgresql"
+# The options of the module that are in a Setup.
+OPTIONS = (
+    *("etcd", "version", "storage_class", "storage", "resources"),
+    *("image", "proxy_image", "pull_secrets", "parameters", "failover_seconds"),
+)
+
+
+@dataclass(frozen=True)
+class Setup:
+    """It is in an annotation of the Cluster, and so in the copies for a new control plane.
+
+    The fields up to ``storage_class`` never change. ``scope``: its name in etcd. ``etcd``: namespace/name.
+    ``etcd_hosts``: host and port of each etcd member, first those beside the members. ``mesh``: annotations of the
+    members' Services. The last three are the result of a trial: ``tried`` is its ``trial_id``, ``patroni`` the version
+    in the image, and ``values`` the parameters as PostgreSQL shows them.
+    """
+
+    scope: str
+    etcd: str
+    etcd_hosts: Sequence[str]
+    mesh: Mapping[str, str]
+    version: int
+    storage_class: str
+    storage: str
+    resources: Mapping[str, Any]
+    image: str
+    proxy_image: str
+    pull_secrets: Sequence[str]
+    parameters: Mapping[str, Any]
+    failover_seconds: int
+    tried: str = ""
+    patroni: str = ""
+    values: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def definitions(self) -> str:
+        """How the names of its ComponentDefinitions begin."""
+        return f"{DEFINITION}{make_id(self.scope)[:6]}-"
+
+    @property
+    def prefix(self) -> str:
+        """Of its keys in etcd."""
+        return f"/service/{self.scope}/"
+
+    @property
+    def all_parameters(self) -> dict[str, str]:
+        return make_parameters(self.parameters, parse_size(self.storage), get_memory(self.resources))
+
+    @property
+    def trial_id(self) -> str:
+        return make_id(json.dumps([self.image, self.all_parameters], sort_keys=True))
+
+    @property
+    def settings(self) -> dict[str, Any]:
+        return make_settings(self.all_parameters, self.failover_seconds)
+
+    def __str__(self) -> str:
+        return json.dumps(asdict(self), sort_keys=True)
+
+
+def get_setup(body: Mapping[str, Any]) -> Setup:
+    """``body``: the Cluster. Raises ModuleError if this collection did not create it."""
+    metadata = body["metadata"]
+    try:
+        return Setup(**json.loads(metadata["annotations"][ANNOTATION]))
+    except (LookupError, TypeError, ValueError) as problem:
+        raise ModuleError(
+            f"{metadata['namespace']}/{metadata['name']}: cannot work on this Cluster: it has no valid annotation "
+            f"{ANNOTATION}. If another version of this collection has written it, use that one. If it is another "
+            "database, choose another name."
+        ) from problem

@@ -1,0 +1,57 @@
+# Private to this collection.
+"""Lets the image and PostgreSQL itself check a setup, before any member gets it."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.probe_pod import PROBE_CONTAINER, ProbeError, ProbePod, running_pod
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.pod_settings import adapt_pod_settings
+from .._module import Module
+from .._report import Finding
+from .rules.checks import check_trial, parse_trial
+from .rules.objects import POD_SECURITY
+from .rules.parameters import get_memory
+from .rules.programs import make_checks
+from .rules.settings import get_programs
+from .rules.setup import Setup
+
+_SECONDS = 180.0
+
+
+def make_probe_settings(setup: Setup) -> dict[str, Any]:
+    """With the user of the members."""
+    settings = adapt_pod_settings({}, in_control_plane=False, pull_secrets=setup.pull_secrets)
+    return {**settings, "securityContext": POD_SECURITY}
+
+
+def try_in_new_pod(module: Module, client: Client, database: Database, setup: Setup) -> tuple[Setup, list[Finding]]:
+    """The setup with the result of its trial, and what speaks against it. Raises ApiError and ModuleError."""
+    seconds = module.params["wait_timeout"] + 2 * _SECONDS
+    # An empty server only touches a small part of its buffers.
+    memory = f"{256 + get_memory(setup.resources) // 2**24}Mi"
+    probe = ProbePod(database.namespace, setup.image, ["sleep", f"{seconds:g}"], {}, make_probe_settings(setup), memory)
+    try:
+        with running_pod(client, probe, seconds, module.params["wait_timeout"]) as pod:
+            return try_in_container(client, (database.namespace, pod, PROBE_CONTAINER), setup)
+    except ProbeError as problem:
+        raise ModuleError(
+            f"{client.context}: cannot start a Pod with {setup.image}: {problem}. Check postgresql_image. Nothing was "
+            "written."
+        ) from problem
+
+
+def try_in_container(client: Client, container: tuple[str, str, str], setup: Setup) -> tuple[Setup, list[Finding]]:
+    """``container``: namespace, Pod and name of one with the image of the setup."""
+    request: Mapping[str, Any] = {"programs": get_programs(setup.version), "parameters": setup.all_parameters}
+    trial_command, patches_command = make_checks()
+    trial = parse_trial(client.execute(*container, trial_command, _SECONDS, f"{json.dumps(request)}\n")[1])
+    findings = check_trial(setup.image, trial, client.execute(*container, patches_command, _SECONDS)[1])
+    values = {name: value for name, value in trial.values.items() if name in setup.all_parameters}
+    return replace(setup, tried=setup.trial_id, patroni=trial.patroni, values=values), findings

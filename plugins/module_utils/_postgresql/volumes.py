@@ -1,0 +1,164 @@
+# Private to this collection.
+"""Makes the volumes of a PostgreSQL larger, and takes its data away from a member when both others have all of it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from typing import Any
+
+from .._kube.client import Client
+from .._kube.errors import ApiError, ModuleError
+from .._kube.probe_pod import ProbeError, ProbePod, run_probe
+from .._kube.wait import wait_until
+from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.rules.cluster_object import make_claim, parse_size
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.roll import RollMember
+from .._kubeblocks.volumes import await_volume, delete_volume, get_claim_path, is_smaller, request_size
+from .._module import Module
+from .patroni import hold, release
+from .roll import MemberRoll, is_doomed
+from .rules.changes import Member, Members, find_data_obstacle, is_stopped
+from .rules.setup import ANNOTATION, Setup
+from .trial import make_probe_settings
+
+_STORAGE_CLASSES = "/apis/storage.k8s.io/v1/storageclasses"
+_STOP_SECONDS, _CATCH_UP_SECONDS = 120.0, 30.0
+
+
+@contextmanager
+def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
+    """These members stay stopped until the block ends. Raises ApiError and ModuleError."""
+    namespace = roll.database.namespace
+
+    def find_running() -> list[str]:
+        members = roll.read()
+        running = [pod for pod in pods if not is_stopped(members.by_pod[pod])]
+        for pod in running:
+            hold(roll.get_client(pod), namespace, pod)
+        return [*members.unreachable, *(f"{pod} has not stopped" for pod in running)]
+
+    try:
+        if running := wait_until(find_running, _STOP_SECONDS, pause=0.5):
+            raise ModuleError(f"{roll.database.key}: {'; '.join(running)}. No data was deleted. Run again later.")
+        yield
+    finally:
+        for pod in pods:
+            with suppress(ApiError):  # it has no Pod any more, or the next run does it
+                client = roll.get_client(pod)
+                if not is_doomed(Member(pod, claim=client.get(get_claim_path(roll.database, pod)))):
+                    release(client, namespace, pod)
+
+
+@contextmanager
+def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
+    """In this block the member is stopped, and both others have all that it had. Raises ApiError and ModuleError."""
+    _await_others(roll, pod, lambda _members: "")  # before anything stops
+    with stopped(roll, [pod]):
+        _await_others(roll, pod, lambda members: "" if is_stopped(members.by_pod[pod]) else "it runs again")
+        yield
+
+
+def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], str]) -> None:
+    earlier = roll.read().reports
+
+    def find_missing() -> list[str]:
+        members = roll.read()
+        obstacle = find_other(members) or find_data_obstacle(pod, earlier, members.reports)
+        return [obstacle] if obstacle else list(members.unreachable)
+
+    if missing := wait_until(find_missing, _CATCH_UP_SECONDS, pause=0.5):
+        raise ModuleError(
+            f"{pod}: will not delete its data, because {missing[0]}. It may have the only copy of a commit. Run "
+            "status, and run again when both other members work."
+        )
+
+
+def give_new_volume(roll: MemberRoll, member: RollMember) -> None:
+    roll.module.display(f"{roll.database.key}: give a new volume to {roll.describe(member)}")
+    with without_own_commits(roll, member.pod):
+        # A Pod that is given up could still run, and vote a second time.
+        delete_volume(roll.module, roll.control, roll.get_client(member.pod), roll.database, member.pod, force=False)
+    roll.replaced.append(member.pod)
+
+
+@dataclass(frozen=True)
+class Growth:
+    """The members whose volumes are too small: those that can grow ``in_place``, and those that need ``new`` ones."""
+
+    in_place: list[str]
+    new: list[str]
+
+
+def plan_growth(clients: Mapping[str, Client], database: Database, members: Members, size: str) -> Growth:
+    growth = Growth([], [])
+    for pod, member in members.by_pod.items():
+        if member.claim is None or not (is_smaller(member.claim, size) or _is_growing(member.claim, size)):
+            continue
+        name = member.claim["spec"].get("storageClassName")
+        storage_class = clients[database.get_context(pod)].get(f"{_STORAGE_CLASSES}/{name}") if name else None
+        can_grow = (storage_class or {}).get("allowVolumeExpansion") and not is_doomed(member)
+        (growth.in_place if can_grow and _get_capacity(member.claim) else growth.new).append(pod)
+    return growth
+
+
+def _get_capacity(claim: Mapping[str, Any]) -> int:
+    """0 unless it is bound."""
+    return parse_size(((claim.get("status") or {}).get("capacity") or {}).get("storage", ""))
+
+
+def _is_growing(claim: Mapping[str, Any], size: str) -> bool:
+    return 0 < _get_capacity(claim) < parse_size(size)
+
+
+def require_claim(module: Module, client: Client, database: Database, setup: Setup) -> None:
+    """Raises ModuleError unless a Pod in this cluster gets a volume of this size. It is deleted with that Pod."""
+    template = {"spec": make_claim(setup.storage, setup.storage_class)["spec"]}
+    volumes = {"volumes": [{"name": "tmp", "ephemeral": {"volumeClaimTemplate": template}}]}
+    probe = ProbePod(database.namespace, setup.image, ["true"], {}, make_probe_settings(setup) | volumes)
+    module.display(f"{database.key}: check that {client.context} has room for a volume of {setup.storage}")
+    try:
+        run_probe(client, probe, module.params["wait_timeout"])
+    except ProbeError as problem:
+        raise ModuleError(
+            f"{client.context}: cannot get a volume of {setup.storage}: the Pod that asks for one does not start "
+            f"({problem}). The old volume was kept. Check the quota and the events in {database.namespace}."
+        ) from problem
+
+
+class GrowthRoll(MemberRoll):
+    """It gives new volumes to those that are smaller than the setup says."""
+
+    def find_reason(self, member: Member) -> str:
+        return f"it gets {self.setup.storage}" if is_smaller(member.claim, self.setup.storage) else ""
+
+    def replace(self, member: RollMember) -> None:
+        if self.replaced:  # clusters may share their storage, or a quota
+            require_claim(self.module, self.get_client(member.pod), self.database, self.setup)
+        give_new_volume(self, member)
+
+    def grow(self, growth: Growth, size: str) -> None:
+        """Before all other changes: the operator applies none meanwhile, and the WAL must not outgrow a volume."""
+        module, database, self.setup = self.module, self.database, replace(self.setup, storage=size)
+        for pod in growth.new:
+            require_claim(module, self.get_client(pod), database, self.setup)
+        for pod in growth.in_place:
+            request = {"spec": {"resources": {"requests": {"storage": size}}}}
+            self.get_client(pod).patch(get_claim_path(database, pod), request)
+        # A new control plane makes the Cluster from this.
+        annotations = {ANNOTATION: str(self.setup)}
+        self.control.patch(cluster_path(database.namespace, database.name), {"metadata": {"annotations": annotations}})
+        request_size(module, self.control, self.clients, database, size)
+        cure = (
+            "Check the events of its claim. If that only grows without a Pod, delete the Pod of one replica at a time"
+        )
+        await_volume(module, database.key, lambda: self._list_growing(growth.in_place), cure)
+        if growth.new:
+            self.run()
+
+    def _list_growing(self, pods: Collection[str]) -> list[str]:
+        claims = {pod: self.get_client(pod).get(get_claim_path(self.database, pod)) for pod in pods}
+        growing = [pod for pod, claim in claims.items() if claim and _is_growing(claim, self.setup.storage)]
+        return [f"the volume of {pod} has not grown to {self.setup.storage}" for pod in growing]

@@ -1,0 +1,56 @@
+"""The steps of site and repair on a PostgreSQL of plain processes."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import get_owner_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.trial import try_in_container
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.waiting import TIMEOUT
+from helpers.written_rows import NAMESPACE
+
+
+def try_parameters(database: LocalPostgreSQL, parameters: dict[str, Any]) -> tuple[Setup, list[Finding]]:
+    cluster = database.clusters[-1]
+    container = (NAMESPACE, cluster.member.name, POSTGRESQL)
+    return try_in_container(
+        database.clients[cluster.context], container, replace(database.setup, parameters=parameters)
+    )
+
+
+def apply_parameters(database: LocalPostgreSQL, parameters: dict[str, Any]) -> list[str]:
+    """Returns the members that were restarted."""
+    setup, findings = try_parameters(database, parameters)
+    assert findings == []
+    rendering = render(database.database, setup, "Delete")
+    workload = {"spec": {"template": {"spec": rendering.definition["spec"]["runtime"]}}}
+    database.control.apply(get_owner_path(database.database, "InstanceSet"), workload)
+
+    def apply(module: Module) -> list[str]:
+        roll = SetupRoll(module, database.clients, rendering.cluster, bool)
+        roll.run()
+        roll.require_parameters()
+        return roll.replaced
+
+    return database.call(apply, wait_timeout=TIMEOUT)
+
+
+def repair(database: LocalPostgreSQL, timeout: float = TIMEOUT) -> list[str]:
+    """Returns its steps."""
+
+    def run(module: Module) -> list[str]:
+        work = Repair(module, database.clients, database.cluster, bool)
+        work.read()
+        work.repair([])
+        return work.steps
+
+    return database.call(run, wait_timeout=timeout)

@@ -1,0 +1,95 @@
+"""Parameters that people have reported trouble with, and the order of restarts."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from helpers.local_changes import apply_parameters, try_parameters
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.written_rows import POOL, count_failures
+
+# Parameters → what PostgreSQL or Patroni says.
+REFUSED: list[tuple[dict[str, Any], str]] = [
+    ({"datestyle": "iso, dmy, mdy"}, 'Conflicting "DateStyle" specifications'),
+    ({"timezone": "Europe/Nowhere"}, 'invalid value for parameter "TimeZone"'),
+    ({"wal_keep_size": "2G"}, 'Valid units for this parameter are "B", "kB"'),
+    ({"work_mem": "16M"}, 'invalid value for parameter "work_mem"'),
+    ({"maintenance_work_mem": "1Gi"}, 'invalid value for parameter "maintenance_work_mem"'),
+    ({"random_page_cost": -1}, "outside the valid range"),
+    ({"shared_bufers": "256MB"}, 'unrecognized configuration parameter "shared_bufers"'),
+    ({"wal_keep_segments": 8}, "unrecognized configuration parameter"),
+    ({"block_size": 4096}, "cannot be changed"),
+    ({"shared_preload_libraries": ["pg_stat_statements", "absent"]}, 'could not access file "absent"'),
+    ({"session_preload_libraries": "absent"}, 'could not access file "absent"'),
+    ({"wal_level": "minimal"}, "WAL archival cannot be enabled"),
+    ({"superuser_reserved_connections": 100}, 'must be less than "max_connections"'),
+    ({"ssl": True}, "could not load server certificate"),
+    ({"logging_collector": True, "ssl": True}, "could not load server certificate"),
+    ({"max_connections": 20}, "Patroni does not allow max_connections = 20"),
+]
+
+
+@pytest.fixture
+def tuned(database: LocalPostgreSQL) -> Iterator[LocalPostgreSQL]:
+    """No transaction through PgBouncer fails while it is used, and no row is lost."""
+    since = time.time()
+    yield database
+    database.await_writes()
+    assert count_failures(database.read_rows(), since, POOL) == 0
+    database.check_rows()
+
+
+def show(database: LocalPostgreSQL, name: str) -> set[str]:
+    return {each.query(f"SHOW {name}") for each in database.clusters}
+
+
+@pytest.mark.parametrize(("parameters", "words"), REFUSED, ids=[",".join(each) for each, _words in REFUSED])
+def test_trial_refuses(database: LocalPostgreSQL, parameters: dict[str, Any], words: str) -> None:
+    (finding,) = try_parameters(database, parameters)[1]
+    assert words in finding.message and not finding.acceptable
+
+
+def test_parameters_without_a_restart(tuned: LocalPostgreSQL) -> None:
+    apply_parameters(tuned, {})
+    parameters = {"work_mem": "8MB", "search_path": ['"$user"', "public"], "log_line_prefix": "%m 'a\\b' ", "my.own": 1}
+    assert apply_parameters(tuned, parameters) == []
+    assert (show(tuned, "work_mem"), show(tuned, "search_path")) == ({"8MB"}, {'"$user", public'})
+    assert apply_parameters(tuned, {}) == [] and show(tuned, "work_mem") == {"4MB"}
+
+
+def test_limit_is_raised_on_the_replicas_first_and_lowered_on_the_primary(tuned: LocalPostgreSQL) -> None:
+    apply_parameters(tuned, {})
+    primary, *replicas = (each.member.name for each in tuned.await_healthy())
+    assert apply_parameters(tuned, {"max_connections": 150}) == replicas  # the primary restarts in the switchover
+    assert show(tuned, "max_connections") == {"150"}
+    primary, *replicas = (each.member.name for each in tuned.await_healthy())
+    assert apply_parameters(tuned, {}) == [primary, *replicas]
+    assert show(tuned, "max_connections") == {"100"}
+    assert not any("insufficient parameter settings" in each.read_log() for each in tuned.clusters)
+
+
+def test_one_limit_is_raised_and_another_lowered(tuned: LocalPostgreSQL) -> None:
+    apply_parameters(tuned, {"max_connections": 50, "max_locks_per_transaction": 128})
+    assert (show(tuned, "max_connections"), show(tuned, "max_locks_per_transaction")) == ({"50"}, {"128"})
+    assert not any("insufficient parameter settings" in each.read_log() for each in tuned.clusters)
+
+
+def test_libraries_are_loaded_and_removed(tuned: LocalPostgreSQL) -> None:
+    libraries = {"shared_preload_libraries": ["pg_stat_statements", "auto_explain"], "pg_stat_statements.max": 2000}
+    apply_parameters(tuned, libraries)
+    assert show(tuned, "pg_stat_statements.max") == {"2000"}
+    apply_parameters(tuned, {})
+    assert show(tuned, "shared_preload_libraries") == {""}
+
+
+def test_parameter_that_alter_system_overrides(tuned: LocalPostgreSQL) -> None:
+    member = tuned.clusters[1]
+    member.query("ALTER SYSTEM SET work_mem = '5MB'")
+    with pytest.raises(ModuleError, match=f"work_mem in {member.member.name}: ALTER SYSTEM has set it"):
+        apply_parameters(tuned, {"work_mem": "16MB"})
+    member.query("ALTER SYSTEM RESET work_mem")
