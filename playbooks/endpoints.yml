@@ -14,13 +14,3 @@
       ansible.builtin.import_role:
         name: kubeblocks.multicluster.endpoints
         tasks_from: info
-
-    - name: Find those of PostgreSQL too
-      ansible.builtin.import_role:
-        name: kubeblocks.multicluster.endpoints
-        tasks_from: info
-      vars:
-        kubeblocks_database: "{{ __common_keys | last }}"
-      when:
-        - __common_postgresql.name | length > 0
-        - hostvars[inventory_hostname].kubeblocks_database is not defined

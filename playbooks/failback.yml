@@ -54,3 +54,5 @@
       ansible.builtin.import_role:
         name: kubeblocks.multicluster.endpoints
         tasks_from: info
+      vars:
+        __common_engines: [etcd] # the address of a PostgreSQL never changes

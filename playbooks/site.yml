@@ -120,6 +120,7 @@
   strategy: ansible.builtin.linear
   vars:
     ansible_become: false # another user has another kubeconfig
+    __site_reports_failures: true
   roles:
     - role: kubeblocks.multicluster.etcd
 
@@ -140,9 +141,10 @@
   strategy: ansible.builtin.linear
   vars:
     ansible_become: false # another user has another kubeconfig
+    __site_reports_failures: true
   roles:
     - role: kubeblocks.multicluster.postgresql
-      when: postgresql_name | length > 0
+      when: postgresql_name | length > 0 or postgresql_clusters | length > 0
 
 - name: Clean the data planes that were removed
   hosts: control_plane
@@ -160,6 +162,5 @@
 - name: Show the status
   ansible.builtin.import_playbook: status.yml
   vars:
-    kubeblocks_database: "{{ __common_etcd.namespace }}/{{ __common_etcd.name }}"
     __report_is_of_site: true
     __required_hosts: [] # with --limit, the status may be missing

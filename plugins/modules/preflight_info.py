@@ -21,16 +21,20 @@ extends_documentation_fragment:
 options:
   operator_namespace: {description: Namespace of the operator., type: str, default: kb-system}
   databases:
-    description:
-      - The databases that will be created or updated. The other options are about the first one.
-      - Further ones use the first as their coordinator, and have settings of their own.
+    description: The databases that will be created or updated. An etcd comes before those that use it.
     type: list
     elements: dict
     default: []
     suboptions:
       namespace: {description: Namespace of the Cluster., type: str, required: true}
       name: {description: Name of the Cluster., type: str, required: true}
-      engine: {description: Engine of a further one., type: str, choices: [postgresql]}
+      engine: {description: Its engine., type: str, required: true, choices: [etcd, postgresql]}
+      etcd: {description: 'The etcd that a PostgreSQL uses, as namespace/name.', type: str, default: ""}
+      replicas: {description: Number of its members., type: int, default: 3}
+      peer_exposure: {description: How its members reach each other., type: str, default: mesh, choices: [mesh, load_balancer]}
+      peer_clouds: {description: Clouds whose annotations their load balancers get., type: list, elements: str, default: [], choices: [ack, vke, aws, gke, aks]}
+      peer_scope: {description: Whether these get internal or public addresses., type: str, default: internal, choices: [internal, internet]}
+      peer_annotations: {description: Additional annotations of these., type: dict, default: {}}
       placement: {description: Its contexts., type: list, elements: str, default: []}
       resources: {description: Resources of each of its members., type: dict, default: {}}
       storage_class: {description: Its StorageClass., type: str, default: ""}
@@ -58,18 +62,6 @@ options:
       are checked with a short-lived token.
     type: str
     default: kubeblocks-operator
-  placement:
-    description: Contexts of the members, in order.
-    type: list
-    elements: str
-    default: []
-  definition: {description: 'ComponentDefinition of the database, whose engine checks O(placement).', type: str, default: etcd}
-  replicas: {description: Number of members., type: int, default: 3}
-  member_resources: {description: Resources of each member., type: dict, default: {}}
-  storage_class:
-    description: StorageClass of the members' volumes. Empty for the default of each cluster.
-    type: str
-    default: ""
   helm_binary: {description: Name or path of helm on this host., type: str, default: helm}
   kubernetes_core_version: {description: Version of kubernetes.core. Only newer ones support Helm 4., type: str, default: ""}
   crds:
@@ -104,26 +96,6 @@ options:
         description: Values that influence which objects the chart has.
         type: dict
         default: {}
-  peer_exposure:
-    description: How the members reach each other.
-    type: str
-    default: mesh
-    choices: [mesh, load_balancer]
-  peer_clouds:
-    description: Clouds whose annotations the members' load balancers get.
-    type: list
-    elements: str
-    default: []
-    choices: [ack, vke, aws, gke, aks]
-  peer_scope:
-    description: Whether the members' load balancers get internal or public addresses.
-    type: str
-    default: internal
-    choices: [internal, internet]
-  peer_annotations:
-    description: Additional annotations of the members' load balancers.
-    type: dict
-    default: {}
   load_balancer_namespace: {description: Namespace of MetalLB in the data planes., type: str, default: metallb-system}
   load_balancer_class:
     description: Load balancer class that MetalLB serves. Empty for Services without a class.
@@ -206,7 +178,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     MANAGED,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES, get_engine
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import (
@@ -253,7 +225,13 @@ ARGUMENT_SPEC: dict[str, Any] = {
         "options": {
             "namespace": {"type": "str", "required": True},
             "name": {"type": "str", "required": True},
-            "engine": {"type": "str", "choices": ["postgresql"]},
+            "engine": {"type": "str", "required": True, "choices": [engine.name for engine in ENGINES]},
+            "etcd": {"type": "str", "default": ""},
+            "replicas": {"type": "int", "default": 3},
+            "peer_exposure": {"type": "str", "default": MESH, "choices": list(PEER_EXPOSURES)},
+            "peer_clouds": {"type": "list", "elements": "str", "default": [], "choices": list(CLOUDS)},
+            "peer_scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},
+            "peer_annotations": {"type": "dict", "default": {}},
             "placement": {"type": "list", "elements": "str", "default": []},
             "resources": {"type": "dict", "default": {}},
             "storage_class": {"type": "str", "default": ""},
@@ -266,11 +244,6 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "operator_values": {"type": "dict", "default": {}, "no_log": True},
     "manage_access": {"type": "bool", "default": True},
     "service_account": {"type": "str", "default": "kubeblocks-operator"},
-    "placement": {"type": "list", "elements": "str", "default": []},
-    "definition": {"type": "str", "default": "etcd"},
-    "replicas": {"type": "int", "default": 3},
-    "member_resources": {"type": "dict", "default": {}},
-    "storage_class": {"type": "str", "default": ""},
     "helm_binary": {"type": "str", "default": "helm"},
     "kubernetes_core_version": {"type": "str", "default": ""},
     "crds": {"type": "str", "default": ""},
@@ -288,10 +261,6 @@ ARGUMENT_SPEC: dict[str, Any] = {
         },
     },
     "load_balancer_namespace": {"type": "str", "default": "metallb-system"},
-    "peer_exposure": {"type": "str", "default": MESH, "choices": list(PEER_EXPOSURES)},
-    "peer_clouds": {"type": "list", "elements": "str", "default": [], "choices": list(CLOUDS)},
-    "peer_scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},
-    "peer_annotations": {"type": "dict", "default": {}},
     "load_balancer_class": {"type": "str", "default": ""},
     "mesh_certificates": {"type": "str", "default": CERTGEN, "choices": [CERTGEN, MANAGED]},
     "take_over": {"type": "bool", "default": False},
@@ -321,7 +290,7 @@ def run(module: Module) -> dict[str, Any]:
         facts = skip_marked(params["contexts"], query_all_contexts(params, rendered))
         problems = [problem for plane in rendered.values() for problem in plane.problems]
         problems += find_crd_problems(params["crds"], facts)
-        findings = run_all_checks(params, facts, problems, get_engine(params["definition"]), ENGINES)
+        findings = run_all_checks(params, facts, problems, {engine.name: engine for engine in ENGINES})
         findings += _check_mesh(params, by_name, facts) + _check_former_members(params, facts)
         vantages = query_from_inside(params, facts, findings, may_make_pods=not module.check_mode)
         findings = sort_by_severity(

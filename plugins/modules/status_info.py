@@ -26,6 +26,10 @@ options:
     type: list
     elements: str
     default: []
+  everything:
+    description: Whether to show all other databases of the control plane too, and to say that they are not in the inventory.
+    type: bool
+    default: false
   operator_namespace:
     description: Namespace of the operator.
     type: str
@@ -70,11 +74,12 @@ table:
 
 import socket
 import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.record import describe_last_backups
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.rules.manifest import make_database_key
@@ -84,6 +89,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
     choose_database,
     get_engine,
     guess_databases,
+    list_databases,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
@@ -147,6 +153,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run impor
 ARGUMENT_SPEC: dict[str, Any] = {
     **MEMBERS_OPTIONS,
     "others": {"type": "list", "elements": "str", "default": []},
+    "everything": {"type": "bool", "default": False},
     "operator_namespace": {"type": "str", "default": "kb-system"},
     "operator_release": {"type": "str", "default": "kubeblocks"},
     "secret": {"type": "str", "default": "kubeblocks-contexts", "no_log": False},
@@ -154,6 +161,12 @@ ARGUMENT_SPEC: dict[str, Any] = {
 }
 _ELECTION_SECONDS = 3.0
 _EXEC_SECONDS = 4.0
+_AT_ONCE = 4  # databases
+_NOT_IN_INVENTORY = (
+    "{key} is not in the inventory, so site neither changes nor deletes it. Add it, or run uninstall "
+    "-e uninstall_level=databases -e uninstall_databases={key}"
+)
+Item, Result = TypeVar("Item"), TypeVar("Result")
 
 
 def run(module: Module) -> dict[str, Any]:
@@ -161,21 +174,30 @@ def run(module: Module) -> dict[str, Any]:
     params, contexts = module.params, Contexts(module.params)
     keys = list(dict.fromkeys([f"{params['namespace']}/{params['name']}", *params["others"]]))
     states, statuses, refused = _observe(contexts, params, keys)
-    coordinators = {each.coordinator for each in statuses} - {"", *keys}
-    if coordinators or any(each.samples and not each.can_write for each in statuses):
-        time.sleep(0 if coordinators else _ELECTION_SECONDS)  # an election must not wake anybody
-        states, statuses, refused = _observe(contexts, params, [*keys, *sorted(coordinators)])
-    statuses = [_add_failures(contexts, states, each) for each in statuses]
+    unknown = sorted({*states.get(contexts.control, {}).get("databases", ())} - {*keys})
+    further = sorted({*unknown, *(each.coordinator for each in statuses)} - {"", *keys})
+    if further or any(each.samples and not each.can_write for each in statuses):
+        time.sleep(0 if further else _ELECTION_SECONDS)  # an election must not wake anybody
+        states, statuses, refused = _observe(contexts, params, [*keys, *further])
+    statuses = _map_parallel(partial(_add_failures, contexts, states), statuses)
     findings = _check_marks(contexts, states) + _check_former_members(contexts, states) + _check_tokens(states)
     summary = summarize(statuses, states, contexts.failure_domains)
     problems = _find_problems(states, statuses, params) + refused
     details = [line for line in problems if not any(line.partition(" ")[2] in each for each in summary)]
     lines = [*summary, *format_status(states), *_describe_backups(states, statuses), *map(str, findings), *details]
     lines += find_filling_volumes(statuses) + find_shared_leaders(statuses)
+    lines += [_NOT_IN_INVENTORY.format(key=key) for key in unknown]
     module.display(*lines)
     problems = [str(finding) for finding in findings if finding.severity != INFO] + problems
     report = {"contexts": states, "summary": summary, "problems": problems, "failures": find_failures(statuses, states)}
     return {"status_report": report, "table": lines, "login": f"{get_user()}@{socket.gethostname()}"}
+
+
+def _map_parallel(function: Callable[[Item], Result], items: Sequence[Item]) -> list[Result]:
+    if len(items) == 1:
+        return [function(items[0])]
+    with ThreadPoolExecutor(_AT_ONCE) as pool:
+        return list(pool.map(function, items))
 
 
 def _observe(
@@ -188,7 +210,8 @@ def _observe(
         state = {"error": "", "version": read_version(client), "server": client.server}
         if contexts[context]["plane"] == "control":
             return state | _read_operator(client, params, keys)
-        return state | {"found": {key: _read_members(client, _select(params, key)) for key in keys}}
+        found = _map_parallel(lambda key: _read_members(contexts.client(context), _select(params, key)), keys)
+        return state | {"found": dict(zip(keys, found, strict=True))}
 
     answers, problems = query_all(contexts, query, params["request_timeout"] * (3 + 3 * len(keys)))
     answers |= {
@@ -344,9 +367,15 @@ def _read_operator(client: Client, params: Mapping[str, Any], keys: Sequence[str
         **_read_tokens(client, params),
         "operator_ready": bool(deployments) and all(body["status"].get("readyReplicas") for body in deployments),
         "clusters": clusters,
+        "databases": _list_keys(client) if params["everything"] else [],
         "cluster_phase": ", ".join(dict.fromkeys(map(get_cluster_phase, clusters.values()))),
         "backups": describe_last_backups(client, namespace),
     }
+
+
+def _list_keys(client: Client) -> list[str]:
+    """Of the databases whose components have the names of their engines."""
+    return [each.key for each in list_databases(client).supported if each.component == get_engine(each.definition).name]
 
 
 def _read_tokens(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:

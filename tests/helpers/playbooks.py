@@ -285,12 +285,21 @@ def make_contexts(
     ]
 
 
+def move_into_databases(options: Mapping[str, Any]) -> dict[str, Any]:
+    """For options of preflight_info: those of a database, such as ``placement``, go into each entry of ``databases``.
+    By default that is one etcd."""
+    defaults = {"engine": "etcd", "etcd": "", "placement": [], "replicas": 3, "resources": {}, "storage_class": ""}
+    defaults |= {"peer_exposure": "mesh", "peer_clouds": [], "peer_scope": "internal", "peer_annotations": {}}
+    shared = {name: options.get(name, value) for name, value in defaults.items()}
+    databases = [shared | each for each in options.get("databases", [{"namespace": "etcd", "name": "etcd"}])]
+    return {name: value for name, value in options.items() if name not in defaults} | {"databases": databases}
+
+
 def make_preflight_options(contexts: list[dict[str, Any]], **changed: Any) -> dict[str, Any]:
-    """The options of the module preflight_info that its role sets, without charts."""
+    """The options of the module preflight_info that its role sets, without charts. See also ``move_into_databases``."""
     return {
         "contexts": contexts,
         "operator_namespace": "kb-system",
-        "databases": [{"namespace": "etcd", "name": "etcd"}],
         "operator_release": "kubeblocks",
         "secret": "kubeblocks-contexts",
         "kubeblocks_version": "1.0.2",
@@ -298,11 +307,6 @@ def make_preflight_options(contexts: list[dict[str, Any]], **changed: Any) -> di
         "operator_values": {},
         "manage_access": True,
         "service_account": "kubeblocks-operator",
-        "placement": [],
-        "definition": "etcd",
-        "replicas": 3,
-        "storage_class": "",
-        "member_resources": {},
         "helm_binary": str(tools() / "helm"),
         "kubernetes_core_version": "6.4.0" if HELM == 4 else "6.2.0",
         "crds": "",
@@ -310,10 +314,6 @@ def make_preflight_options(contexts: list[dict[str, Any]], **changed: Any) -> di
         "load_balancer_namespace": "metallb-system",
         "load_balancer_class": "",
         "mesh_certificates": "managed",
-        "peer_exposure": "mesh",
-        "peer_clouds": [],
-        "peer_scope": "internal",
-        "peer_annotations": {},
         "take_over": False,
         "accept": [],
         "in_cluster": "never",
@@ -321,5 +321,5 @@ def make_preflight_options(contexts: list[dict[str, Any]], **changed: Any) -> di
         "round_trip_image": "",
         "request_timeout": 30.0,
         "deadline": 120.0,
-        **changed,
+        **move_into_databases(changed),
     }

@@ -262,7 +262,7 @@ CASES: dict[str, tuple[Setup, set[tuple[str, str, str]]]] = {
         {("pods.refused", "control", "fail")},
     ),
     "members exceed a limit": (
-        apply_objects("k8s-2", make_namespace("etcd"), LIMIT_RANGE, member_resources={"limits": {"cpu": "1"}}),
+        apply_objects("k8s-2", make_namespace("etcd"), LIMIT_RANGE, resources={"limits": {"cpu": "1"}}),
         {("pods.refused", "k8s-2", "fail")},
     ),
     "NetworkPolicy isolates members": (

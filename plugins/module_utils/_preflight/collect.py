@@ -202,7 +202,7 @@ def _make_questions(
 ) -> ContextQuestions:
     namespace, manages_access = params["operator_namespace"], params["manage_access"]
     databases = [database["namespace"] for database in params["databases"]]
-    dependents = [database["namespace"] for database in params["databases"] if database.get("engine")]
+    dependents = [database["namespace"] for database in params["databases"] if database["etcd"]]
     may_be_control_plane = bool(context.get("may_be_control_plane"))
     scope = FactScope(
         namespace,
@@ -214,7 +214,6 @@ def _make_questions(
         load_balancers=_has_load_balancers(context, params),
         charts=rendered["control"],
         member_image=params["round_trip_image"] or FactScope.member_image,
-        member_resources=params["member_resources"],
     )
 
     def on_control_plane() -> list[Permission]:
@@ -227,8 +226,9 @@ def _make_questions(
             databases, namespace, manage_access=manages_access, may_be_control_plane=may_be_control_plane
         )
         needed += _get_mesh_permissions(context, params) + get_dependent_permissions(dependents, in_data_plane=True)
-        if params["replicas"] > len(params["placement"] or Contexts(params).data):
-            needed += get_budget_permissions(databases[:1])
+        for each in params["databases"]:
+            if each["replicas"] > len(each["placement"] or Contexts(params).data):
+                needed += get_budget_permissions([each["namespace"]])
         if _has_load_balancers(context, params):
             needed += get_load_balancer_check_permissions()
         if not context.get("pools"):
@@ -244,7 +244,10 @@ def _make_questions(
 
 
 def _has_load_balancers(context: Mapping[str, Any], params: Mapping[str, Any]) -> bool:
-    exposures = (params["peer_exposure"], (context.get("clients") or {}).get("exposure"))
+    exposures = (
+        *(each["peer_exposure"] for each in params["databases"]),
+        (context.get("clients") or {}).get("exposure"),
+    )
     return bool(context.get("pools")) or LOAD_BALANCER in exposures
 
 

@@ -23,11 +23,12 @@ from .._kube.cluster_info import (
 from .._kube.crd_source import read_crd_record
 from .._kube.errors import ApiError
 from .._kube.objects import decode_secret, parse_yaml
-from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.clusters import cluster_path, list_clusters
 from .._kubeblocks.context_record import get_control_plane_uid, read_record
 from .._kubeblocks.marks import read_mark_state
 from .._kubeblocks.operator import get_pod_settings, list_installed_operators, list_operator_deployments
 from .._kubeblocks.permissions import POD_ROLE
+from .._kubeblocks.rules.cluster_object import get_placement
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
 from .._kubeblocks.tokens import get_token_lifetimes, read_seconds_since_renewal
 from .._run import get_run_id
@@ -54,7 +55,7 @@ _BACKEND = ("clusterid", "server", "monitors", "endpoint", "portal", "portals", 
 class FactScope:
     """Which facts to read: the operator's namespace, its Secret of contexts, databases (``namespace``, ``name``), the
     operator's release, the imagePullSecrets of its chart, whether to compare the content of the CRDs, whether to look
-    for other load balancer controllers, the charts of the control plane, and an image and the resources of members."""
+    for other load balancer controllers, the charts of the control plane, and an image for members."""
 
     namespace: str
     secret: str
@@ -65,7 +66,6 @@ class FactScope:
     load_balancers: bool = False
     charts: RenderedCharts = field(default_factory=RenderedCharts)
     member_image: str = "etcd"
-    member_resources: Mapping[str, Any] = field(default_factory=dict)
 
 
 def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
@@ -81,10 +81,7 @@ def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
                 }
             },
             "Pods": lambda: {
-                "pods": [
-                    read_member_pods(client, database, scope.member_image, scope.member_resources)
-                    for database in scope.databases
-                ]
+                "pods": [read_member_pods(client, database, scope.member_image) for database in scope.databases]
             },
             "storage": lambda: _read_storage(client),
             "nodes": lambda: _read_nodes(client),
@@ -115,6 +112,9 @@ def read_control_plane(client: Client, scope: FactScope) -> dict[str, Any]:
                 "clusters": {
                     get_database_key(database): _read_cluster(client, database) for database in scope.databases
                 }
+            },
+            "the placement of all Clusters": lambda: {
+                "placements": {key: get_placement(cluster) for key, cluster in list_clusters(client).items()}
             },
             "the operator's credentials": lambda: _read_credentials(client.get(f"{secrets}/{scope.secret}")),
             "the renewal of its tokens": lambda: {

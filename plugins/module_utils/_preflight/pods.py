@@ -43,13 +43,11 @@ def read_operator_pods(
     }
 
 
-def read_member_pods(
-    client: Client, database: Mapping[str, Any], image: str, resources: Mapping[str, Any]
-) -> dict[str, Any]:
+def read_member_pods(client: Client, database: Mapping[str, Any], image: str) -> dict[str, Any]:
     """The same for the members of a database."""
-    engine = next((each for each in ENGINES if each.name == database.get("engine")), ENGINES[0])
+    engine = next(each for each in ENGINES if each.name == database["engine"])
     namespace, labels = database["namespace"], Database(database["namespace"], database["name"], engine.name).labels
-    spec: dict[str, Any] = engine.make_pod_spec(image, database.get("resources") or resources)
+    spec: dict[str, Any] = engine.make_pod_spec(image, database["resources"])
     return {
         "owner": f"{namespace}/{database['name']}",
         "engine": engine.name,

@@ -10,6 +10,8 @@
     restore_test: "{{ backup_restore_test }}"
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
     timeout: "{{ backup_timeout }}"
+  vars:
+    __common_engines: [etcd]
   run_once: true
   register: backup_result
   tags: [backup]

@@ -2,7 +2,7 @@
 # meta/argument_specs.yml explains them. Modules get some of them without a line in the task: see plugin_utils/_action.py.
 kubeblocks_context: "{{ inventory_hostname }}"
 kubeblocks_kubeconfig: ""
-kubeblocks_database: "{{ __common_etcd.namespace }}/{{ __common_etcd.name }}"
+kubeblocks_database: ""
 kubeblocks_database_namespaces: "{{ __common_databases | map(attribute='namespace') | unique }}"
 kubeblocks_credentials_secret: ""
 kubeblocks_accept: []

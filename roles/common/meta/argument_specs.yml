@@ -30,14 +30,12 @@ argument_specs:
         description: In the inventory, for each host. Data planes with the same value can fail together.
         type: str
       kubeblocks_database:
-        description: The database that all playbooks but C(preflight), C(site) and C(uninstall) work on, as C(namespace/name). Set
-          it with C(-e). By default the etcd of the inventory, and C(status) and C(endpoints) also show the PostgreSQL.
-          C(failover) and C(failback) check all databases, and show the addresses of this one.
+        description: Chooses one database, by its name or as C(namespace/name). Set it with C(-e). Without it, C(site), C(status) and
+          C(endpoints) work on all, and playbooks that need one ask if there are several.
         type: str
-        default: etcd/etcd
+        default: ""
       kubeblocks_database_namespaces:
-        description: Namespaces for databases, which C(site) creates in all clusters. By default those of the etcd and the
-          PostgreSQL.
+        description: Namespaces for databases, which C(site) creates in all clusters. By default those of the inventory's databases.
         type: list
         elements: str
         default: [etcd]

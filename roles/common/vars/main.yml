@@ -4,25 +4,36 @@ __common_control_plane: "{{ __common_contexts | selectattr('plane', 'eq', 'contr
 __common_has_mesh: "{{ __common_contexts | selectattr('mesh', 'defined') | length > 0 }}"
 __common_docker: "{{ kubeblocks_image_registry or 'docker.io' }}"
 __common_quay: "{{ kubeblocks_image_registry or 'quay.io' }}"
-# The databases that site creates, and the one that the other playbooks work on.
-__common_etcd:
-  namespace: "{{ etcd_namespace | default('etcd') }}"
-  name: "{{ etcd_name | default('etcd') }}"
-__common_postgresql:
-  namespace: "{{ postgresql_namespace | default('postgresql') }}"
-  name: "{{ postgresql_name | default('') }}"
-__common_databases: "{{ [__common_etcd, __common_postgresql] | selectattr('name') }}"
-__common_keys: "{{ __common_databases | map(attribute='namespace') | zip(__common_databases | map(attribute='name')) | map('join', '/') }}"
+__common_declared:
+  etcd:
+    name: "{{ etcd_name | default('') }}"
+    namespace: "{{ etcd_namespace | default('etcd') }}"
+    clusters: "{{ etcd_clusters | default([]) }}"
+  postgresql:
+    name: "{{ postgresql_name | default('') }}"
+    namespace: "{{ postgresql_namespace | default('postgresql') }}"
+    etcd: "{{ postgresql_etcd | default('') }}"
+    clusters: "{{ postgresql_clusters | default([]) }}"
+__common_databases: "{{ __common_declared | kubeblocks.multicluster.databases }}"
+__common_keys: "{{ __common_databases | map(attribute='key') }}"
+__common_chosen: "{{ __common_databases | kubeblocks.multicluster.choose_databases(kubeblocks_database) }}"
+__common_chosen_etcds: "{{ __common_chosen | selectattr('engine', 'eq', 'etcd') }}"
+# For a playbook that needs one. A role that is only for etcd sets __common_engines.
 __common_database: >-
-  {{ dict(['namespace', 'name'] | zip(kubeblocks_database.split('/'))) if kubeblocks_database is match('[^/]+/[^/]+$')
-     else undef('kubeblocks_database is ' ~ kubeblocks_database ~ '. Set it to namespace/name, such as etcd/etcd.') }}
-__common_credentials_secret: >-
-  {{ __common_etcd_secret | combine({} if __common_database in __common_databases else {'namespace': __common_database.namespace}) }}
-__common_etcd_secret:
+  {{ __common_databases | selectattr('engine', 'in', __common_engines if __common_engines is defined and not kubeblocks_database else ['etcd', 'postgresql'])
+     | kubeblocks.multicluster.choose_database(kubeblocks_database) }}
+# Its namespace is that of an etcd.
+__common_secret:
   kubeconfig: "{{ kubeblocks_kubeconfig or none }}"
   context: "{{ kubeblocks_context }}"
-  namespace: "{{ __common_etcd.namespace }}"
+  namespace: "{{ __common_databases[0].namespace }}"
   name: "{{ kubeblocks_credentials_secret }}"
+__common_credentials_secret: >-
+  {{ __common_secret | combine({'namespace': __common_database.etcd | default(__common_database.key) | split('/') | first}) }}
+# In site, a database that fails does not stop the others.
+__common_goes_on: "{{ __site_reports_failures | default(false) and __common_chosen | length > 1 }}"
+__common_failed_etcds: >-
+  {{ hostvars[groups.control_plane[0]].etcd_result.results | default([]) | select('failed') | map(attribute='item.key') }}
 __common_releases: "{{ __common_charts | map(attribute='release') }}"
 __common_inventories: >-
   {{ ansible_inventory_sources | default([]) | map('quote') | map('regex_replace', '^', '-i ') | join(' ') }}

@@ -6,4 +6,8 @@ __endpoints_files:
   dns: zone.db
   kubernetes: kubernetes.yaml
 # PostgreSQL has only one format.
-__endpoints_render: "{{ endpoints_render | intersect(['env']) if __common_database == __common_postgresql else endpoints_render }}"
+__endpoints_render: "{{ endpoints_render | intersect(['env']) if __endpoints_database.engine == 'postgresql' else endpoints_render }}"
+# Files of the same engine have the same names, so each further database gets a folder.
+__endpoints_first: "{{ __common_databases | selectattr('engine', 'eq', __endpoints_database.engine) | map(attribute='key') | first | default('') }}"
+__endpoints_directory: >-
+  {{ endpoints_directory ~ ('' if __endpoints_first in ['', __endpoints_database.key] else '/' ~ __endpoints_database.key) }}

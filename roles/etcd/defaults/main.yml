@@ -1,6 +1,7 @@
 ---
 etcd_namespace: etcd
-etcd_name: etcd
+etcd_name: ""
+etcd_clusters: []
 etcd_placement: []
 etcd_replicas: 3
 etcd_version: ""

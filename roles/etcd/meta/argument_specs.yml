@@ -11,9 +11,15 @@ argument_specs:
         type: str
         default: etcd
       etcd_name:
-        description: Name of the Cluster.
+        description: The short form for one etcd. If there is none, and C(etcd_clusters) is empty, there is one with the name C(etcd).
         type: str
-        default: etcd
+        default: ""
+      etcd_clusters:
+        description: Several databases. Each entry has a C(name), and any of these variables without C(etcd_). The variables
+          themselves are the defaults of all entries.
+        type: list
+        elements: dict
+        default: []
       etcd_placement:
         description: Contexts of the members. Member N runs in entry N modulo the number of entries. If empty, an
           existing Cluster keeps its placement, and a new one uses all data planes in the order of the inventory.

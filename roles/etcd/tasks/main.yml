@@ -1,37 +1,49 @@
 ---
 - name: Take over databases that a lost control plane has left
   kubeblocks.multicluster.cluster_takeover:
-    namespace: "{{ etcd_namespace }}"
-    name: "{{ etcd_name }}"
+    namespace: "{{ item.namespace }}"
+    name: "{{ item.name }}"
+  loop: "{{ __common_chosen_etcds }}"
+  loop_control:
+    label: "{{ item.key }}"
   when: etcd_take_over
   tags: [etcd]
 
 - name: Delete what deleted Clusters have left in the data planes
   kubeblocks.multicluster.deleted_clusters:
-    namespace: "{{ etcd_namespace }}"
-    name: "{{ etcd_name }}"
-    kept: "{{ __common_keys[1:] }}"
-    credentials_secret: "{{ __common_etcd_secret if kubeblocks_credentials_secret else omit }}"
+    namespace: "{{ item.namespace }}"
+    name: "{{ item.name }}"
+    kept: "{{ __common_databases | selectattr('etcd', 'defined') | map(attribute='key') }}"
+    credentials_secret: "{{ __common_secret | combine({'namespace': item.namespace}) if kubeblocks_credentials_secret else omit }}"
+  loop: "{{ __common_chosen_etcds }}"
+  loop_control:
+    label: "{{ item.key }}"
   tags: [etcd]
 
-- name: Create or update the etcd, and wait until it works
+- name: Create or update each etcd, and wait until it works
   kubeblocks.multicluster.etcd_cluster:
-    namespace: "{{ etcd_namespace }}"
-    name: "{{ etcd_name }}"
-    placement: "{{ etcd_placement }}"
-    replicas: "{{ etcd_replicas }}"
-    version: "{{ etcd_version }}"
-    definition: "{{ etcd_definition }}"
-    storage: "{{ etcd_storage }}"
-    storage_class: "{{ etcd_storage_class }}"
-    resources: "{{ etcd_resources }}"
-    termination_policy: "{{ etcd_termination_policy }}"
-    peer_exposure: "{{ etcd_peer_exposure }}"
-    peer_clouds: "{{ etcd_peer_clouds }}"
-    peer_scope: "{{ etcd_peer_scope }}"
-    peer_annotations: "{{ etcd_peer_annotations }}"
-    heartbeat_interval: "{{ etcd_heartbeat_interval }}"
-    election_timeout: "{{ etcd_election_timeout }}"
-    quota: "{{ etcd_quota }}"
-    retention: "{{ etcd_retention }}"
+    namespace: "{{ item.namespace }}"
+    name: "{{ item.name }}"
+    placement: "{{ item.placement | default(etcd_placement) }}"
+    replicas: "{{ item.replicas | default(etcd_replicas) }}"
+    version: "{{ item.version | default(etcd_version) }}"
+    definition: "{{ item.definition | default(etcd_definition) }}"
+    storage: "{{ item.storage | default(etcd_storage) }}"
+    storage_class: "{{ item.storage_class | default(etcd_storage_class) }}"
+    resources: "{{ item.resources | default(etcd_resources) }}"
+    termination_policy: "{{ item.termination_policy | default(etcd_termination_policy) }}"
+    peer_exposure: "{{ item.peer_exposure | default(etcd_peer_exposure) }}"
+    peer_clouds: "{{ item.peer_clouds | default(etcd_peer_clouds) }}"
+    peer_scope: "{{ item.peer_scope | default(etcd_peer_scope) }}"
+    heartbeat_interval: "{{ item.heartbeat_interval | default(etcd_heartbeat_interval) }}"
+    election_timeout: "{{ item.election_timeout | default(etcd_election_timeout) }}"
+    quota: "{{ item.quota | default(etcd_quota) }}"
+    retention: "{{ item.retention | default(etcd_retention) }}"
+    peer_annotations: >-
+      {{ item.peer_annotations | default(etcd_peer_annotations if item.peer_exposure | default(etcd_peer_exposure) == etcd_peer_exposure else omit) }}
+  loop: "{{ __common_chosen_etcds }}"
+  loop_control:
+    label: "{{ item.key }}"
+  register: etcd_result
+  ignore_errors: "{{ __common_goes_on }}"
   tags: [etcd]

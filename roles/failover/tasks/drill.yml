@@ -4,7 +4,7 @@
     msg: >-
       Nothing was done: this collection has no drill for PostgreSQL yet. Run it without kubeblocks_database. It then shows
       what would be left of all databases, but checks only the writes to etcd.
-  when: __common_database == __common_postgresql
+  when: kubeblocks_database | length > 0 and __common_database.engine == 'postgresql'
   tags: [failover]
 
 - name: Show what would happen if these contexts were dead
@@ -31,5 +31,6 @@
       tags: [failover]
   vars:
     ansible_async_dir: "{{ __failover_async_dir }}"
+    __common_engines: [etcd]
   when: failover_drill_mode == "real"
   tags: [failover]

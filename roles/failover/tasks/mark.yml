@@ -21,7 +21,7 @@
     accept: "{{ failover_accept }}"
     orphans: "{{ failover_orphans }}"
     delete_claims: "{{ failover_delete_claims }}"
-    databases: ["{{ __common_database }}"]
+    databases: "{{ __common_chosen | map('dict2items') | map('selectattr', 'key', 'in', ['namespace', 'name']) | map('items2dict') }}"
     in_cluster: "{{ failover_in_cluster }}"
     probe_image: "{{ kubeblocks_probe_image }}"
     window: "{{ failover_window }}"

@@ -1,5 +1,7 @@
 ---
 postgresql_name: ""
+postgresql_clusters: []
+postgresql_etcd: ""
 postgresql_namespace: postgresql
 postgresql_version: 18
 postgresql_placement: []

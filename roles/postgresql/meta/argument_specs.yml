@@ -1,13 +1,23 @@
 ---
 argument_specs:
   main:
-    short_description: Create a PostgreSQL over three data planes
+    short_description: Create or change a PostgreSQL over three data planes
     description:
       - Creates three members with Patroni, of which two have each commit, and a proxy in each data plane.
     author: The kubeblocks.multicluster authors
     options:
       postgresql_name:
-        description: Name of the PostgreSQL. Without one, C(site) creates none.
+        description: Name of the PostgreSQL, as the short form for one. Without it and C(postgresql_clusters), C(site) creates none.
+        type: str
+        default: ""
+      postgresql_clusters:
+        description: Several databases. Each entry has a C(name), and any of these variables without C(postgresql_). The variables
+          themselves are the defaults of all entries.
+        type: list
+        elements: dict
+        default: []
+      postgresql_etcd:
+        description: Its etcd, by name or as C(namespace/name). By default the first of the inventory. It cannot be changed.
         type: str
         default: ""
       postgresql_namespace:
@@ -24,7 +34,7 @@ argument_specs:
         elements: str
         default: []
       postgresql_storage:
-        description: Size of the volume of each member. It cannot be changed.
+        description: Size of the volume of each member. It can only become larger.
         type: str
         default: 10Gi
       postgresql_storage_class:
@@ -32,7 +42,7 @@ argument_specs:
         type: str
         default: ""
       postgresql_resources:
-        description: Requests and limits of each member. They cannot be changed.
+        description: Requests and limits of each member. The defaults of C(shared_buffers) and others follow the memory.
         type: dict
         default: {requests: {cpu: 100m, memory: 512Mi}, limits: {cpu: "2", memory: 2Gi}}
       postgresql_parameters:
@@ -54,7 +64,7 @@ argument_specs:
         default: ""
         choices: ["", none, node_port, load_balancer]
       postgresql_image:
-        description: Image with PostgreSQL, Patroni and PgBouncer. It cannot be changed.
+        description: Image with PostgreSQL, Patroni and PgBouncer. Another one updates the members and the proxies.
         type: str
         default: ghcr.io/zalando/spilo-18:4.1-p2
       postgresql_proxy_image:

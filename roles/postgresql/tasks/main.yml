@@ -1,20 +1,25 @@
 ---
-- name: Create or update the PostgreSQL, and wait until it works
+- name: Create or update each PostgreSQL, and wait until it works
   kubeblocks.multicluster.postgresql_cluster:
-    namespace: "{{ postgresql_namespace }}"
-    name: "{{ postgresql_name }}"
-    etcd: "{{ __common_etcd.namespace }}/{{ __common_etcd.name }}"
-    credentials_secret: "{{ __common_etcd_secret if kubeblocks_credentials_secret else omit }}"
-    version: "{{ postgresql_version }}"
-    placement: "{{ postgresql_placement }}"
-    storage: "{{ postgresql_storage }}"
-    storage_class: "{{ postgresql_storage_class }}"
-    resources: "{{ postgresql_resources }}"
-    parameters: "{{ postgresql_parameters }}"
-    failover_seconds: "{{ postgresql_failover_seconds }}"
-    termination_policy: "{{ postgresql_termination_policy }}"
-    client_exposure: "{{ postgresql_client_exposure or omit }}"
+    namespace: "{{ item.namespace }}"
+    name: "{{ item.name }}"
+    etcd: "{{ item.etcd }}"
+    credentials_secret: "{{ __common_secret | combine({'namespace': item.etcd | split('/') | first}) if kubeblocks_credentials_secret else omit }}"
+    version: "{{ item.version | default(postgresql_version) }}"
+    placement: "{{ item.placement | default(postgresql_placement) }}"
+    storage: "{{ item.storage | default(postgresql_storage) }}"
+    storage_class: "{{ item.storage_class | default(postgresql_storage_class) }}"
+    resources: "{{ item.resources | default(postgresql_resources) }}"
+    parameters: "{{ item.parameters | default(postgresql_parameters) }}"
+    failover_seconds: "{{ item.failover_seconds | default(postgresql_failover_seconds) }}"
+    termination_policy: "{{ item.termination_policy | default(postgresql_termination_policy) }}"
+    image: "{{ item.image | default(postgresql_image) }}"
+    proxy_image: "{{ item.proxy_image | default(postgresql_proxy_image) }}"
+    client_exposure: "{{ item.client_exposure | default(postgresql_client_exposure) or omit }}"
     load_balancer_class: "{{ load_balancer_class | default(omit) }}"
-    image: "{{ postgresql_image }}"
-    proxy_image: "{{ postgresql_proxy_image }}"
+  loop: "{{ __common_chosen | selectattr('engine', 'eq', 'postgresql') | rejectattr('etcd', 'in', __common_failed_etcds) }}"
+  loop_control:
+    label: "{{ item.key }}"
+  register: postgresql_result
+  ignore_errors: "{{ __common_goes_on }}"
   tags: [postgresql]

@@ -2,11 +2,21 @@
 # The defaults of roles that run later.
 __preflight_etcd: "{{ lookup('ansible.builtin.file', role_path ~ '/../etcd/defaults/main.yml') | from_yaml }}"
 __preflight_postgresql_defaults: "{{ lookup('ansible.builtin.file', role_path ~ '/../postgresql/defaults/main.yml') | from_yaml }}"
-__preflight_postgresql:
-  engine: postgresql
-  placement: "{{ postgresql_placement | default([]) }}"
-  resources: "{{ postgresql_resources | default(__preflight_postgresql_defaults.postgresql_resources) }}"
-  storage_class: "{{ postgresql_storage_class | default('') }}"
+__preflight_defaults:
+  etcd:
+    placement: "{{ etcd_placement | default([]) }}"
+    replicas: "{{ etcd_replicas | default(__preflight_etcd.etcd_replicas) }}"
+    resources: "{{ etcd_resources | default(__preflight_etcd.etcd_resources) }}"
+    storage_class: "{{ etcd_storage_class | default('') }}"
+    peer_exposure: "{{ etcd_peer_exposure | default(__preflight_etcd.etcd_peer_exposure) }}"
+    peer_clouds: "{{ etcd_peer_clouds | default([]) }}"
+    peer_scope: "{{ etcd_peer_scope | default(__preflight_etcd.etcd_peer_scope) }}"
+    peer_annotations: "{{ etcd_peer_annotations | default({}) }}"
+  postgresql:
+    placement: "{{ postgresql_placement | default([]) }}"
+    resources: "{{ postgresql_resources | default(__preflight_postgresql_defaults.postgresql_resources) }}"
+    storage_class: "{{ postgresql_storage_class | default('') }}"
+__preflight_databases: "{{ __common_databases | kubeblocks.multicluster.with_defaults(__preflight_defaults) }}"
 __preflight_metallb: "{{ lookup('ansible.builtin.file', role_path ~ '/../load_balancer/defaults/main.yml') | from_yaml }}"
 __preflight_metallb_ref: "{{ load_balancer_chart_ref | default(__preflight_metallb.load_balancer_chart_ref) }}"
 __preflight_metallb_repo: "{{ load_balancer_chart_repo | default(__preflight_metallb.load_balancer_chart_repo) }}"

@@ -1,9 +1,10 @@
 ---
 - name: Read the state of every context
   kubeblocks.multicluster.status_info:
-    namespace: "{{ __common_database.namespace }}"
-    name: "{{ __common_database.name }}"
-    others: "{{ __common_keys if kubeblocks_database in __common_keys else [] }}"
+    namespace: "{{ __common_chosen[0].namespace }}"
+    name: "{{ __common_chosen[0].name }}"
+    others: "{{ __common_chosen | map(attribute='key') }}"
+    everything: "{{ kubeblocks_database | length == 0 }}"
     replicas: "{{ etcd_replicas | default(omit) }}"
   run_once: true
   register: report_result
@@ -51,3 +52,12 @@
     - report_result.status_report.failures | length > 0
     - not __report_is_of_site | default(false)
   tags: [report]
+
+- name: End site with an error if a database has failed
+  ansible.builtin.fail:
+    msg: "site has not finished {{ __report_failed | join(', ') }}. The errors above say why."
+  vars:
+    __report_failed: >-
+      {{ (etcd_result.results | default([]) + postgresql_result.results | default([])) | select('failed') | map(attribute='item.key') }}
+  when: __report_failed | length > 0
+  tags: [always]

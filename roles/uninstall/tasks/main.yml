@@ -8,7 +8,7 @@
     level: "{{ uninstall_level }}"
     databases: "{{ uninstall_databases }}"
     namespaces: "{{ kubeblocks_database_namespaces }}"
-    credentials_secret: "{{ __common_etcd_secret if kubeblocks_credentials_secret else omit }}"
+    credentials_secret: "{{ __common_secret if kubeblocks_credentials_secret else omit }}"
     accept: "{{ uninstall_accept }}"
     record: "{{ uninstall_record }}"
   register: uninstall_result

@@ -3,9 +3,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
-from ..._report import FatalFinding, Finding
+from ..._report import FatalFinding, Finding, shorten_list
 
 
 def check_placement_names(
@@ -78,16 +78,20 @@ def check_replicas_change(existing: int | None, requested: int) -> list[Finding]
     ]
 
 
-def check_dropped_contexts(operator_contexts: Sequence[str], data_planes: Sequence[str]) -> list[Finding]:
-    """Contexts that the running operator manages but that are no longer in the inventory."""
-    return [
-        Finding(
-            "inventory.context_dropped",
-            context,
-            "the operator manages this context, but it is no longer in the inventory",
-            "site would remove it from the operator, which would stop managing databases with members there",
-            "Add it to the group data_plane again. Accept this finding only if no database has members there",
-        )
-        for context in operator_contexts
-        if context not in data_planes
-    ]
+def check_dropped_contexts(
+    operator_contexts: Sequence[str], data_planes: Sequence[str], placements: Mapping[str, Sequence[str]]
+) -> list[Finding]:
+    """Contexts that the running operator manages but that are no longer in the inventory. ``placements``: of all
+    Clusters, by namespace/name."""
+    findings = list[Finding]()
+    impact, cure = "site would remove it from the operator", "Add it to the group data_plane again"
+    for context in [each for each in operator_contexts if each not in data_planes]:
+        if users := [key for key, placement in placements.items() if context in placement]:
+            message = f"it is no longer in the inventory, but has members of {shorten_list(users)}"
+            findings.append(
+                FatalFinding("inventory.context_in_use", context, message, impact, f"{cure}, or delete these first")
+            )
+        else:
+            message = "the operator manages this context, but it is no longer in the inventory"
+            findings.append(Finding("inventory.context_dropped", context, message, impact, f"{cure}, or accept this"))
+    return findings

@@ -3,8 +3,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from itertools import product
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from ..._kube import exposure
@@ -69,10 +69,9 @@ def run_all_checks(
     params: Mapping[str, Any],
     facts: Mapping[str, ContextFacts],
     tool_problems: Sequence[Mapping[str, str]],
-    engine: EngineRules,
-    others: Sequence[EngineRules] = (),
+    engines: Mapping[str, EngineRules],
 ) -> list[Finding]:
-    """All findings, sorted by severity, then in the order of the inventory. ``others``: for further databases."""
+    """All findings, sorted by severity, then in the order of the inventory. ``engines``: by name."""
     contexts = {context["name"]: context for context in params["contexts"]}
     findings = check_tools(tool_problems)
     findings += _check_identities(contexts, facts)
@@ -94,7 +93,7 @@ def run_all_checks(
     findings += _check_crds(contexts, facts, params)
     findings += _check_all_contexts(contexts, facts, params)
     findings += _check_load_balancers(contexts, facts, params)
-    return sort_by_severity(findings + _check_failure_domains(contexts, facts, params, engine, others))
+    return sort_by_severity(findings + _check_failure_domains(contexts, facts, params, engines))
 
 
 def _check_identities(contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts]) -> list[Finding]:
@@ -182,10 +181,7 @@ def _check_context(
         findings += (
             check_server(name, endpoints[context["context"]]["server"]) if context["context"] in endpoints else []
         )
-        findings += _check_storage(name, facts, params["storage_class"]) if "default_classes" in facts else []
-        for each in params["databases"] if "default_classes" in facts else ():
-            if each.get("engine") and context["context"] in (each["placement"] or [context["context"]]):
-                findings += rename_variables(_check_storage(name, facts, each["storage_class"]), each["engine"])
+        findings += _check_storage_of_databases(context, facts, params["databases"])
         findings += check_ipv6(name, facts.get("primary_addresses", []), context.get("pools") or [])
     findings += _check_pods(name, facts, [entry["server"] for entry in endpoints.values()])
     findings += check_pull_secrets(name, facts.get("missing_secrets", []), params["operator_namespace"])
@@ -204,6 +200,22 @@ def _check_pods(name: str, facts: ContextFacts, operator_servers: Sequence[str])
         is_running = pods.get("running", any(item.startswith("Pod ") for item in existing))
         findings += rename_variables(check_pod_refusal(name, pods, running=is_running), pods.get("engine", "etcd"))
         findings += check_network_policies(name, pods, [split_server(server)[1] for server in servers])
+    return findings
+
+
+def _check_storage_of_databases(
+    context: Mapping[str, Any], facts: ContextFacts, databases: Sequence[Mapping[str, Any]]
+) -> list[Finding]:
+    if "default_classes" not in facts:
+        return []
+    placed = [
+        each
+        for each in databases
+        if not each["etcd"] or context["context"] in (each["placement"] or [context["context"]])
+    ]
+    findings = []
+    for engine, storage_class in dict.fromkeys((each["engine"], each["storage_class"]) for each in placed):
+        findings += rename_variables(_check_storage(context["name"], facts, storage_class), engine)
     return findings
 
 
@@ -266,21 +278,13 @@ def _check_load_balancers(
     contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], params: Mapping[str, Any]
 ) -> list[Finding]:
     """Annotations and addresses of load balancers, and conflicts with other controllers."""
-    findings = []
-    peers = {key: params[f"peer_{key}"] for key in ("exposure", "clouds", "scope", "annotations")}
-    exposures = {"peers": peers} | {
-        f"{name}, clients": context.get("clients") or {} for name, context in contexts.items()
-    }
-    data = [context for context in contexts.values() if context["plane"] == "data"]
-    has_shared_contexts = params["replicas"] > len(params["placement"] or data)
-    for owner, exposure_settings in exposures.items():
-        if exposure_settings.get("exposure") == exposure.LOAD_BALANCER:
-            arguments = _get_load_balancer_settings(exposure_settings)
-            findings += exposure.check_load_balancers(
-                owner, *arguments, several=owner == "peers" or has_shared_contexts
-            )
-    if peers["exposure"] == exposure.LOAD_BALANCER and exposure.CLIENT_PORT_ON_INTERNET not in params["accept"]:
-        findings += exposure.check_client_port(peers["scope"])
+    etcds, findings = [each for each in params["databases"] if not each["etcd"]], list[Finding]()
+    for each in etcds:
+        findings += [
+            found for found in _check_exposures(contexts, facts, each, params["accept"]) if found not in findings
+        ]
+    has_balanced_peers = any(each["peer_exposure"] == exposure.LOAD_BALANCER for each in etcds)
+    peer_exposure = exposure.LOAD_BALANCER if has_balanced_peers else ""
     ranges = {name: context.get("pools") or [] for name, context in contexts.items()}
     findings += check_pools(
         ranges,
@@ -290,9 +294,9 @@ def _check_load_balancers(
             if not context_facts["error"] and "skipped" not in context_facts
         },
     )
-    findings += check_load_balancer_class(ranges, params["peer_exposure"], params["load_balancer_class"])
+    findings += check_load_balancer_class(ranges, peer_exposure, params["load_balancer_class"])
     for name, context_facts in facts.items():
-        requested = (params["peer_exposure"], (contexts[name].get("clients") or {}).get("exposure"))
+        requested = (peer_exposure, (contexts[name].get("clients") or {}).get("exposure"))
         findings += check_other_load_balancers(
             name,
             ranges[name],
@@ -301,17 +305,43 @@ def _check_load_balancers(
             uses_load_balancers=contexts[name]["plane"] == "data" and exposure.LOAD_BALANCER in requested,
         )
         findings += check_metallb(name, ranges[name], context_facts)
-    placement = _get_placement(params, _get_control_plane(contexts, facts), [context["context"] for context in data])
-    for name in [context["name"] for context in data if context["context"] in placement[: params["replicas"]]]:
-        settings = {"etcd_peer": peers, "endpoints": contexts[name].get("clients") or {}}
-        findings += _check_clouds(name, facts.get(name, ContextFacts()), settings) if not ranges[name] else []
     return findings
 
 
-def _get_placement(params: Mapping[str, Any], control: Mapping[str, Any], data_planes: Sequence[str]) -> Sequence[str]:
+def _check_exposures(
+    contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], etcd: Mapping[str, Any], accept: Sequence[str]
+) -> list[Finding]:
+    """The load balancers between the members of one etcd, and those for its clients."""
+    findings = []
+    peers = {key: etcd[f"peer_{key}"] for key in ("exposure", "clouds", "scope", "annotations")}
+    exposures = {"peers": peers} | {f"{name}, clients": each.get("clients") or {} for name, each in contexts.items()}
+    data = [context for context in contexts.values() if context["plane"] == "data"]
+    has_shared_contexts = etcd["replicas"] > len(etcd["placement"] or data)
+    for owner, exposure_settings in exposures.items():
+        if exposure_settings.get("exposure") == exposure.LOAD_BALANCER:
+            arguments = _get_load_balancer_settings(exposure_settings)
+            findings += exposure.check_load_balancers(
+                owner, *arguments, several=owner == "peers" or has_shared_contexts
+            )
+    if peers["exposure"] == exposure.LOAD_BALANCER and exposure.CLIENT_PORT_ON_INTERNET not in accept:
+        findings += exposure.check_client_port(peers["scope"])
+    placement = _get_placement(etcd, _get_control_plane(contexts, facts), [context["context"] for context in data])
+    for context in data:
+        if context["context"] in placement[: etcd["replicas"]] and not context.get("pools"):
+            settings = {"etcd_peer": peers, "endpoints": context.get("clients") or {}}
+            findings += _check_clouds(context["name"], facts.get(context["name"], ContextFacts()), settings)
+    return findings
+
+
+def _get_existing(database: Mapping[str, Any], control: Mapping[str, Any]) -> Any:
+    return control.get("clusters", {}).get(f"{database['namespace']}/{database['name']}")
+
+
+def _get_placement(
+    database: Mapping[str, Any], control: Mapping[str, Any], data_planes: Sequence[str]
+) -> Sequence[str]:
     """Where the members run or will run: as requested, or as the existing Cluster has it."""
-    existing = next(iter(control.get("clusters", {}).values()), None)
-    return params["placement"] or (existing["placement"] if existing else []) or data_planes
+    return database["placement"] or (_get_existing(database, control) or {}).get("placement") or data_planes
 
 
 def _check_clouds(name: str, facts: ContextFacts, settings: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
@@ -340,8 +370,7 @@ def _check_failure_domains(
     contexts: Mapping[str, Any],
     facts: Mapping[str, ContextFacts],
     params: Mapping[str, Any],
-    engine: EngineRules,
-    others: Sequence[EngineRules],
+    engines: Mapping[str, EngineRules],
 ) -> list[Finding]:
     """Which data planes can fail together, and which failures the placement survives."""
     data = {entry["context"]: entry for entry in contexts.values() if entry["plane"] == "data"}
@@ -360,34 +389,53 @@ def _check_failure_domains(
     domains = assign_domains(list(data), ties, declared)
     findings = check_ties(ties, declared) + check_subnets(servers)
     control = _get_control_plane(contexts, facts)
-    findings += check_dropped_contexts(control.get("operator_contexts", []), list(data))
-    existing = next(iter(control.get("clusters", {}).values()), None)
-    placement = _get_placement(params, control, list(data))
-    marked = [] if existing else control.get("marked", [])
-    impossible = check_placement_names(placement, list(data), marked) + engine.check_replicas(params["replicas"])
-    if impossible:
-        return findings + impossible
-    findings += _check_cluster_change(params, existing, placement, engine.name)
-    for database, other in product(params["databases"], others):
-        findings += (
-            check_dependent(database, other, control, placement, domains)
-            if database.get("engine") == other.name
-            else []
-        )
-    placement_findings = engine.check_placement(params["replicas"], placement, list(data), domains)
-    # A placement is reported as safe only if the facts of all data planes are complete.
-    is_incomplete = not all(facts_by_context.get(context, {}).get("boot_ids") for context in placement)
-    return findings + [finding for finding in placement_findings if not is_incomplete or finding.severity == FAIL]
+    findings += check_dropped_contexts(control.get("operator_contexts", []), list(data), control.get("placements", {}))
+    complete = [context for context, each in facts_by_context.items() if each.get("boot_ids")]
+    return findings + _check_placements(params["databases"], engines, control, domains, complete)
+
+
+def _check_placements(
+    databases: Sequence[Mapping[str, Any]],
+    engines: Mapping[str, EngineRules],
+    control: ContextFacts,
+    domains: Mapping[str, str],
+    complete: Collection[str],
+) -> list[Finding]:
+    """``domains``: of all data planes. ``complete``: those whose facts are."""
+    placements = {
+        f"{each['namespace']}/{each['name']}": _get_placement(each, control, list(domains)) for each in databases
+    }
+    findings, impossible = list[Finding](), set[str]()
+    for (key, placement), database in zip(placements.items(), databases, strict=True):
+        engine, existing = engines[database["engine"]], _get_existing(database, control)
+        marked = [] if existing else control.get("marked", [])
+        if database["etcd"]:
+            default = placements.get(database["etcd"], list(domains))
+            found = (
+                [] if database["etcd"] in impossible else check_dependent(database, engine, control, default, domains)
+            )
+        elif found := check_placement_names(placement, list(domains), marked) + engine.check_replicas(
+            database["replicas"]
+        ):
+            impossible.add(key)
+        else:
+            # A placement is reported as safe only if the facts of all its data planes are complete.
+            checked = engine.check_placement(database["replicas"], placement, list(domains), domains)
+            found = _check_cluster_change(database, existing, placement, engine.name)
+            found += [each for each in checked if {*placement} <= {*complete} or each.severity == FAIL]
+        has_siblings = sum(each["engine"] == engine.name for each in databases) > 1
+        findings += [replace(each, context=key) if has_siblings else each for each in found]
+    return findings
 
 
 def _check_cluster_change(
-    params: Mapping[str, Any], existing: Mapping[str, Any] | None, placement: Sequence[str], component: str
+    database: Mapping[str, Any], existing: Mapping[str, Any] | None, placement: Sequence[str], component: str
 ) -> list[Finding]:
     """Requested changes of the existing Cluster."""
     if not existing:
         return []
     findings = check_placement_change(existing["placement"], placement)
-    return findings + check_replicas_change(existing.get("replicas", {}).get(component), params["replicas"])
+    return findings + check_replicas_change(existing.get("replicas", {}).get(component), database["replicas"])
 
 
 def sort_by_severity(findings: Sequence[Finding]) -> list[Finding]:

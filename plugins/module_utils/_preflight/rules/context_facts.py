@@ -61,6 +61,7 @@ class ContextFacts(TypedDict, total=False):
     operator: dict[str, Any]
     orphans: dict[str, list[str]]
     storage_classes: list[str]
+    placements: dict[str, list[str]]  # of all Clusters of the control plane
     default_classes: list[str]
     provisioners: dict[str, str]
     drivers: list[str]

@@ -41,7 +41,6 @@ PARAMS: dict[str, Any] = {
     "replicas": 3,
     "storage_class": "",
     "peer_exposure": "mesh",
-    **{key: [] for key in ("databases", "peer_clouds")},
     "peer_scope": "internal",
     "peer_annotations": {},
     "load_balancer_class": "",

@@ -1,0 +1,102 @@
+"""Filters that make one list of the databases of the inventory, and choose from it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from ansible.errors import AnsibleFilterError
+
+Entry = dict[str, Any]
+# The variables of each role that an entry can have, without their prefix.
+_OF_ALL = {"name", "namespace", "placement", "version", "storage", "storage_class", "resources", "termination_policy"}
+KEYS = {
+    "etcd": _OF_ALL
+    | {"replicas", "definition", "peer_exposure", "peer_clouds", "peer_scope", "peer_annotations"}
+    | {"heartbeat_interval", "election_timeout", "quota", "retention"},
+    "postgresql": _OF_ALL | {"etcd", "parameters", "failover_seconds", "client_exposure", "image", "proxy_image"},
+}
+
+
+def databases(declared: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
+    """See databases.yml. Raises AnsibleFilterError with all mistakes."""
+    problems = [problem for engine in KEYS for problem in _check_entries(engine, declared[engine]["clusters"])]
+    if problems:
+        raise AnsibleFilterError(" ".join(problems))
+    etcds = _list_entries("etcd", declared["etcd"]) or _list_entries("etcd", {**declared["etcd"], "name": "etcd"})
+    dependents = [
+        {**each, "etcd": _find_etcd(etcds, each.get("etcd") or declared["postgresql"]["etcd"])}
+        for each in _list_entries("postgresql", declared["postgresql"])
+    ]
+    counts = Counter(each["key"] for each in [*etcds, *dependents])
+    if doubles := [key for key, count in counts.items() if count > 1]:
+        raise AnsibleFilterError(f"The inventory has {', '.join(doubles)} twice. Give each database a name of its own.")
+    return [*etcds, *dependents]
+
+
+def _check_entries(engine: str, entries: object) -> list[str]:
+    variable = f"{engine}_clusters"
+    if not isinstance(entries, list) or not all(isinstance(each, Mapping) and each.get("name") for each in entries):
+        return [f"{variable} must be a list of entries with a name, such as [{{name: orders}}]."]
+    return [
+        f"The entry {each['name']} of {variable} has {', '.join(unknown)}. It can have {', '.join(sorted(KEYS[engine]))}."
+        for each in entries
+        if (unknown := [str(key) for key in each if key not in KEYS[engine]])
+    ]
+
+
+def _list_entries(engine: str, declared: Mapping[str, Any]) -> list[Entry]:
+    """The short form first, unless an entry has its name."""
+    entries = [{"namespace": declared["namespace"], **each} for each in declared["clusters"]]
+    if declared["name"] and declared["name"] not in [each["name"] for each in entries]:
+        entries.insert(0, {"namespace": declared["namespace"], "name": declared["name"]})
+    return [{**each, "engine": engine, "key": f"{each['namespace']}/{each['name']}"} for each in entries]
+
+
+def _find_etcd(etcds: Sequence[Entry], name: str) -> str:
+    return str(choose_database(etcds, name)["key"] if name else etcds[0]["key"])
+
+
+def choose_databases(entries: Sequence[Entry], name: str) -> list[Entry]:
+    """See choose_databases.yml."""
+    if not name:
+        return list(entries)
+    name = str(name)
+    found = [each for each in entries if name in (str(each["name"]), each["key"])]
+    namespace, slash, rest = name.partition("/")
+    if not found and namespace and rest and "/" not in rest:
+        return [{"namespace": namespace, "name": rest, "engine": "", "key": name}]
+    if len(found) != 1:
+        keys = ", ".join(each["key"] for each in found or entries)
+        start = f"Several databases are named {name}" if found else f"The inventory has no database {name}"
+        raise AnsibleFilterError(
+            f"{start}. Name one of {keys}{'' if found or slash else ', or another as namespace/name'}."
+        )
+    return found
+
+
+def choose_database(entries: Sequence[Entry], name: str) -> Entry:
+    """See choose_database.yml."""
+    found = choose_databases(entries, name)
+    if len(found) > 1:
+        options = " or ".join(f"-e kubeblocks_database={each['key']}" for each in found)
+        raise AnsibleFilterError(f"Nothing was done, because the inventory has several databases. Add {options}")
+    return found[0]
+
+
+def with_defaults(entries: Sequence[Entry], defaults: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
+    """See with_defaults.yml."""
+    names = ("engine", "namespace", "name", "etcd")
+    return [
+        {name: each.get(name, value) for name, value in defaults[each["engine"]].items()}
+        | {name: each[name] for name in names if name in each}
+        for each in entries
+    ]
+
+
+class FilterModule:
+    """Registers the filters."""
+
+    def filters(self) -> dict[str, Callable[..., Any]]:
+        return {each.__name__: each for each in (databases, choose_databases, choose_database, with_defaults)}
