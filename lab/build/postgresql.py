@@ -15,10 +15,11 @@ from lab.build.packages import Packages
 from lab.build.store import Log, build_once, build_path, content_key
 from lab.system import POSTGRESQL, install_packages, run
 
-_SERVERS = [
+_SERVERS = tuple(
     Packages(f"postgresql-{major}", (f"postgresql =={major}.{minor}",), f"/usr/lib/postgresql/{major}")
     for major, minor in ((14, 23), (18, 6))
-]
+)
+OLDER_SERVER = Packages("postgresql-older", ("postgresql ==18.4",), "/usr/lib/postgresql/18")
 _REQUIREMENTS = ("patroni[etcd3]==4.1.0", "psycopg2-binary==2.9.13")  # Spilo has this Patroni
 _TEXTS = {
     "etc/passwd": "root:x:0:0::/:/bin/sh\npostgres:x:101:103::/home/postgres:/bin/bash\n",
@@ -56,16 +57,16 @@ def _list_files(folder: Path, target: str, *patterns: str) -> Files:
 
 
 @cache
-def _spilo() -> Files:
+def _spilo(servers: tuple[Packages, ...] = _SERVERS) -> Files:
     glibc = next(Path(path).parent for name, path in libraries(PYTHON.resolve()).items() if name.endswith("/libc.so.6"))
-    files = busybox() | python() | {"bin/bash": BASH, "usr/bin/psql": f"{_SERVERS[-1].prefix}/bin/psql"}
+    files = busybox() | python() | {"bin/bash": BASH, "usr/bin/psql": f"{servers[-1].prefix}/bin/psql"}
     files |= with_libraries([Path("/usr/bin/curl"), Path("/usr/sbin/pgbouncer"), *(glibc / name for name in _GLIBC)])
     files |= _list_files(_LOCALE, str(_LOCALE), "**/*") | _list_files(
         build_path("packages", "patroni", _KEY), "", "**/*"
     )
     files |= {f"usr/local/bin/{name}": f"/{_SITE_PACKAGES}/bin/{name}" for name in ("patroni", "patronictl")}
     shared = ("*", "extension/*", "timezonesets/*", "tsearch_data/*", "zoneinfo/**/*")
-    for server in _SERVERS:
+    for server in servers:
         patterns = ("bin/*", "lib/*.so*", *(f"share/{pattern}" for pattern in shared))
         files |= _list_files(server.programs.parent, server.prefix, *patterns)
     return files
@@ -77,3 +78,5 @@ def _haproxy() -> Files:
 
 
 IMAGES = (Image("zalando/spilo-18:4.1-p2", _spilo), Image("library/haproxy:3.2-alpine", _haproxy))
+# For tests of an update, which build it themselves.
+OLDER_IMAGE = Image("zalando/spilo-18:4.1-p1", lambda: _spilo((OLDER_SERVER,)))

@@ -192,8 +192,8 @@ def _wait(node: Node, find_problem: Callable[[], str], log: Log) -> None:
         time.sleep(0.1)
 
 
-def import_images(node: Node) -> None:
-    """Import images that were built after the node was created.
+def import_images(node: Node, *more: Path) -> None:
+    """Import images that were built after the node was created, and ``more`` archives.
 
     They are unpacked when a container first uses them, because no node runs all of them.
     """
@@ -201,7 +201,7 @@ def import_images(node: Node) -> None:
         return
     marks = node.data / unpacked.MARKS
     marks.mkdir(exist_ok=True)
-    for archive in archives(node.network):
+    for archive in [*archives(node.network), *more]:
         mark = marks / archive.parent.name
         if mark.exists():
             continue

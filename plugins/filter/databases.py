@@ -36,11 +36,11 @@ def databases(declared: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
 
 
 def _check_entries(engine: str, entries: object) -> list[str]:
-    variable = f"{engine}_clusters"
+    variable, known = f"{engine}_clusters", ", ".join(sorted(KEYS[engine]))
     if not isinstance(entries, list) or not all(isinstance(each, Mapping) and each.get("name") for each in entries):
         return [f"{variable} must be a list of entries with a name, such as [{{name: orders}}]."]
     return [
-        f"The entry {each['name']} of {variable} has {', '.join(unknown)}. It can have {', '.join(sorted(KEYS[engine]))}."
+        f"The entry {each['name']} of {variable} has {', '.join(unknown)}. It can have {known}."
         for each in entries
         if (unknown := [str(key) for key in each if key not in KEYS[engine]])
     ]

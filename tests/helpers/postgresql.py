@@ -16,6 +16,7 @@ from helpers.playbooks import ROOT, call_module, kubectl, make_contexts
 from helpers.uninstall import list_everything
 from helpers.waiting import wait_for, wait_until
 from lab.build.postgresql import IMAGES
+from lab.build.store import Log
 from lab.settings import Lab
 
 NAMESPACE, LOCAL, POOL = written_rows.NAMESPACE, written_rows.LOCAL, written_rows.POOL
@@ -32,9 +33,17 @@ def query(lab: Lab, context: str, statement: str) -> str:
     return run_in_postgresql(lab, context, "psql", "-XAtc", statement).strip()
 
 
-def call_for(lab: Lab, module: str, database: Mapping[str, str] = DATABASE, **options: Any) -> dict[str, Any]:
+def call_for(
+    lab: Lab,
+    module: str,
+    database: Mapping[str, str] = DATABASE,
+    *,
+    check: bool = False,
+    log: Log = print,
+    **options: Any,
+) -> dict[str, Any]:
     access = {"context": "control", "kubeconfig": str(lab.kubeconfig), "contexts": make_contexts(lab)}
-    return call_module(module, {**access, **database, **options})
+    return call_module(module, {**access, **database, **options}, check=check, log=log)
 
 
 def add_postgresql(lab: Lab, **variables: Any) -> None:
@@ -46,12 +55,24 @@ def add_postgresql(lab: Lab, **variables: Any) -> None:
     (lab.inventory / "group_vars/all/postgresql.yml").write_text(json.dumps(VARIABLES | balancers | variables))
 
 
+def set_options(lab: Lab, **options: Any) -> None:
+    """Change the PostgreSQL of that inventory. They are named as in the module."""
+    path = lab.inventory / "group_vars/all/postgresql.yml"
+    path.write_text(
+        json.dumps(json.loads(path.read_text()) | {f"postgresql_{name}": each for name, each in options.items()})
+    )
+
+
 def apply_postgresql(lab: Lab, **changed: Any) -> dict[str, Any]:
     """What site does with that inventory, without the time that Ansible takes."""
     resources = yaml.safe_load((ROOT / "roles/postgresql/defaults/main.yml").read_text())["postgresql_resources"]
-    options = {"etcd": "etcd/etcd", "storage": "1Gi", "resources": resources, "client_exposure": "load_balancer"}
+    variables = json.loads((lab.inventory / "group_vars/all/postgresql.yml").read_text())
+    options = {"etcd": "etcd/etcd", "resources": resources}
+    options |= {
+        name.removeprefix("postgresql_"): each for name, each in variables.items() if name.startswith("postgresql_")
+    }
     images = {"image": IMAGES[0].reference, "proxy_image": IMAGES[1].reference}
-    return call_for(lab, "postgresql_cluster", **options | images | changed)
+    return call_for(lab, "postgresql_cluster", **images | options | changed)
 
 
 def read_status(lab: Lab, database: Mapping[str, str] = DATABASE) -> dict[str, Any]:

@@ -162,6 +162,11 @@ class SetupRoll(MemberRoll):
 
     def require_parameters(self) -> None:
         """Raises ModuleError for those that are not in effect."""
+        if not any(each.settings for each in self.members.reports.values()):
+            raise ModuleError(
+                f"{self.database.key}: cannot compare its parameters: no member reaches {self.setup.etcd}. Run status, "
+                "and run again when that works."
+            )
         lines = [
             f"{name} in {pod}: {why}."
             for pod, member in self.members.by_pod.items()

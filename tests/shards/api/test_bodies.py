@@ -42,9 +42,8 @@ def make_options(lab: Lab, crds: str = "", ports: Sequence[int] = ()) -> dict[st
         },
         "preflight_info": {
             "contexts": make_contexts(lab),
-            "placement": ["k8s-1", "k8s-2", "k8s-3"],
+            "databases": [{"engine": "etcd", "namespace": "etcd", "name": "etcd", "storage_class": "none-such"}],
             "helm_binary": "helm",
-            "storage_class": "none-such",
             "accept": ["storage.class_missing"],
             "charts": [{"ref": str(CHARTS / "etcd")}],
             **LONG,

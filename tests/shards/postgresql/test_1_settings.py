@@ -102,16 +102,15 @@ def test_patroni_needs_a_password(lab: Lab, call: str) -> None:
 
 def test_refusals(lab: Lab, tmp_path: Path) -> None:
     audit = AuditLog(lab)
-    changed = apply_postgresql(lab, version=14, resources={}, parameters={"fsync": False})["msg"]
+    changed = apply_postgresql(lab, version=14, storage_class="other", parameters={"fsync": False})["msg"]
     assert (changed.count("[postgresql.changed]"), changed.count("[postgresql.option]")) == (2, 1), changed
     assert "[postgresql.etcd]" in apply_postgresql(lab, name="other", etcd="etcd/none")["msg"]
     backup = call_module("database_backup", {"contexts": make_contexts(lab), **DATABASE, "folder": str(tmp_path)})
-    for result in (backup, call_for(lab, "database_repair")):
-        assert "does not do that for postgresql" in result["msg"]
+    assert "does not do that for postgresql" in backup["msg"] and not call_for(lab, "database_repair")["changed"]
     assert "nothing has to be restored" in call_for(lab, "database_restore")["summary"]
     assert not any(audit.writes().values())
     image = apply_postgresql(lab, name="other", image="lab.invalid/lab/busybox:1")["msg"]
-    assert "Patroni 4.0.7 or newer" in image and "[postgresql.image]" in image, image
+    assert "it lacks a python3" in image and "[postgresql.image]" in image, image
 
 
 def test_address_that_cannot_be_tried(lab: Lab) -> None:

@@ -36,11 +36,11 @@ def test_two_clusters_are_lost_and_return(lab: Lab) -> None:
     with inject_faults(lab, *(faults.Fault(context, "partition") for context in lost)):
         marked = run_with_short_window(lab, "failover", failover_names=lost, failover_accept=RISKS, **MESH)
         assert marked.code == 0, marked.output
-        succeed(lab, "restore", restore_give_up=["etcd-etcd-1", "etcd-etcd-2"])
+        succeed(lab, "restore", kubeblocks_database="etcd", restore_give_up=["etcd-etcd-1", "etcd-etcd-2"])
         asked = wait_for(lambda: call_for(lab, "database_restore"), lambda result: "[postgresql.alone=" in str(result))
         assert asked["failed"] and "nothing was changed" in asked["msg"]
     wait_for(lambda: run_with_short_window(lab, "failback", **MESH), lambda result: "repair_marked" in result.output)
-    succeed(lab, "repair", repair_marked=lost)
+    succeed(lab, "repair", kubeblocks_database="etcd", repair_marked=lost)
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
     await_writes(lab, MEMBERS)
     check_rows(lab)

@@ -21,6 +21,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report im
 )
 from ansible_collections.kubeblocks.multicluster.plugins.modules.preflight_info import run
 from helpers.findings import NEVER_ACCEPTED, Summary, summarize
+from helpers.playbooks import move_into_databases
 
 DAY = 86400
 
@@ -78,7 +79,9 @@ def make_facts(**changed: dict[str, Any]) -> dict[str, dict[str, Any]]:
 def run_all_checks(
     params: dict[str, Any], facts: dict[str, dict[str, Any]], tool_problems: Sequence[dict[str, str]]
 ) -> list[Finding]:
-    return all_checks.run_all_checks(params, cast("dict[str, ContextFacts]", facts), tool_problems, Etcd())
+    return all_checks.run_all_checks(
+        move_into_databases(params), cast("dict[str, ContextFacts]", facts), tool_problems, {"etcd": Etcd()}
+    )
 
 
 CRDS = {"x.kubeblocks.io": "1"}

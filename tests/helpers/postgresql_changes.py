@@ -1,0 +1,136 @@
+"""Changes of a PostgreSQL in a lab, and what its clients notice of them."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import time
+from collections.abc import Collection, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from typing import Any
+
+from helpers.etcd_repairs import MESH, succeed
+from helpers.failover import get_object, retry_until_unmarked, retry_while_uncertain, run_with_short_window
+from helpers.labs import inject_faults, shorten_restart_pauses
+from helpers.playbooks import ROOT, SITE, make_command, make_environment
+from helpers.postgresql import (
+    LOCAL,
+    MEMBERS,
+    NAMESPACE,
+    POOL,
+    add_postgresql,
+    apply_postgresql,
+    await_writes,
+    check_rows,
+    read_rows,
+    run_in_postgresql,
+    set_options,
+    start_writers,
+)
+from helpers.waiting import wait_until
+from helpers.written_rows import count_failures, find_longest_gap
+from lab.build.oci import build_image
+from lab.build.postgresql import OLDER_IMAGE, OLDER_SERVER
+from lab.cluster import machine
+from lab.faults import Fault
+from lab.settings import Lab
+
+
+def install(lab: Lab, pause: float = 0.5, **options: Any) -> None:
+    """A PostgreSQL with these options of its module, and its writers. The nodes also get the image with 18.4."""
+    OLDER_SERVER.install(print)
+    for node in lab.nodes[1:]:
+        machine.import_images(node, build_image(OLDER_IMAGE, print))
+    shorten_restart_pauses(lab)
+    add_postgresql(lab, load_balancer_addresses=[], postgresql_client_exposure="none", etcd_heartbeat_interval=100)
+    set_options(lab, **options)
+    succeed(lab, "site")
+    start_writers(lab, pause)
+
+
+def make_resources(memory: str) -> dict[str, Any]:
+    return {"requests": {"cpu": "100m", "memory": "256Mi"}, "limits": {"cpu": "2", "memory": memory}}
+
+
+@dataclass
+class Effect:
+    """``gap``: the longest time without a write. ``direct`` and ``pooled``: failed attempts on 5432 and 6432."""
+
+    gap: float = 0
+    direct: int = 0
+    pooled: int = 0
+
+
+@contextmanager
+def watching(lab: Lab, contexts: Collection[str] = MEMBERS) -> Iterator[Effect]:
+    """What the clients in these clusters notice of the block. No row may be lost, and the next run changes nothing."""
+    effect, since = Effect(), time.time()
+    yield effect
+    await_writes(lab, MEMBERS)
+    rows = read_rows(lab, contexts)
+    effect.gap = max(find_longest_gap(rows, since, address) for address in (LOCAL, POOL))
+    effect.direct, effect.pooled = (count_failures(rows, since, address) for address in (LOCAL, POOL))
+    print(effect)
+    check_rows(lab)
+    again = apply_postgresql(lab)
+    assert not again.get("failed") and not again["changed"], again
+
+
+def change(lab: Lab, accept: Collection[str] = (), **options: Any) -> dict[str, Any]:
+    """In the inventory and in the clusters."""
+    set_options(lab, **options)
+    result = apply_postgresql(lab, accept=[*accept])
+    assert not result.get("failed") and result["changed"], result
+    return result
+
+
+def kill_site(lab: Lab, *patterns: str, accept: Collection[str] = ()) -> None:
+    """When it has printed a line for each pattern, in this order."""
+    command = make_command(lab, SITE, "--tags", "postgresql", "-e", f'{{"kubeblocks_accept": {[*accept]}}}')
+    remaining, lines = list(patterns), []
+    environment = make_environment(PYTHONUNBUFFERED="1")
+    with subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True) as site:
+        for line in site.stdout or ():
+            lines.append(line)
+            remaining = remaining[1:] if re.search(remaining[0], line) else remaining
+            if not remaining:
+                site.kill()
+                return
+    raise AssertionError(f"site has ended before {remaining}: {''.join(lines)}")
+
+
+def lose_cluster_during_site(lab: Lab, lost: str, pattern: str, accept: Collection[str] = ()) -> str:
+    """It is cut off at the first line with this pattern, marked, and taken back. Returns the error of site."""
+    with ExitStack() as faults:
+        pending = [Fault(lost, "partition")]
+
+        def follow(line: str) -> None:
+            print(line)
+            if pending and re.search(pattern, line):
+                faults.enter_context(inject_faults(lab, pending.pop()))
+
+        stopped = apply_postgresql(lab, log=follow, accept=[*accept])
+        assert stopped.get("failed") and not pending, stopped
+        risks = ["failover.quorum_lost", "failover.no_spare"]
+        marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", failover_accept=risks, **MESH))
+        assert marked.code == 0, marked.output
+        await_writes(lab, MEMBERS.keys() - {lost})
+    await_writes(lab, MEMBERS)
+    wait_until(lambda: "streaming" in run_in_postgresql(lab, lost, "curl", "-s", "localhost:8008/patroni"))
+    retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
+    return str(stopped["msg"])
+
+
+def read_uids(lab: Lab, kind: str = "pods") -> dict[str, str]:
+    """By context, of the members' Pods or persistentvolumeclaims."""
+    prefix = "" if kind == "pods" else "data-"
+    return {
+        name: get_object(lab, kind, prefix + pod, NAMESPACE, name)["metadata"]["uid"] for name, pod in MEMBERS.items()
+    }
+
+
+def read_sizes(lab: Lab) -> set[float]:
+    """Of the volumes in GiB, as df shows them in the Pods."""
+    outputs = [run_in_postgresql(lab, context, "df", "-Pk", "/home/postgres/pgdata") for context in MEMBERS]
+    return {int(output.splitlines()[-1].split()[1]) / 2**20 for output in outputs}

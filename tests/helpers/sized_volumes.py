@@ -1,0 +1,87 @@
+"""A stand-in for a storage driver whose volumes have a size: each is a file system in memory."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import (
+    get_storage,
+    parse_size,
+)
+from helpers.kubeblocks import make_client
+from lab.cluster import machine
+from lab.settings import Lab, Node
+from lab.system import run
+
+GROWING, FIXED = "growing", "fixed"  # StorageClasses
+_DRIVER = "lab.invalid/sized"
+_VOLUMES = "/api/v1/persistentvolumes"
+
+
+class _Driver:
+    def __init__(self, lab: Lab, node: Node) -> None:
+        self._node, self._client = node, make_client(lab, node.name)
+        for name in (GROWING, FIXED):
+            body = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": name}}
+            body_with_driver = {**body, "provisioner": _DRIVER, "allowVolumeExpansion": name == GROWING}
+            self._client.apply(f"/apis/storage.k8s.io/v1/storageclasses/{name}", body_with_driver)
+
+    def _run(self, volume: str, *command: str) -> None:
+        """With the mounts of the node. The command gets the folder of the volume."""
+        folder = self._node.volumes / volume
+        folder.mkdir(exist_ok=True)
+        enter = ["nsenter", "--mount", f"--target={machine.supervisor(self._node).get_pid()}"]
+        run([*enter, *command, str(folder)], what=f"change {folder}")
+
+    def reconcile(self) -> None:
+        volumes = {each["metadata"]["name"]: each for each in self._client.list(_VOLUMES)}
+        for claim in self._client.list("/api/v1/persistentvolumeclaims"):
+            name, size = f"sized-{claim['metadata']['uid']}", get_storage(claim["spec"])
+            if claim["spec"].get("storageClassName") not in (GROWING, FIXED):
+                continue
+            if name not in volumes:
+                self._create(name, claim, size)
+            elif claim["status"].get("capacity", {}).get("storage", size) != size:
+                self._enlarge(name, claim, size)
+        for name, volume in volumes.items():
+            if name.startswith("sized-") and volume["status"].get("phase") == "Released":
+                self._client.delete(f"{_VOLUMES}/{name}")
+                self._run(name, "umount", "--lazy")
+
+    def _create(self, name: str, claim: dict[str, Any], size: str) -> None:
+        self._run(name, "mount", "-t", "tmpfs", "-o", f"size={parse_size(size)},mode=0777", "sized")
+        spec = {key: claim["spec"][key] for key in ("accessModes", "storageClassName")}
+        spec |= {"capacity": {"storage": size}, "local": {"path": str(self._node.volumes / name)}}
+        spec["claimRef"] = {key: claim["metadata"][key] for key in ("namespace", "name", "uid")}
+        anywhere = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}
+        spec["nodeAffinity"] = {"required": {"nodeSelectorTerms": [anywhere]}}
+        self._client.create(_VOLUMES, {"metadata": {"name": name}, "spec": spec})
+
+    def _enlarge(self, name: str, claim: dict[str, Any], size: str) -> None:
+        self._run(name, "mount", "-o", f"remount,size={parse_size(size)}")
+        capacity = {"capacity": {"storage": size}}
+        self._client.patch(f"{_VOLUMES}/{name}", {"spec": capacity})
+        path = "/api/v1/namespaces/{namespace}/persistentvolumeclaims/{name}/status".format(**claim["metadata"])
+        self._client.patch(path, {"status": {**capacity, "conditions": None}})
+
+
+@contextmanager
+def sized_volumes(lab: Lab) -> Iterator[None]:
+    """The data planes have both StorageClasses while the block runs."""
+    ended = threading.Event()
+
+    def serve(driver: _Driver) -> None:
+        while not ended.wait(1):
+            with suppress(ApiError):  # its cluster is cut off
+                driver.reconcile()
+
+    for node in lab.nodes[1:]:
+        threading.Thread(target=serve, args=[_Driver(lab, node)], daemon=True).start()
+    try:
+        yield
+    finally:
+        ended.set()

@@ -1,0 +1,112 @@
+"""site changes a PostgreSQL, while clients in each cluster write."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from helpers.etcd_repairs import run, succeed
+from helpers.failover import get_object
+from helpers.labs import StartLab, make_lab
+from helpers.playbooks import SITE, AuditLog, kubectl
+from helpers.postgresql import (
+    MEMBERS,
+    NAMESPACE,
+    apply_postgresql,
+    await_leader,
+    query,
+    read_status,
+)
+from helpers.postgresql_changes import (
+    change,
+    install,
+    make_resources,
+    read_sizes,
+    read_uids,
+    watching,
+)
+from helpers.sized_volumes import FIXED, GROWING, sized_volumes
+from lab.build.postgresql import IMAGES, OLDER_IMAGE
+from lab.settings import Lab
+
+
+@pytest.fixture(scope="module")
+def lab(start_lab: StartLab) -> Iterator[Lab]:
+    new_lab = start_lab(make_lab())
+    with sized_volumes(new_lab):
+        install(new_lab, storage_class=GROWING, image=OLDER_IMAGE.reference)
+        yield new_lab
+
+
+def show(lab: Lab, statement: str) -> set[str]:
+    return {query(lab, context, statement) for context in MEMBERS}
+
+
+def test_refusals(lab: Lab) -> None:
+    pods, audit = read_uids(lab), AuditLog(lab)
+    together = apply_postgresql(lab, version=17, storage_class=FIXED, parameters={"shared_buffers": "4GB"})["msg"]
+    assert together.count("pg_dump") == 2 and "shared_buffers is 4.0 GiB, but a member has 2.0 GiB" in together
+    assert "Conflicting" in apply_postgresql(lab, parameters={"datestyle": "iso, dmy, mdy"}, check=True)["msg"]
+    assert not any(audit.writes().values())
+    assert "Conflicting" in apply_postgresql(lab, parameters={"datestyle": "iso, dmy, mdy"})["msg"]
+    assert "cannot start a Pod with" in apply_postgresql(lab, image="lab.invalid/absent:1")["msg"]
+    assert (
+        "is not known to work with etcd 3.6.9" in run(lab, SITE, "--tags", "etcd", etcd_version="3.6.9").joined_output
+    )
+    assert read_uids(lab) == pods and not apply_postgresql(lab)["changed"]
+
+
+def test_more_memory(lab: Lab) -> None:
+    primary, audit = await_leader(lab), AuditLog(lab)
+    planned = succeed(
+        lab, "site", "--tags", "postgresql", "--check", "--diff", postgresql_resources=make_resources("3Gi")
+    )
+    assert re.findall(r"would restart (\S+)", planned)[2:] == [MEMBERS[primary]] and not any(audit.writes().values())
+    with watching(lab) as effect:
+        assert change(lab, resources=make_resources("3Gi"))["restarted"][2:] == [MEMBERS[primary]]
+    assert effect.pooled == 0 and show(lab, "SHOW shared_buffers") == {"768MB"}
+
+
+def test_minor_version(lab: Lab) -> None:
+    """The proxies get the image too, which ends their connections."""
+    assert {each[:15] for each in show(lab, "SELECT version()")} == {"PostgreSQL 18.4"}
+    with watching(lab):
+        change(lab, image=IMAGES[0].reference)
+    assert {each[:15] for each in show(lab, "SELECT version()")} == {"PostgreSQL 18.6"}
+    assert OLDER_IMAGE.reference not in json.dumps(
+        get_object(lab, "apps/v1/deployments", "db-proxy", NAMESPACE, "k8s-2")["spec"]
+    )
+    assert len(kubectl(lab, "control", "get", "componentdefinitions", "-o", "name").split("patroni")) == 2
+
+
+def test_parameter_with_a_restart(lab: Lab) -> None:
+    with watching(lab) as effect:
+        change(lab, parameters={"max_connections": 150})
+    assert effect.pooled == 0 and show(lab, "SHOW max_connections") == {"150"}
+
+
+def test_volumes_grow_in_place(lab: Lab) -> None:
+    pods = read_uids(lab)
+    assert read_sizes(lab) == {1}
+    with watching(lab) as effect:
+        change(lab, storage="2Gi")
+    assert (read_sizes(lab), read_uids(lab), effect.pooled, effect.direct) == ({2}, pods, 0, 0)
+    assert show(lab, "SHOW max_wal_size") == {"256MB"}
+    assert "a volume cannot become smaller" in apply_postgresql(lab, storage="1Gi")["msg"]
+
+
+def test_new_member_does_not_start(lab: Lab) -> None:
+    """No node has that much memory. The others are left alone, and the earlier inventory takes it back."""
+    pods = read_uids(lab)
+    with watching(lab) as effect:
+        failed = apply_postgresql(
+            lab, resources={"requests": {"memory": "900Gi"}}, parameters={"shared_buffers": "768MB"}, wait_timeout=45
+        )
+        assert "Pending" in failed["msg"] and "No other member was restarted" in failed["msg"], failed
+        assert len(read_uids(lab).items() - pods.items()) == 1
+        assert any("still need new Pods. Run site" in line for line in read_status(lab)["problems"])
+        assert len(apply_postgresql(lab)["restarted"]) == 1
+    assert effect.pooled == 0 and len(read_uids(lab).items() - pods.items()) == 1

@@ -1,0 +1,98 @@
+"""Several databases in one inventory."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from helpers.etcd_repairs import run, succeed
+from helpers.labs import StartLab, make_lab, shorten_restart_pauses
+from helpers.playbooks import SITE, kubectl
+from helpers.postgresql import NAMESPACE
+from helpers.waiting import wait_for
+from lab.settings import Lab
+
+ORDERS: dict[str, Any] = {"name": "orders", "parameters": {"work_mem": "7MB"}}
+BILLING: dict[str, Any] = {"name": "billing", "namespace": "money", "etcd": "second", "version": 14}
+HEALTHY = r"(\S+): 3 of 3 members [^:]*: any one more cluster may fail"
+
+
+def write_inventory(lab: Lab, *entries: dict[str, Any]) -> None:
+    variables = {
+        "etcd_clusters": [{"name": "first"}, {"name": "second", "namespace": "other", "storage": "2Gi"}],
+        "etcd_heartbeat_interval": 100,
+        "postgresql_clusters": entries,
+        "postgresql_storage": "1Gi",
+        "postgresql_parameters": {"work_mem": "5MB"},
+    }
+    (lab.inventory / "group_vars/all/databases.yml").write_text(json.dumps(variables))
+
+
+def show_work_mem(lab: Lab, namespace: str, name: str) -> str:
+    return kubectl(
+        lab, "k8s-2", "exec", "-n", namespace, f"{name}-postgresql-1", "--", "psql", "-XAtc", "SHOW work_mem"
+    ).strip()
+
+
+@pytest.fixture(scope="module")
+def lab(start_lab: StartLab) -> Lab:
+    new_lab = start_lab(make_lab())
+    shorten_restart_pauses(new_lab)
+    return new_lab
+
+
+@pytest.mark.timeout(900)
+def test_creation_that_fails_does_not_stop_the_others(lab: Lab) -> None:
+    write_inventory(lab, ORDERS | {"resources": {"requests": {"cpu": "900"}}}, BILLING)
+    succeed(lab, "site", kubeblocks_database="first")
+    failed = run(lab, SITE, kubeblocks_wait_timeout=120)
+    assert failed.code != 0 and "site has not finished postgresql/orders." in failed.joined_output, failed.output
+    assert show_work_mem(lab, "money", "billing") == "5MB"
+
+
+def test_corrected_inventory_finishes_the_creation(lab: Lab) -> None:
+    write_inventory(lab, ORDERS, BILLING)
+    assert {*re.findall(HEALTHY, succeed(lab, "site"))} == {
+        "etcd/first",
+        "other/second",
+        "postgresql/orders",
+        "money/billing",
+    }
+    assert show_work_mem(lab, NAMESPACE, "orders") == "7MB"
+    assert {*run(lab, SITE).changed.values()} == {0}
+
+
+def test_one_is_chosen(lab: Lab, tmp_path: Path) -> None:
+    asked = run(lab, "playbooks/switchover.yml", switchover_avoid=["k8s-1"])
+    assert asked.code != 0 and "or -e kubeblocks_database=money/billing" in asked.joined_output, asked.output
+    succeed(lab, "switchover", switchover_avoid=["k8s-1"], kubeblocks_database="billing")
+    assert "orders" not in succeed(lab, "status", kubeblocks_database="billing")
+    assert "The inventory has no database shop" in run(lab, "playbooks/status.yml", kubeblocks_database="shop").output
+    succeed(lab, "endpoints", endpoints_render=["env"], endpoints_directory=str(tmp_path))
+    files = {str(path.relative_to(tmp_path)) for path in tmp_path.rglob("*.env")}
+    assert files == {"etcd.env", "other/second/etcd.env", "postgresql.env", "money/billing/postgresql.env"}
+
+
+def test_removed_entry_is_kept_and_shown(lab: Lab) -> None:
+    write_inventory(lab, ORDERS)
+    for output in (succeed(lab, "site"), succeed(lab, "status")):
+        assert "money/billing is not in the inventory, so site neither changes nor deletes it" in output
+        assert "money/billing" in re.findall(HEALTHY, output)
+
+
+def test_protection_is_only_lifted_with_an_acceptance(lab: Lab) -> None:
+    cluster = ("-n", NAMESPACE, "clusters.apps.kubeblocks.io", "orders")
+    kubectl(
+        lab, "control", "patch", *cluster, "--type=merge", "-p", '{"spec": {"terminationPolicy": "DoNotTerminate"}}'
+    )
+    risk, words = "cluster.unprotected=postgresql/orders", ("--tags", "postgresql")
+    assert f"[{risk}]" in run(lab, SITE, *words).output
+    kubectl(lab, "control", "delete", *cluster, "--wait=false")
+    assert "somebody has deleted its Cluster" in run(lab, SITE, *words).joined_output
+    assert show_work_mem(lab, NAMESPACE, "orders") == "7MB"
+    assert "it is being deleted" in run(lab, SITE, *words, kubeblocks_accept=[risk]).joined_output
+    wait_for(lambda: kubectl(lab, "control", "get", *cluster, "--ignore-not-found"), lambda output: not output)
