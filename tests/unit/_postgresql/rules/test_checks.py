@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import ast
+import re
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import (
     UNIQUE,
@@ -22,22 +22,27 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import patches
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.patches import FITS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import (
+    Trial,
     check_change,
     check_domains,
     check_etcd,
-    check_image,
+    check_etcd_version,
     check_options,
+    check_trial,
+    parse_trial,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import Setup
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import read_programs
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
-    find_unsafe_parameters,
-    make_file,
-    make_patch,
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import (
+    read_pooler,
+    read_programs,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.proxy import make_proxy
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import make_patch
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 from helpers.kubeblocks import make_cluster
 
-SETUP = Setup("db-1", "etcd/etcd", 18, "image", "1Gi", "", {}, {}, 3)
+SETUP = Setup("db-1", "etcd/etcd", [], {}, 18, "", "1Gi", {"limits": {"memory": "2Gi"}}, "image", "proxy", [], {}, 3)
+DATABASE = Database("db", "db", "postgresql", "abc", 3)
 # Contexts of etcd's members, of the healthy ones, more of its component → a part of the message.
 ETCDS: dict[str, tuple[str, str, dict[str, Any], str]] = {
     "healthy": ("abc", "abc", {}, ""),
@@ -79,22 +84,103 @@ def test_failure_domains() -> None:
     assert all(check_domains(*each) for each in (("ab", {}), ("abcd", {}), ("abc", shared), ("abcd", shared)))
 
 
+INVALID: list[tuple[dict[str, Any], str]] = [
+    ({"storage": "1023Mi"}, "the WAL would fill it"),
+    ({"failover_seconds": 1}, "Use 2 to 15"),
+    ({"failover_seconds": 16}, "Use 2 to 15"),
+    ({"resources": {"memory": "2Gi"}}, "something else than requests and limits"),
+    ({"resources": {"limits": {"memory": "2GB"}}}, "is no quantity"),
+    ({"resources": {"limits": {"memory": "128Mi"}}}, "a member needs 256.0 MiB"),
+    ({"resources": {"requests": {"cpu": 2}, "limits": {"cpu": "1500m"}}}, "requested with 2, but its limit is 1500m"),
+]
+INVALID_PARAMETERS: list[tuple[dict[Any, Any], str]] = [
+    ({"fsync": False}, "commits could be lost"),
+    ({"Synchronous_Commit": "local"}, "commits could be lost"),
+    *(
+        ({name: "a"}, "this collection or Patroni sets it")
+        for name in ("synchronous_standby_names", "hba_file", "ident_file")
+    ),
+    *(
+        ({name: "a"}, "this collection or Patroni sets it")
+        for name in ("include_dir", "data_directory", "primary_conninfo")
+    ),
+    ({"recovery_min_apply_delay": "1h"}, "this collection or Patroni sets it"),
+    ({"archive_command": "/bin/true\n"}, "line break"),
+    ({"search_path": ["a", "b\rc"]}, "line break"),
+    ({"work_mem": None}, "not a text"),
+    ({"pg_stat_statements": {"max": 1}}, "not a text"),
+    ({"work-mem": "1MB"}, "not the name of a parameter"),
+    ({"a = 1\nfsync": "off"}, "not the name of a parameter"),
+    ({"shared_buffers": "4GB"}, "shared_buffers is 4.0 GiB, but a member has 2.0 GiB"),
+    ({"shared_buffers": 262144}, "shared_buffers is 2.0 GiB, but a member has 2.0 GiB"),
+    ({"maintenance_work_mem": "2 GB"}, "maintenance_work_mem is 2.0 GiB"),
+    ({"max_wal_size": "1GB"}, "allow 1.2 GiB of WAL, but a volume has 1.0 GiB"),
+    ({"wal_keep_size": 1024}, "allow 1.2 GiB of WAL, but a volume has 1.0 GiB"),
+    ({"max_slot_wal_keep_size": -1}, "has no limit"),
+]
+
+
 @pytest.mark.parametrize(
-    "change",
-    [{"storage": "1023Mi"}, {"parameters": {"fsync": False}}, {"failover_seconds": 1}, {"failover_seconds": 16}],
+    ("change", "words"), INVALID + [({"parameters": each}, words) for each, words in INVALID_PARAMETERS]
 )
-def test_invalid_options(change: dict[str, Any]) -> None:
-    assert len(check_options("db", replace(SETUP, **change))) == 1
+def test_invalid_options(change: dict[str, Any], words: str) -> None:
+    (finding,) = check_options("db", replace(SETUP, **change))
+    assert words in str(finding)
 
 
-FIXED = {"version": 14, "image": "other", "storage": "2Gi", "storage_class": "fast", "resources": {"limits": {}}}
+@pytest.mark.parametrize("storage", ["1Gi", "1.5Gi", "10G", "16Ti"])
+@pytest.mark.parametrize(
+    "resources", [{}, {"limits": {"memory": "256Mi"}}, {"requests": {"memory": "1Ti", "cpu": 0.5}}]
+)
+def test_defaults_fit(storage: str, resources: dict[str, Any]) -> None:
+    assert check_options("db", replace(SETUP, storage=storage, resources=resources)) == []
 
 
-@pytest.mark.parametrize("option", FIXED)
-def test_option_that_cannot_be_changed(option: str) -> None:
-    change: dict[str, Any] = {option: FIXED[option]}
-    findings = check_change(Database("db", "db", "postgresql", "abc"), SETUP, replace(SETUP, **change), "abc")
-    assert [f"postgresql_{option} is" in each.message for each in findings] == [True]
+def test_defaults_follow_memory_and_volume() -> None:
+    parameters = replace(
+        SETUP, storage="80Gi", parameters={"shared_preload_libraries": ["a", "b"], "JIT": False}
+    ).all_parameters
+    expected = {"shared_buffers": "512MB", "effective_cache_size": "1536MB", "max_wal_size": "10240MB"}
+    assert (expected | {"shared_preload_libraries": "a, b", "jit": "off"}).items() <= parameters.items()
+
+
+@pytest.mark.parametrize(("option", "value"), [("version", 14), ("storage_class", "fast"), ("storage", "1000Mi")])
+def test_option_that_cannot_be_changed(option: str, value: Any) -> None:
+    (finding,) = check_change(DATABASE, SETUP, replace(SETUP, **{option: value}), "abc")
+    assert f"postgresql_{option} is" in finding.message and "pg_dump" in finding.remediation
+
+
+@pytest.mark.parametrize(
+    ("change", "members", "proxies"),
+    [
+        ({"parameters": {"jit": False}}, False, False),
+        ({"storage": "2Gi"}, False, False),
+        ({"failover_seconds": 5}, False, False),
+        ({"resources": {}}, True, False),
+        ({"proxy_image": "other"}, False, True),
+        ({"image": "other"}, True, True),
+    ],
+)
+def test_which_pods_a_change_replaces(change: dict[str, Any], members: bool, proxies: bool) -> None:
+    changed = replace(SETUP, **change)
+    assert check_change(DATABASE, SETUP, changed, "abc") == []
+    names = {render(DATABASE, each, "Delete").definition["metadata"]["name"] for each in (SETUP, changed)}
+    assert (len(names) == 2, make_proxy(DATABASE, SETUP, "a") != make_proxy(DATABASE, changed, "a")) == (
+        members,
+        proxies,
+    )
+
+
+def test_each_container_has_only_its_passwords() -> None:
+    rendering, proxy = render(DATABASE, SETUP, "Delete"), make_proxy(DATABASE, SETUP, "a")[-1]
+    containers = rendering.definition["spec"]["runtime"]["containers"] + proxy["spec"]["template"]["spec"]["containers"]
+    keys = {each["name"]: set(re.findall(r"'key': '(\w+)'", str(each))) for each in containers}
+    assert keys == {
+        "postgresql": {"replicator", "rewinder", "guard", "patroni", "etcd"},
+        "haproxy": set(),
+        "pgbouncer": {"pooler"},
+    }
+    assert "env" not in rendering.cluster["spec"]["componentSpecs"][0]
 
 
 def test_placement_cannot_be_changed() -> None:
@@ -107,36 +193,41 @@ def test_invalid_names(name: str) -> None:
     assert check_options(name, SETUP) and not check_options("a-1", SETUP)
 
 
-def test_unsafe_parameters() -> None:
-    unsafe = {"Synchronous_Commit": "local", "fsync": False, "synchronous_standby_names": ""}
-    assert find_unsafe_parameters(unsafe) == [name.lower() for name in unsafe]
-    assert find_unsafe_parameters({"synchronous_commit": True, "fsync": "on", "jit": False}) == []
-    assert find_unsafe_parameters(SETUP.settings["postgresql"]["parameters"]) == []
+@pytest.mark.parametrize(
+    ("trial", "ids"),
+    [
+        (Trial(patroni="4.1.0"), []),
+        (Trial(patroni="4.1.3"), ["postgresql.patroni=4.1.3"]),
+        (Trial(patroni="4.0.6"), ["postgresql.image"]),
+        (Trial(patroni="4.2.0"), ["postgresql.image"]),
+        (Trial(lacks=["curl"]), ["postgresql.image"]),
+        (Trial(patroni="4.1.0", errors=["invalid"]), ["postgresql.option"]),
+        *((parse_trial(text), ["postgresql.image"]) for text in ("", "[]", '{"lacks": 1}', '{"patroni": 4}')),
+    ],
+)
+def test_trial(trial: Trial, ids: list[str]) -> None:
+    assert [each.id for each in check_trial("image", trial, FITS)] == ids
+    assert [each.id for each in check_trial("image", trial, "")] == ["postgresql.image"]
 
 
-def test_image() -> None:
-    outputs = ("patroni 4.0.7", "patroni 10.0.0", "patroni 4.0.6", "", "lacks curl\npatroni 4.1.0")
-    assert [len(check_image("image", f"{output}\n{FITS}")) for output in outputs] == [0, 0, 1, 1, 1]
-    assert "the patches of this collection fit" in check_image("image", "patroni 10.0.0")[0].message
+@pytest.mark.parametrize(
+    ("patroni", "usable", "refused"),
+    [("4.1.0", ["3.5.27", "3.6.8", ""], ["3.5.28", "3.6.9", "3.7.0"]), ("4.1.1", ["3.5.28", "3.6.10"], ["3.7.0"])],
+)
+def test_version_of_etcd(patroni: str, usable: list[str], refused: list[str]) -> None:
+    assert [each for each in usable + refused if check_etcd_version(replace(SETUP, patroni=patroni), each)] == refused
 
 
-def test_members_get_all_programs() -> None:
-    files = {path.name for path in Path(patches.__file__).parent.glob("*.py")}
-    assert {name for name in read_programs() if name.endswith(".py")} == files
-    assert "$" not in read_programs()["patches.py"], "Kubernetes would change it in the command of a Pod"
-    for name in files:
-        ast.parse(read_programs()[name], feature_version=(3, 10))  # as in Spilo
+def test_pods_get_all_programs() -> None:
+    paths = list(Path(patches.__file__).parent.glob("*.py"))
+    delivered = {name for name in read_programs() | read_pooler() if name.endswith(".py")}
+    assert delivered | {"trial.py"} == {path.name for path in paths}
+    for path in paths:
+        ast.parse(path.read_text(), feature_version=(3, 10))  # as in Spilo
 
 
 def test_patch_keeps_a_pause_and_removes_parameters() -> None:
     observed = replace(SETUP, parameters={"jit": False}).settings | {"pause": True, "ttl": 30}
-    assert make_patch(observed, SETUP.settings) == {"ttl": 20, "postgresql": {"parameters": {"jit": None}}}
+    parameters = {"jit": None, "kubeblocks.parameters": SETUP.all_parameters["kubeblocks.parameters"]}
+    assert make_patch(observed, SETUP.settings) == {"ttl": 20, "postgresql": {"parameters": parameters}}
     assert make_patch(SETUP.settings, SETUP.settings) == {}
-
-
-def test_kubernetes_replaces_nothing_in_a_parameter() -> None:
-    settings = replace(SETUP, parameters={"archive_command": "echo $(NAMESPACE) $$"}).settings
-    assert (
-        "$" not in make_file(18, settings, "db-0")
-        and yaml.safe_load(make_file(18, settings, "db-0"))["bootstrap"]["dcs"] == settings
-    )

@@ -1,0 +1,109 @@
+"""When a member may lose its data, and which parameters it needs a restart for."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import (
+    ROLES,
+    list_wrong_roles,
+    make_verifier,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.changes import (
+    find_data_obstacle,
+    parse_settings,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
+    GuardReport,
+    Report,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.parameters import (
+    Differences,
+    Setting,
+    compare,
+)
+
+PRIMARY = Report(
+    "p",
+    "scope",
+    "1",
+    is_primary=True,
+    leader="p",
+    timeline=5,
+    lsn=100,
+    confirming=["r"],
+    guard=GuardReport("primary", 5),
+)
+REPLICA = Report("r", "scope", "1", is_streaming=True, timeline=5, lsn=100, guard=GuardReport("standby", 5))
+STOPPED = Report("s", guard=GuardReport("stopped", 5))
+SAFE = {each.pod: each for each in (PRIMARY, REPLICA, STOPPED)}
+# Each is one reason alone.
+DOUBTS: list[tuple[str, dict[str, Any]]] = [
+    ("p", {"is_primary": False}),
+    ("p", {"leader": "r"}),
+    ("p", {"guard": None}),
+    ("p", {"guard": GuardReport("primary", 4)}),
+    ("p", {"confirming": ["s"]}),
+    ("r", {"is_streaming": False}),
+    ("r", {"guard": None}),
+    ("r", {"guard": GuardReport("standby", 4)}),
+    ("r", {"guard": GuardReport("standby", 6)}),
+    ("r", {"timeline": 4}),
+    ("r", {"system_id": "2"}),
+    ("r", {"lsn": 99}),
+    ("s", {"guard": GuardReport("stopped", 6)}),
+]
+
+
+def test_data_may_go() -> None:
+    assert find_data_obstacle("s", SAFE, SAFE) == ""
+    assert find_data_obstacle("s", SAFE, {"p": replace(PRIMARY, lsn=200), "r": REPLICA}) == ""
+    alone = {"p": replace(PRIMARY, confirming=[], guard=GuardReport("primary", 5, is_alone=True))}
+    assert find_data_obstacle("s", alone, alone) == ""
+
+
+@pytest.mark.parametrize(("pod", "change"), DOUBTS)
+def test_data_stays(pod: str, change: dict[str, Any]) -> None:
+    assert find_data_obstacle("s", SAFE, SAFE | {pod: replace(SAFE[pod], **change)})
+
+
+@pytest.mark.parametrize("change", [{"timeline": 4}, {"is_primary": False}, {"lsn": 0}, {"lsn": 101}])
+def test_data_stays_without_the_earlier_position_of_this_primary(change: dict[str, Any]) -> None:
+    assert find_data_obstacle("s", {"p": replace(PRIMARY, **change)}, SAFE)
+
+
+def test_data_of_the_primary_and_of_its_only_replica_stays() -> None:
+    assert all(find_data_obstacle(pod, SAFE, SAFE) for pod in ("p", "r"))
+    assert find_data_obstacle("s", {}, SAFE)
+
+
+def test_differences() -> None:
+    running = {
+        "same": Setting("1", "postmaster", "configuration file", "", False),
+        "max_connections": Setting("2", "postmaster", "command line", "", False),
+        "max_wal_senders": Setting("0", "postmaster", "command line", "", False),
+        "removed": Setting("2", "postmaster", "default", "", True),
+        "of_a_role": Setting("2", "user", "user", "", False),
+        "altered": Setting("2", "postmaster", "configuration file", "/data/postgresql.auto.conf", False),
+    }
+    found = compare(dict.fromkeys([*(name for name in running if name != "removed"), "library.new"], "1"), running)
+    restart = ["removed", "max_connections", "max_wal_senders", "library.new"]
+    assert replace(found, overridden={}) == Differences(restart, ["max_connections"]) and [*found.overridden] == [
+        "altered"
+    ]
+
+
+@pytest.mark.parametrize(
+    "text", ["", "settings", "settings []", 'settings {"a": 1}', 'settings {"a b": [1, 2, 3, 4, 5]}']
+)
+def test_settings_of_a_hostile_member(text: str) -> None:
+    assert parse_settings(text) == {}
+
+
+@pytest.mark.parametrize("other", ["", "locked", "md5abc", "SCRAM-SHA-256$0:YQ==$a:b", make_verifier("other", b"salt")])
+def test_wrong_password(other: str) -> None:
+    verifiers = dict.fromkeys(ROLES, make_verifier("right", b"salt")) | {"postgres": other}
+    assert list_wrong_roles(verifiers, dict.fromkeys(ROLES, "right")) == ["postgres"]
