@@ -17,14 +17,14 @@ NEVER_ACCEPTED = frozenset(
     | {"failover.not_dead", "failover.operation_in_progress", "failover.release_differs", "failover.unknown_context"}
     | {"identity.changed", "identity.control_plane_marked", "identity.duplicate", "identity.other_control_plane"}
     | {"identity.record", "inventory.both_planes", "inventory.context_duplicate", "inventory.context_name"}
-    | {"inventory.context_renamed"}
+    | {"inventory.context_in_use", "inventory.context_renamed"}
     | {"inventory.control_plane", "inventory.data_planes", "mesh.ca", "mesh.ca_differs", "mesh.endpoints", "mesh.id"}
     | {"mesh.id_duplicate", "mesh.max_clusters", "mesh.name", "mesh.name_duplicate", "mesh.nodes", "mesh.pod_cidr"}
     | {"mesh.unreachable", "mesh.version", "placement.changed", "placement.duplicate", "placement.marked"}
     | {"restore.majority", "restore.names", "restore.no_survivor", "restore.not_marked", "restore.quorum"}
     | {"restore.member_missing", "restore.not_empty", "restore.unclear"}
     | {"placement.replicas", "placement.unknown", "values.multi_cluster", "values.multi_cluster_set"}
-    | {f"postgresql.{name}" for name in ("changed", "domains", "etcd", "image", "option", "orphans")}
+    | {f"postgresql.{name}" for name in ("changed", "domains", "etcd", "image", "marked", "option", "orphans")}
 )
 
 Summary = list[tuple[str, str, str]]  # id, context, severity

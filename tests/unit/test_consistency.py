@@ -63,7 +63,8 @@ def test_argument_specs_show_the_defaults(role: str) -> None:
         DataLoader().load_from_file(str(ROOT / "roles" / name / "main.yml"), trusted_as_template=True) for name in files
     ]
     facts = {name: name.upper() for name in ("inventory_hostname", "inventory_dir", "inventory_file")}
-    templar = Templar(variables=facts | loaded[0] | loaded[1] | loaded[2])
+    databases = {"__common_databases": [{"namespace": "etcd"}]}  # its filter is not loaded here
+    templar = Templar(variables=facts | loaded[0] | loaded[1] | loaded[2] | databases)
     options = variables.read_spec(role)["options"]
     assert {name: option["default"] for name, option in options.items() if "default" in option} == templar.template(
         loaded[2]

@@ -10,7 +10,9 @@ import pytest
 
 PLUGINS = Path(__file__).parents[2] / "plugins"
 COLLECTION = "ansible_collections.kubeblocks.multicluster.plugins."
-ENGINES = {path.parent.name for path in PLUGINS.glob("module_utils/*/engine.py")}
+ENGINES = {path.parent.name for path in PLUGINS.glob("module_utils/*/engine.py")} - {
+    "_kubeblocks"
+}  # which has the contract
 # From the lowest layer up. Packages of one layer do not import each other.
 LAYERS: list[set[str]] = [
     {"_report", "_context_names"},

@@ -13,7 +13,6 @@
     bind: "{{ endpoints_bind }}"
   run_once: true
   register: endpoints_result
-  tags: [endpoints]
 
 - name: Create the directory for client configuration
   ansible.builtin.file:
@@ -22,7 +21,6 @@
     mode: "0755"
   run_once: true
   when: endpoints_directory | length > 0
-  tags: [endpoints]
 
 - name: Write the client configuration
   ansible.builtin.copy:
@@ -32,4 +30,3 @@
   loop: "{{ __endpoints_render }}"
   run_once: true
   when: endpoints_directory | length > 0
-  tags: [endpoints]

@@ -35,7 +35,7 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
     now = states[-1]
     if now.claim and now.claim["metadata"].get("deletionTimestamp") and is_named:
         return NEW_VOLUME, "the old one is being deleted"
-    if any(each.is_healthy for each in states):
+    if now.is_healthy and (len(states) == 1 or states[-2].is_healthy or not history[-1].find_problems()):
         has_room = now.report and now.report.is_read_only and now.has_room
         return (NEW_POD, "its volume has room again") if has_room else ("", "")
     if is_named and not (now.role == EMPTY and now.claim and not _is_full(now) and _is_waiting(states)):
@@ -59,7 +59,8 @@ def _find_data_problem(states: Sequence[Member], members: Members) -> str:
     if not (report and report.guard and primary and primary.pod in report.guard.heard):
         return ""
     roles = {each.role for each in states}
-    if EMPTY in roles or any(each.report and each.report.is_streaming for each in states):
+    # A receiver that the primary turns away is also streaming for a moment.
+    if EMPTY in roles or 2 * sum(bool(each.report and each.report.is_streaming) for each in states) > len(states):
         return ""
     if report.guard.number is None:
         return "its data has an unknown age"

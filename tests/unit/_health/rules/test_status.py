@@ -111,4 +111,6 @@ def test_member_that_has_started_alone_on_a_full_volume(number: int) -> None:
     status, states = make([alone if each == number else other for each in range(3)])
     assert status.predict({}).message.startswith("2 of 3 members vote")
     first = summarize([replace(status, samples=discount_strays(status.samples))], states, {})[0]
-    assert first.endswith(f"its volume is full: run repair -e repair_new_volumes=e-etcd-{number}")
+    assert first.endswith(
+        f"its volume is full: run repair -e kubeblocks_database={DATABASE.key} -e repair_new_volumes=e-etcd-{number}"
+    )

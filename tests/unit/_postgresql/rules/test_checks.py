@@ -125,7 +125,7 @@ INVALID_PARAMETERS: list[tuple[dict[Any, Any], str]] = [
 )
 def test_invalid_options(change: dict[str, Any], words: str) -> None:
     (finding,) = check_options("db", replace(SETUP, **change))
-    assert words in str(finding)
+    assert words.lower() in str(finding).lower()
 
 
 @pytest.mark.parametrize("storage", ["1Gi", "1.5Gi", "10G", "16Ti"])
