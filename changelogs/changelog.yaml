@@ -7,6 +7,9 @@ releases:
       major_changes:
         - PostgreSQL 14 and 18 with a member in each of three clusters. It fails over by itself when a cluster is lost. Each commit
           and each election needs two of the three members. Applications use one local address, also with PgBouncer.
+        - A running PostgreSQL gets other parameters, resources, minor versions and larger volumes from ``site``. ``repair`` cures broken
+          members, changed passwords and full volumes.
+        - An inventory can have several databases, in ``postgresql_clusters`` and ``etcd_clusters``.
         - etcd 3.5 and 3.6 across clusters, with updates, larger volumes, ``repair``, ``backup`` and ``restore``.
         - "``site`` installs the operator, connects the clusters with Cilium Cluster Mesh or load balancers, and creates the databases.
           ``preflight`` checks the clusters first, and ``uninstall`` removes it all again."
@@ -14,6 +17,6 @@ releases:
         - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` rehearses both.
           ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
       known_issues:
-        - PostgreSQL has no backups, needs Cilium Cluster Mesh, and cannot be updated or made larger. Its default images were not tested.
+        - PostgreSQL has no backups, needs Cilium Cluster Mesh, and cannot get another major version. Its default images were not tested.
         - There is no TLS, and every Pod that reaches the etcd of a PostgreSQL controls that PostgreSQL.
     release_date: "2026-12-27"

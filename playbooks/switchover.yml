@@ -2,7 +2,7 @@
 - name: Check --limit
   ansible.builtin.import_playbook: common/require_hosts.yml
 
-- name: Move the leader of etcd
+- name: Move the leader of a database
   hosts: control_plane
   connection: local
   gather_facts: false

@@ -36,7 +36,7 @@ def find_ids_in_code() -> set[str]:
 
 def test_each_id_has_a_row_on_the_page_of_refusals() -> None:
     first_cells = " ".join(re.findall(r"^\| (`.*?) \|", REFUSALS.read_text(), re.MULTILINE))
-    assert {*re.findall(r"`([a-z_.]+)(?:=ID)?`", first_cells)} == find_ids_in_code()
+    assert {*re.findall(r"`([a-z_.]+)(?:=[A-Z]+)?`", first_cells)} == find_ids_in_code()
 
 
 def test_findings_are_tested_in_the_lab() -> None:

@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: Replace members of an etcd that cannot recover by themselves
+    short_description: Repair members of a database that cannot recover by themselves
     description:
       - Replaces members that lost their disk, were removed from etcd, never started or have wrong data, one at a time.
         Makes room in an etcd that has reached its quota.

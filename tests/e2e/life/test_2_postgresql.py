@@ -34,6 +34,7 @@ from helpers.postgresql import (
     run_in_postgresql,
     start_writers,
 )
+from helpers.postgresql_changes import change, make_resources, watching
 from helpers.waiting import wait_for, wait_until
 from lab import faults
 from lab.settings import Lab
@@ -87,6 +88,14 @@ def test_switchover(lab: Lab) -> None:
     assert moved.code == 0 and await_leader(lab) != before, moved.output
     await_writes(lab, MEMBERS)
     check_rows(lab)
+
+
+def test_more_memory(lab: Lab) -> None:
+    """The new control plane then takes over a database that was changed."""
+    primary = await_leader(lab)
+    with watching(lab) as effect:
+        assert change(lab, resources=make_resources("3Gi"))["restarted"][2:] == [MEMBERS[primary]]
+    assert effect.pooled == 0 and query(lab, primary, "SHOW shared_buffers") == "768MB"
 
 
 def test_new_control_plane(lab: Lab) -> None:

@@ -99,6 +99,15 @@ def reorder_placement(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, An
     return {"placement": ["k8s-2", "k8s-1", "k8s-3"]}
 
 
+def drop_context_with_members(lab: Lab, stack: ExitStack, folder: Path) -> dict[str, Any]:
+    """Of a database that is not in the inventory."""
+    _install_cluster_crd(lab, stack)
+    annotations = {"apps.kubeblocks.io/multi-cluster-placement": "k8s-3,k8s-4"}
+    other = {**CLUSTER, "metadata": {"namespace": "default", "name": "other", "annotations": annotations}}
+    stack.enter_context(create_objects(lab, "control", other))
+    return create_operator("k8s-1,k8s-2,k8s-3,k8s-4")(lab, stack, folder)
+
+
 def _install_cluster_crd(lab: Lab, stack: ExitStack) -> dict[str, Any]:
     """Install only the CRD of Clusters."""
     crd = load_crds()["clusters.apps.kubeblocks.io"]
@@ -178,6 +187,7 @@ CASES: dict[str, tuple[Setup, set[tuple[str, str, str]]]] = {
         create_operator("k8s-1,k8s-2,k8s-3,k8s-4"),
         {("inventory.context_dropped", "k8s-4", FAIL)},
     ),
+    "dropped context with members": (drop_context_with_members, {("inventory.context_in_use", "k8s-4", FAIL)}),
     "invalid record of contexts": (create_invalid_record, {("identity.record", "control", FAIL)}),
     "changed placement": (
         reorder_placement,

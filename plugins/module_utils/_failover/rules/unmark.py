@@ -66,7 +66,7 @@ _MEMBER_FINDINGS = {
         WEAK_EVIDENCE,
         "member {name} does not follow a primary",
         "the database has one copy less",
-        "Run again later. If that lasts, accept this, and see docs/how-to/recover.md#a-member-of-postgresql-is-broken",
+        "Run again later. If that lasts, accept this, and run repair",
     ),
     FORMER: (
         MEMBER_PROBLEM,

@@ -1,0 +1,48 @@
+"""Measures a site that changes nothing, and status, with one PostgreSQL and with five. Run: make bench-several"""
+
+from __future__ import annotations
+
+import json
+import statistics
+import sys
+import time
+
+from figures import RUNS, format_median, machine, warn_if_busy
+from helpers.labs import make_lab, running
+from helpers.playbooks import run_playbook
+from lab.settings import Lab
+
+PLAYBOOKS = ("site", "status")
+
+
+def run(lab: Lab, playbook: str, *, may_change: bool = False) -> float:
+    began = time.monotonic()
+    result = run_playbook(lab, f"playbooks/{playbook}.yml")
+    if result.code or (any(result.changed.values()) and not may_change):
+        sys.exit(f"bench: {playbook} failed, or changed something:\n{result.output}")
+    return time.monotonic() - began
+
+
+def measure(lab: Lab, count: int) -> dict[str, float]:
+    """The median seconds of each playbook."""
+    entries = [{"name": f"db{number}"} for number in range(count)]
+    variables = {"postgresql_clusters": entries, "postgresql_storage": "1Gi", "etcd_heartbeat_interval": 100}
+    (lab.inventory / "group_vars/all/postgresql.yml").write_text(json.dumps(variables))
+    for _first in range(2):
+        run(lab, "site", may_change=True)
+    seconds = {playbook: [run(lab, playbook) for _run in range(RUNS)] for playbook in PLAYBOOKS}
+    for playbook, each in seconds.items():
+        print(format_median(f"{playbook} with {count}", each, f" ({machine()})"), flush=True)
+    return {playbook: statistics.median(each) for playbook, each in seconds.items()}
+
+
+def main() -> None:
+    warn_if_busy()
+    with running(make_lab()) as lab:
+        one, five = measure(lab, 1), measure(lab, 5)
+    for playbook in PLAYBOOKS:
+        print(f"{playbook}: five take {five[playbook] / one[playbook]:.2f} times as long as one")
+
+
+if __name__ == "__main__":
+    main()
