@@ -25,6 +25,7 @@ from .peers import Peers, parse_state
 from .places import BOOTSTRAP, CONFIGURATION, COPY_PASSWORD, FILES, GUARD_SOCKET, PATRONI_FILE, STOP, list_etcd_hosts
 
 _PAUSE = 0.1
+_REFUSAL_SECONDS = 10.0  # between two attempts with data that Patroni refuses
 
 
 def order_etcd_hosts() -> None:
@@ -85,6 +86,24 @@ def _end_creation(configuration: Mapping[str, Any]) -> None:
     os.kill(os.getpid(), signal.SIGHUP)
 
 
+def _run_patroni() -> None:
+    """It exits if the data is not that of this database. The container stays then, or repair could not get in."""
+    variables = dict(os.environ)  # Patroni removes its own
+    order_etcd_hosts()
+    from patroni.__main__ import main as run_patroni
+
+    sys.argv = ["patroni", str(PATRONI_FILE)]
+    try:
+        run_patroni()
+    except SystemExit as end:
+        if not end.code:
+            raise
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        sys.stderr.write("Patroni has exited, and is started again. If that goes on, run repair\n")
+        time.sleep(_REFUSAL_SECONDS)
+        os.execve(sys.executable, [sys.executable, "-m", f"{__package__}.start_patroni"], variables)  # noqa: S606
+
+
 def main() -> None:
     Path("/proc/self/comm").write_text("patroni")
     while STOP.exists():
@@ -100,11 +119,7 @@ def main() -> None:
     if is_creator:
         _prepare_creation()
         threading.Thread(target=_end_creation, args=[configuration], daemon=True).start()
-    order_etcd_hosts()
-    from patroni.__main__ import main as run_patroni
-
-    sys.argv = ["patroni", str(PATRONI_FILE)]
-    run_patroni()
+    _run_patroni()
 
 
 if __name__ == "__main__":
