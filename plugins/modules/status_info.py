@@ -166,7 +166,8 @@ _NOT_IN_INVENTORY = (
     "{key} is not in the inventory, so site neither changes nor deletes it. Add it, or run uninstall "
     "-e uninstall_level=databases -e uninstall_databases={key}"
 )
-Item, Result = TypeVar("Item"), TypeVar("Result")
+Item = TypeVar("Item")
+Result = TypeVar("Result")
 
 
 def run(module: Module) -> dict[str, Any]:

@@ -95,7 +95,7 @@ def test_volumes_grow_in_place(lab: Lab) -> None:
         change(lab, storage="2Gi")
     assert (read_sizes(lab), read_uids(lab), effect.pooled, effect.direct) == ({2}, pods, 0, 0)
     assert show(lab, "SHOW max_wal_size") == {"256MB"}
-    assert "a volume cannot become smaller" in apply_postgresql(lab, storage="1Gi")["msg"]
+    assert "A volume cannot become smaller" in apply_postgresql(lab, storage="1Gi")["msg"]
 
 
 def test_new_member_does_not_start(lab: Lab) -> None:

@@ -69,15 +69,15 @@ def test_larger_volumes_with_a_killed_run(lab: Lab) -> None:
 
 def test_broken_volume(lab: Lab) -> None:
     context = max(MEMBERS.keys() - {await_leader(lab)})
-    claims, names = read_uids(lab, "persistentvolumeclaims"), {"new_volumes": [MEMBERS[context]]}
-    assert not call_for(lab, "database_repair", **names)["changed"]
+    claims, pods = read_uids(lab, "persistentvolumeclaims"), [MEMBERS[context]]
+    assert not call_for(lab, "database_repair", new_volumes=pods)["changed"]
     run_in_postgresql(lab, context, "sh", "-c", "chmod 0 /home/postgres/pgdata/pgroot; kill 1")
     command = "run repair -e kubeblocks_database=postgresql/db"
     wait_for(lambda: read_status(lab), lambda report: command in str(report["summary"]))
     with watching(lab) as effect:
         succeed(lab, "repair", kubeblocks_database="db", repair_new_volumes=MEMBERS[context])
     assert {*dict(read_uids(lab, "persistentvolumeclaims").items() - claims.items())} == {context}
-    assert effect.pooled == 0 and not call_for(lab, "database_repair", **names)["changed"]
+    assert effect.pooled == 0 and not call_for(lab, "database_repair", new_volumes=pods)["changed"]
 
 
 def test_three_full_volumes_and_back(lab: Lab) -> None:
