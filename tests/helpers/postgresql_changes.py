@@ -13,7 +13,7 @@ from typing import Any
 from helpers.etcd_repairs import MESH, succeed
 from helpers.failover import get_object, retry_until_unmarked, retry_while_uncertain, run_with_short_window
 from helpers.labs import inject_faults, shorten_restart_pauses
-from helpers.playbooks import ROOT, SITE, make_command, make_environment
+from helpers.playbooks import ROOT, SITE, get_control_plane_uid, make_command, make_environment
 from helpers.postgresql import (
     LOCAL,
     MEMBERS,
@@ -33,7 +33,7 @@ from helpers.written_rows import count_failures, find_longest_gap
 from lab.build.oci import build_image
 from lab.build.postgresql import OLDER_IMAGE, OLDER_SERVER
 from lab.cluster import machine
-from lab.faults import Fault
+from lab.faults import Fault, fail
 from lab.settings import Lab
 
 
@@ -100,15 +100,17 @@ def kill_site(lab: Lab, *patterns: str, accept: Collection[str] = ()) -> None:
     raise AssertionError(f"site has ended before {remaining}: {''.join(lines)}")
 
 
-def lose_cluster_during_site(lab: Lab, lost: str, pattern: str, accept: Collection[str] = ()) -> str:
-    """It is cut off at the first line with this pattern, marked, and taken back. Returns the error of site."""
+def lose_cluster_during_site(lab: Lab, lost: str, *patterns: str, accept: Collection[str] = ()) -> str:
+    """It is cut off after a line for each pattern, marked, and taken back. Returns the error of site."""
     with ExitStack() as faults:
-        pending = [Fault(lost, "partition")]
+        pending = list(patterns)
 
         def follow(line: str) -> None:
             print(line)
-            if pending and re.search(pattern, line):
-                faults.enter_context(inject_faults(lab, pending.pop()))
+            if pending and re.search(pending[0], line):
+                pending.pop(0)
+                if not pending:
+                    faults.enter_context(inject_faults(lab, Fault(lost, "partition")))
 
         stopped = apply_postgresql(lab, log=follow, accept=[*accept])
         assert stopped.get("failed") and not pending, stopped
@@ -120,6 +122,12 @@ def lose_cluster_during_site(lab: Lab, lost: str, pattern: str, accept: Collecti
     wait_until(lambda: "streaming" in run_in_postgresql(lab, lost, "curl", "-s", "localhost:8008/patroni"))
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
     return str(stopped["msg"])
+
+
+def replace_control_plane(lab: Lab, accept: Collection[str] = ()) -> None:
+    lost = get_control_plane_uid(lab)
+    fail(lab, Fault("control", "rebuild"), print)
+    succeed(lab, "replace_control_plane", control_plane_lost=lost, kubeblocks_accept=[*accept])
 
 
 def read_uids(lab: Lab, kind: str = "pods") -> dict[str, str]:

@@ -171,7 +171,7 @@ def get_dependent_permissions(namespaces: Iterable[str], *, in_data_plane: bool)
     needed: list[tuple[str, str, Sequence[str]]] = [("", "secrets", verbs)]
     if in_data_plane:
         needed += [("", "configmaps", verbs), ("apps", "deployments", verbs), ("batch", "jobs", verbs)]
-        needed += [("", "pods", ("get", "delete")), ("", "persistentvolumeclaims", ("get", "patch", "delete"))]
+        needed += [("", "pods", ("get", "delete")), ("", "persistentvolumeclaims", verbs)]
     else:
         needed += [("workloads.kubeblocks.io", "instancesets", ("get", "patch"))]
     return [each for name in namespaces for kind in needed for each in make_permissions(*kind, namespace=name)]

@@ -4,21 +4,23 @@ here."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import UTC, datetime
+from http import HTTPStatus
 from typing import Any
 
 from .._kube.client import JSON_PATCH, Client
-from .._kube.errors import ModuleError, describe_path
+from .._kube.errors import ApiError, ModuleError, describe_path
 from .._kube.objects import collection_path
 from .._kube.wait import wait_until
 from .._module import Module
 from .clusters import cluster_path
 from .roll import get_pod_path
 from .rules.cluster_object import get_storage, parse_size
-from .rules.database import OWNER_KINDS, Database
+from .rules.database import OWNER_KINDS, PLACEMENT_ANNOTATION, Database
 
-_WORKLOAD_LABEL = "workloads.kubeblocks.io/instance"
+_WORKLOAD_LABEL, _KIND_LABEL = "workloads.kubeblocks.io/instance", "workloads.kubeblocks.io/managed-by"
 _REPLACED = "kubeblocks.multicluster/volume-replaced"  # annotation, whose change makes the operator act at once
 _NODE_SECONDS = 45.0  # longer than a Pod of etcd may take to end
 
@@ -47,53 +49,108 @@ def is_size_new(control: Client, database: Database, size: str) -> bool:
     return any(_has_smaller_template(control, database, kind, size) for kind in OWNER_KINDS)
 
 
-def request_size(module: Module, control: Client, clients: Mapping[str, Client], database: Database, size: str) -> None:
-    """For new volumes. The operator also tries to enlarge the others, and would do nothing else while that is refused.
-    So they are hidden from the InstanceSet until they are replaced, and it gets the size from here."""
+def get_capacity(claim: Mapping[str, Any]) -> int:
+    """In bytes. 0 unless it is bound."""
+    return parse_size(((claim.get("status") or {}).get("capacity") or {}).get("storage", ""))
 
-    def set_size(owner: str, spec: str) -> None:
-        field = f"{spec}/volumeClaimTemplates/0/spec/resources/requests/storage"
-        control.patch(owner, [{"op": "replace", "path": field, "value": size}], JSON_PATCH)
 
-    def find_missing() -> list[str]:
-        is_old = _has_smaller_template(control, database, "Component", size)
-        return ["the operator has not seen the new size"] if is_old else []
+@dataclass(frozen=True)
+class Volumes:
+    """Those of one database, which are to have ``size``. ``clients``: of the clusters that are not marked.
 
-    for pod in database.pods:
-        client, claim = clients[database.get_context(pod)], get_claim_path(database, pod)
-        if is_smaller(client.get(claim), size):
-            client.patch(claim, {"metadata": {"labels": {_WORKLOAD_LABEL: None}}})
-    if is_size_new(control, database, size):
+    The operator creates no Pod while it tries in vain to enlarge a claim. So it is only told a larger size for the
+    moment in which a claim is missing, and when all claims have that size.
+    """
+
+    module: Module
+    control: Client
+    clients: Mapping[str, Client]
+    database: Database
+    size: str
+
+    def request(self, size: str) -> None:
+        """Tell the operator. Raises ApiError and ModuleError."""
+        database, control = self.database, self.control
         path = cluster_path(database.namespace, database.name)
         names = [each["name"] for each in control.get(path, missing_ok=False)["spec"]["componentSpecs"]]
+
+        def set_size(owner: str, spec: str) -> None:
+            field = f"{spec}/volumeClaimTemplates/0/spec/resources/requests/storage"
+            control.patch(owner, [{"op": "replace", "path": field, "value": size}], JSON_PATCH)
+
+        def find_missing() -> list[str]:
+            is_known = parse_size(get_storage(self._read_template("Component"))) == parse_size(size)
+            return [] if is_known else ["the operator has not seen the size"]
+
         set_size(path, f"/spec/componentSpecs/{names.index(database.component)}")
-        await_volume(module, database.key, find_missing)
-        set_size(get_owner_path(database, "InstanceSet"), "/spec")
+        await_volume(self.module, database.key, find_missing)
+        set_size(get_owner_path(database, "InstanceSet"), "/spec")  # the operator may not get that far
+
+    def _read_template(self, kind: str) -> dict[str, Any]:
+        owner = self.control.get(get_owner_path(self.database, kind), missing_ok=False)
+        return dict(owner["spec"]["volumeClaimTemplates"][0]["spec"])
+
+    def _read_claims(self) -> dict[str, Any]:
+        """By Pod. None for those that are missing."""
+        contexts = {pod: self.database.get_context(pod) for pod in self.database.pods}
+        return {
+            pod: self.clients[context].get(get_claim_path(self.database, pod))
+            for pod, context in contexts.items()
+            if context in self.clients
+        }
+
+    def replace(self, pod: str, *, force: bool) -> None:
+        """With its Pod. ``force``: whether to give up a Pod whose node does not end it. Raises ApiError and
+        ModuleError."""
+        client = self.clients[self.database.get_context(pod)]
+        pod_path, claim_path = get_pod_path(self.database, pod), get_claim_path(self.database, pod)
+        old = {path: _read_uid(client, path) for path in (claim_path, pod_path)}
+
+        def list_old(path: str) -> list[str]:
+            is_old = old[path] and _read_uid(client, path) == old[path]
+            return [f"{describe_path(path)} still exists"] if is_old else []
+
+        if is_size_new(self.control, self.database, self.size):
+            self.request(self.size)
+        for path in filter(old.get, old):
+            client.delete(path, uid=old[path])
+        if force and wait_until(lambda: list_old(pod_path), _NODE_SECONDS):
+            client.delete(pod_path, uid=old[pod_path], is_forced=True)
+        cure = "If its node is gone for good, delete that Node. Otherwise check its events"
+        await_volume(self.module, pod, lambda: list_old(pod_path) or list_old(claim_path), cure)
+        self.request_pods()
+
+    def request_pods(self) -> None:
+        """Let the operator create the claims and Pods that are missing. Raises ApiError and ModuleError."""
+        claims = self._read_claims()
+        if size := choose_size([each for each in claims.values() if each], self.size):
+            for pod in (pod for pod, claim in claims.items() if claim is None):
+                self._create_claim(pod)
+            self.request(size)
+        # It does not notice by itself that a claim is gone.
+        annotations = {_REPLACED: datetime.now(UTC).isoformat()}
+        self.control.patch(get_owner_path(self.database, "InstanceSet"), {"metadata": {"annotations": annotations}})
+
+    def _create_claim(self, pod: str) -> None:
+        """The operator adopts it."""
+        database, context = self.database, self.database.get_context(pod)
+        labels = {**database.labels, _WORKLOAD_LABEL: database.workload, _KIND_LABEL: "InstanceSet"}
+        metadata = {"name": f"data-{pod}", "labels": labels, "annotations": {PLACEMENT_ANNOTATION: context}}
+        spec = {**self._read_template("InstanceSet"), "resources": {"requests": {"storage": self.size}}}
+        path = collection_path("v1", "PersistentVolumeClaim", database.namespace)
+        try:
+            self.clients[context].create(path, {"metadata": metadata, "spec": spec})
+        except ApiError as problem:
+            if problem.status != HTTPStatus.CONFLICT:
+                raise
 
 
-def delete_volume(
-    module: Module, control: Client, client: Client, database: Database, pod: str, *, force: bool
-) -> None:
-    """With its Pod. ``force``: whether to give up a Pod whose node does not end it. Raises ApiError and ModuleError."""
-    pod_path, claim_path = get_pod_path(database, pod), get_claim_path(database, pod)
-    old = {path: _read_uid(client, path) for path in (claim_path, pod_path)}
-
-    def list_old(path: str) -> list[str]:
-        return [f"{describe_path(path)} still exists"] if old[path] and _read_uid(client, path) == old[path] else []
-
-    for path in filter(old.get, old):
-        client.delete(path, uid=old[path])
-    if force and wait_until(lambda: list_old(pod_path), _NODE_SECONDS):
-        client.delete(pod_path, uid=old[pod_path], is_forced=True)
-    cure = "If its node is gone for good, delete that Node. Otherwise check its events"
-    await_volume(module, pod, lambda: list_old(pod_path) or list_old(claim_path), cure)
-    request_missing_claims(control, database)
-
-
-def request_missing_claims(control: Client, database: Database) -> None:
-    """The operator does not notice by itself that a claim is gone."""
-    annotations = {_REPLACED: datetime.now(UTC).isoformat()}
-    control.patch(get_owner_path(database, "InstanceSet"), {"metadata": {"annotations": annotations}})
+def choose_size(claims: Sequence[Mapping[str, Any]], size: str) -> str:
+    """The smaller size with which the operator can work, or an empty string. It would delete a claim that is just
+    growing beyond that, and create it again."""
+    if any(0 < get_capacity(each) < parse_size(get_storage(each["spec"])) for each in claims):
+        return ""
+    return min((get_storage(each["spec"]) for each in claims if is_smaller(each, size)), key=parse_size, default="")
 
 
 def await_volume(

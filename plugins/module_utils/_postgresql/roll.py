@@ -15,7 +15,7 @@ from .._kube.objects import restrict_to
 from .._kubeblocks.roll import Roll
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.roll import RollMember, RollView
-from .._kubeblocks.volumes import get_owner_path, request_missing_claims
+from .._kubeblocks.volumes import Volumes, get_owner_path, is_smaller
 from .._module import Module
 from .leader import Switchover
 from .members import read_members
@@ -35,6 +35,10 @@ class MemberRoll(Roll):
     ) -> None:
         super().__init__(module, parse_database(cluster, POSTGRESQL), clients, lock)
         self.control, self.setup, self.members = module.client(), get_setup(cluster), Members({})
+
+    @property
+    def volumes(self) -> Volumes:
+        return Volumes(self.module, self.control, self.clients, self.database, self.setup.storage)
 
     def find_reason(self, member: Member) -> str:
         return ""
@@ -67,8 +71,12 @@ class MemberRoll(Roll):
             if member.report and member.report.is_held and not is_doomed(member):
                 self.lock()  # or the run that has stopped it is still at work
                 release(self.get_client(pod), self.database.namespace, pod)
-            if member.body and member.claim is None:
-                request_missing_claims(self.control, self.database)
+        members = self.members.by_pod.values()
+        has_smaller = any(is_smaller(each.claim, self.setup.storage) for each in members)
+        is_missing = any(each.claim is None if each.body else has_smaller for each in members)
+        if is_missing and not self.members.unreachable:
+            self.lock()
+            self.volumes.request_pods()
 
     def move_leader(self, member: RollMember) -> None:
         self.module.display(f"{self.database.key}: move the primary away from {self.describe(member)}")

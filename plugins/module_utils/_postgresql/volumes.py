@@ -16,7 +16,7 @@ from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.rules.cluster_object import make_claim, parse_size
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.roll import RollMember
-from .._kubeblocks.volumes import await_volume, delete_volume, get_claim_path, is_smaller, request_size
+from .._kubeblocks.volumes import await_volume, get_capacity, get_claim_path, is_smaller
 from .._module import Module
 from .patroni import hold, release
 from .roll import MemberRoll, is_doomed
@@ -80,7 +80,7 @@ def give_new_volume(roll: MemberRoll, member: RollMember) -> None:
     roll.module.display(f"{roll.database.key}: give a new volume to {roll.describe(member)}")
     with without_own_commits(roll, member.pod):
         # A Pod that is given up could still run, and vote a second time.
-        delete_volume(roll.module, roll.control, roll.get_client(member.pod), roll.database, member.pod, force=False)
+        roll.volumes.replace(member.pod, force=False)
     roll.replaced.append(member.pod)
 
 
@@ -100,17 +100,12 @@ def plan_growth(clients: Mapping[str, Client], database: Database, members: Memb
         name = member.claim["spec"].get("storageClassName")
         storage_class = clients[database.get_context(pod)].get(f"{_STORAGE_CLASSES}/{name}") if name else None
         can_grow = (storage_class or {}).get("allowVolumeExpansion") and not is_doomed(member)
-        (growth.in_place if can_grow and _get_capacity(member.claim) else growth.new).append(pod)
+        (growth.in_place if can_grow and get_capacity(member.claim) else growth.new).append(pod)
     return growth
 
 
-def _get_capacity(claim: Mapping[str, Any]) -> int:
-    """0 unless it is bound."""
-    return parse_size(((claim.get("status") or {}).get("capacity") or {}).get("storage", ""))
-
-
 def _is_growing(claim: Mapping[str, Any], size: str) -> bool:
-    return 0 < _get_capacity(claim) < parse_size(size)
+    return 0 < get_capacity(claim) < parse_size(size)
 
 
 def require_claim(module: Module, client: Client, database: Database, setup: Setup) -> None:
@@ -144,19 +139,24 @@ class GrowthRoll(MemberRoll):
         module, database, self.setup = self.module, self.database, replace(self.setup, storage=size)
         for pod in growth.new:
             require_claim(module, self.get_client(pod), database, self.setup)
-        for pod in growth.in_place:
-            request = {"spec": {"resources": {"requests": {"storage": size}}}}
-            self.get_client(pod).patch(get_claim_path(database, pod), request)
         # A new control plane makes the Cluster from this.
         annotations = {ANNOTATION: str(self.setup)}
         self.control.patch(cluster_path(database.namespace, database.name), {"metadata": {"annotations": annotations}})
-        request_size(module, self.control, self.clients, database, size)
+        if growth.in_place:
+            self._grow_in_place(growth.in_place)
+        if growth.new:
+            self.volumes.request_pods()
+            self.run()
+
+    def _grow_in_place(self, pods: Collection[str]) -> None:
+        self.volumes.request(self.setup.storage)  # first, or the operator would take the request back
+        for pod in pods:
+            request = {"spec": {"resources": {"requests": {"storage": self.setup.storage}}}}
+            self.get_client(pod).patch(get_claim_path(self.database, pod), request)
         cure = (
             "Check the events of its claim. If that only grows without a Pod, delete the Pod of one replica at a time"
         )
-        await_volume(module, database.key, lambda: self._list_growing(growth.in_place), cure)
-        if growth.new:
-            self.run()
+        await_volume(self.module, self.database.key, lambda: self._list_growing(pods), cure)
 
     def _list_growing(self, pods: Collection[str]) -> list[str]:
         claims = {pod: self.get_client(pod).get(get_claim_path(self.database, pod)) for pod in pods}

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 
-from helpers.etcd_repairs import succeed
 from helpers.failover import get_object
 from helpers.labs import StartLab, make_lab
-from helpers.playbooks import get_control_plane_uid
 from helpers.postgresql import (
     MEMBERS,
     NAMESPACE,
     await_leader,
+    query,
     set_options,
 )
 from helpers.postgresql_changes import (
@@ -23,10 +22,11 @@ from helpers.postgresql_changes import (
     lose_cluster_during_site,
     make_resources,
     read_sizes,
+    replace_control_plane,
     watching,
 )
 from helpers.sized_volumes import GROWING, sized_volumes
-from lab import faults
+from lab.build.postgresql import IMAGES, OLDER_IMAGE
 from lab.settings import Lab
 
 
@@ -34,39 +34,48 @@ from lab.settings import Lab
 def lab(start_lab: StartLab) -> Iterator[Lab]:
     new_lab = start_lab(make_lab())
     with sized_volumes(new_lab):
-        install(new_lab, storage_class=GROWING)
+        install(new_lab, storage_class=GROWING, image=OLDER_IMAGE.reference)
         yield new_lab
 
 
-def has_memory(lab: Lab, memory: str) -> bool:
-    pods = [get_object(lab, "pods", pod, NAMESPACE, context) for context, pod in MEMBERS.items()]
-    return {pod["spec"]["containers"][0]["resources"]["limits"]["memory"] for pod in pods} == {memory}
+def request_all(lab: Lab, number: int) -> Callable[[], None]:
+    """Other memory, image, limit and size. Returns what checks that they are in effect."""
+    image, version = ((IMAGES[0], "18.6"), (OLDER_IMAGE, "18.4"))[number % 2]
+    options = {"image": image.reference, "parameters": {"max_connections": 150 + number}, "storage": f"{number}Gi"}
+    set_options(lab, resources=make_resources(f"{number + 1}Gi"), **options)
+
+    def check() -> None:
+        pods = [get_object(lab, "pods", pod, NAMESPACE, context) for context, pod in MEMBERS.items()]
+        assert {pod["spec"]["containers"][0]["resources"]["limits"]["memory"] for pod in pods} == {f"{number + 1}Gi"}
+        statement = "SELECT left(version(), 15), current_setting('max_connections')"
+        assert {query(lab, context, statement) for context in MEMBERS} == {f"PostgreSQL {version}|{150 + number}"}
+        assert read_sizes(lab) == {number}
+
+    return check
 
 
 def test_site_is_killed_at_each_step(lab: Lab) -> None:
-    set_options(lab, resources=make_resources("3Gi"))
-    with watching(lab) as effect:
+    check = request_all(lab, 2)
+    with watching(lab):
+        kill_site(lab, "enlarge the volume")
         kill_site(lab, "replace db-", "db-postgresql")
         kill_site(lab, "move the primary")
         change(lab)
-    assert effect.pooled == 0 and has_memory(lab, "3Gi")
+    check()
 
 
 def test_cluster_of_the_primary_is_lost_in_the_middle(lab: Lab) -> None:
-    set_options(lab, resources=make_resources("4Gi"))
-    lost = await_leader(lab)
+    check, lost = request_all(lab, 3), await_leader(lab)
     with watching(lab, MEMBERS.keys() - {lost}):
         assert "run failover now" in lose_cluster_during_site(lab, lost, "replace db-")
         change(lab)
-    assert has_memory(lab, "4Gi")
+    check()
 
 
 def test_new_control_plane_takes_over_half_a_change(lab: Lab) -> None:
     """Of a database that has been changed twice before."""
-    set_options(lab, resources=make_resources("5Gi"), storage="2Gi")
+    check = request_all(lab, 4)
     with watching(lab):
         kill_site(lab, "replace db-", "replace db-")
-        lost = get_control_plane_uid(lab)
-        faults.fail(lab, faults.Fault("control", "rebuild"), print)
-        succeed(lab, "replace_control_plane", control_plane_lost=lost)
-    assert has_memory(lab, "5Gi") and read_sizes(lab) == {2}
+        replace_control_plane(lab)
+    check()

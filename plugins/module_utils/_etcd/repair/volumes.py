@@ -8,7 +8,7 @@ from ..._kube.errors import ModuleError
 from ..._kubeblocks.clusters import cluster_path
 from ..._kubeblocks.roll import get_pod_path
 from ..._kubeblocks.rules.cluster_object import get_storage, parse_size
-from ..._kubeblocks.volumes import await_volume, delete_volume, get_claim_path, is_size_new, request_size
+from ..._kubeblocks.volumes import Volumes, await_volume, get_claim_path, is_size_new
 from ..._module import Module
 from ..etcdctl import choose_container
 from ..leader import EtcdLeaderMove
@@ -76,12 +76,11 @@ def replace_volume(module: Module, control: Client, observer: Observer, pod: str
             observer.clients, database, requested=observation.choose_survivor(pod), credentials=observer.credentials
         )
         move.apply(move.choose())
-    if not observer.unmanaged:
-        request_size(module, control, observer.clients, database, size)
-    elif is_size_new(control, database, size):
+    if observer.unmanaged and is_size_new(control, database, size):
         raise ModuleError(
             f"{database.key}: cannot enlarge its volumes while a cluster is marked. Use the old etcd_storage."
         )
     client, path = observer.clients[database.get_context(pod)], get_pod_path(database, pod)
-    delete_volume(module, control, client, database, pod, force=True)  # if its node returns, it is no member
+    volumes = Volumes(module, control, observer.available_clients, database, size)
+    volumes.replace(pod, force=True)  # if its node returns, it is no member
     await_volume(module, pod, lambda: [] if choose_container(client.get(path) or {}) else ["its new Pod does not run"])
