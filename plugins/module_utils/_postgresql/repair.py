@@ -28,6 +28,7 @@ from .rules.repair import DROP_LOST_SLOTS, NEW_COPY, NEW_POD, NEW_VOLUME, choose
 from .volumes import give_new_volume, require_claim, stopped, without_own_commits
 
 _WATCH_SECONDS = 30.0  # longer than the guard and Patroni need to help a member themselves
+_ROUNDS = 3  # that a member cannot follow may only show when it has a new Pod, or a primary
 _READ_ONLY = (
     "{key} is read-only, because its volumes are full. Raise postgresql_storage, and run site. Or drop tables after "
     "SET default_transaction_read_only = off, and run repair again"
@@ -43,6 +44,7 @@ class Repair(MemberRoll):
         super().__init__(module, clients, cluster, lock)
         self.steps: list[str] = []
         self._cures: dict[str, tuple[str, str]] = {}  # Pod → cure and reason, until it has got that
+        self._chosen: dict[str, str] = {}  # Pod → its latest cure
 
     def announce(self, text: str) -> bool:
         """Whether to do it."""
@@ -95,8 +97,10 @@ class Repair(MemberRoll):
             history.append(self.read())
         for pod in self.members.by_pod:
             cure, reason = choose_cure(pod, history, is_named=pod in named)
-            if cure and self.announce(f"give {pod} {cure}: {reason}"):
-                self._cures[pod] = (cure, reason)
+            earlier = self._chosen.get(pod)
+            is_next = earlier is None or (earlier == NEW_POD and cure == NEW_COPY)
+            if cure and is_next and self.announce(f"give {pod} {cure}: {reason}"):
+                self._cures[pod], self._chosen[pod] = (cure, reason), cure
 
     def find_reason(self, member: Member) -> str:
         return self._cures.get(member.pod, ("", ""))[1]
@@ -127,13 +131,14 @@ class Repair(MemberRoll):
         self.use_reserves()
         self.reset_passwords()
         self.drop_lost_slots()
-        self.choose_cures(named)
-        if self.module.check_mode:
-            return
-        # A member that does not work need not wait for the others, who may need a cure too.
-        for member in self.list_outdated():
-            if not member.is_healthy and (member.uid or self._cures[member.pod][0] == NEW_VOLUME):
-                self.replace(member)
+        for _round in range(_ROUNDS):
+            self.choose_cures(named)
+            if self.module.check_mode:
+                return
+            # A member that does not work need not wait for the others, who may need a cure too.
+            for member in self.list_outdated():
+                if not member.is_healthy and (member.uid or self._cures[member.pod][0] == NEW_VOLUME):
+                    self.replace(member)
         self.run()
 
 

@@ -59,12 +59,12 @@ def _find_data_problem(states: Sequence[Member], members: Members) -> str:
     if not (report and report.guard and primary and primary.pod in report.guard.heard):
         return ""
     roles = {each.role for each in states}
-    # A receiver that the primary turns away is also streaming for a moment.
-    if EMPTY in roles or 2 * sum(bool(each.report and each.report.is_streaming) for each in states) > len(states):
+    # Its own word is not enough: a receiver that the primary turns away is also streaming for a moment.
+    if EMPTY in roles or (report.is_streaming and primary.report and report.pod in primary.report.confirming):
         return ""
     if report.guard.number is None:
         return "its data has an unknown age"
     if STOPPED in roles and STANDBY not in roles:
         return "PostgreSQL does not start"
-    positions = {each.report.lsn for each in states if each.report and each.role == STANDBY}
+    positions = {each.report.lsn for each in states if each.report and each.role == STANDBY} - {0}
     return "it cannot follow the primary" if len(positions) == 1 else ""
