@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import change_volume
@@ -25,7 +25,7 @@ def test_data_is_kept_while_the_other_replica_lacks_commits(
         ):
             change_volume(database.clients[latest.context], NAMESPACE, latest.member.name, "delete-data")
 
-    with pytest.raises(ModuleError, match="this member is not stopped"):
+    with pytest.raises(ApiError, match="this member is not stopped"):
         change_volume(database.clients[latest.context], NAMESPACE, latest.member.name, "delete-data")
     copies = latest.read_log().count("replica has been created")
     with monkeypatch.context() as patch, lagging(database, primary, behind):

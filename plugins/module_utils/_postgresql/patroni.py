@@ -150,7 +150,7 @@ def release(client: Client, namespace: str, pod: str) -> None:
 
 def change_volume(client: Client, namespace: str, pod: str, command: str) -> None:
     """``command``: see pod/volume.py. Raises ApiError."""
-    _run(client, namespace, pod, command, make_command(volume, command))
+    _run(client, namespace, pod, command.replace("-", " "), make_command(volume, command))
 
 
 def allow_writes(client: Client, namespace: str, pod: str) -> None:
