@@ -17,7 +17,7 @@ from .._kubeblocks.volumes import get_claim_path
 from .patroni import describe_member, parse_state
 from .rules.accounts import parse_roles
 from .rules.changes import Member, Members, parse_settings
-from .rules.members import parse_report
+from .rules.members import parse_report, split_output
 from .rules.settings import POSTGRESQL
 
 _COMMAND_SECONDS, _SECONDS = 4.0, 60.0
@@ -44,4 +44,5 @@ def _read(client: Client, database: Database, pod: str) -> Member:
 
     sample, (output,) = query_member(client, member.body, POSTGRESQL, ask, _COMMAND_SECONDS), outputs
     report = None if sample["error"] else parse_report(pod, output)
+    member = replace(member, is_kept_stopped="stopped" in split_output(output))
     return replace(member, sample=sample, report=report, settings=parse_settings(output), roles=parse_roles(output))

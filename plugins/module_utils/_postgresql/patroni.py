@@ -14,7 +14,7 @@ from .._kube.parallel import query_all
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberState, make_free_script, parse_sizes
 from .pod import volume
-from .pod.places import API_PORT, STOP, USED_RESERVE, VOLUME, list_siblings
+from .pod.places import API_PORT, HELD, STOP, USED_RESERVE, VOLUME, list_siblings
 from .rules.accounts import READ_ROLES
 from .rules.changes import READ_SETTINGS
 from .rules.members import Report, make_state, parse_report
@@ -35,6 +35,8 @@ wait
 printf '%s\n' "name $PATRONI_NAME" "patroni $own" "cluster $cluster" "config $config" "guard $guard"
 echo "definition ${DEFINITION_VARIABLE}"
 [ ! -e {STOP} ] || echo held
+runs() {{ grep -qsx "$1" /proc/[0-9]*/comm; }}
+if [ -e {STOP} ] && runs {HELD} && ! runs postgres; then echo stopped; fi
 """
 # A parameter that waits for a restart counts as an error in pg_file_settings.
 _SERVER_QUERY = f"""

@@ -37,7 +37,8 @@ def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
         members = roll.read()
         running = [pod for pod in pods if not is_stopped(members.by_pod[pod])]
         for pod in running:
-            hold(roll.get_client(pod), namespace, pod)
+            if members.by_pod[pod].has_container:
+                hold(roll.get_client(pod), namespace, pod)
         return [*members.unreachable, *(f"{pod} has not stopped" for pod in running)]
 
     try:

@@ -93,3 +93,12 @@ def test_parameter_that_alter_system_overrides(tuned: LocalPostgreSQL) -> None:
     with pytest.raises(ModuleError, match=f"work_mem in {member.member.name}: ALTER SYSTEM has set it"):
         apply_parameters(tuned, {"work_mem": "16MB"})
     member.query("ALTER SYSTEM RESET work_mem")
+
+
+def test_wal_does_not_fill_the_smallest_volume(database: LocalPostgreSQL) -> None:
+    """Half as much again as it holds."""
+    primary = database.await_healthy()[0]
+    for _segment in range(96):
+        primary.run("psql", "-c", "CREATE TABLE emptied ()", "-c", "DROP TABLE emptied", "-c", "SELECT pg_switch_wal()")
+    database.check_rows()
+    assert all(each["free"] > each["capacity"] / 3 for each in database.read_samples())

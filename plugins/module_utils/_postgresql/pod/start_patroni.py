@@ -22,7 +22,17 @@ from .files import delete_data, link_data, write_file
 from .keys import Etcd
 from .patroni_api import answers
 from .peers import Peers, parse_state
-from .places import BOOTSTRAP, CONFIGURATION, COPY_PASSWORD, FILES, GUARD_SOCKET, PATRONI_FILE, STOP, list_etcd_hosts
+from .places import (
+    BOOTSTRAP,
+    CONFIGURATION,
+    COPY_PASSWORD,
+    FILES,
+    GUARD_SOCKET,
+    HELD,
+    PATRONI_FILE,
+    STOP,
+    list_etcd_hosts,
+)
 
 _PAUSE = 0.1
 _REFUSAL_SECONDS = 10.0  # between two attempts with data that Patroni refuses
@@ -105,9 +115,11 @@ def _run_patroni() -> None:
 
 
 def main() -> None:
-    Path("/proc/self/comm").write_text("patroni")
+    name = Path("/proc/self/comm")
     while STOP.exists():
+        name.write_text(HELD)
         time.sleep(_PAUSE)
+    name.write_text("patroni")
     patches.fix_etcd_errors()
     patches.drop_token_after_errors()
     patches.return_to_etcd_member(next(iter(list_etcd_hosts())), lambda host: answers(host, "/health", 0.5))

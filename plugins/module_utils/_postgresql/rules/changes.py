@@ -43,7 +43,8 @@ def parse_settings(output: str) -> dict[str, Setting]:
 @dataclass(frozen=True)
 class Member:
     """``body`` and ``claim``: its Pod and its PersistentVolumeClaim. ``sample``: None without a Pod. ``report``: None
-    if it does not respond. ``settings`` and ``roles``: from pg_settings and pg_authid, empty unless its server runs."""
+    if it does not respond. ``settings`` and ``roles``: from pg_settings and pg_authid, empty unless its server runs.
+    ``is_kept_stopped``: neither Patroni nor PostgreSQL runs or may start, which is known without its guard."""
 
     pod: str
     body: Mapping[str, Any] | None = None
@@ -52,6 +53,7 @@ class Member:
     report: Report | None = None
     settings: Mapping[str, Setting] = field(default_factory=dict)
     roles: Mapping[str, str] = field(default_factory=dict, repr=False)
+    is_kept_stopped: bool = False
 
     @property
     def uid(self) -> str:
@@ -154,9 +156,10 @@ def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[
 
 
 def is_stopped(member: Member) -> bool:
-    """Whether it can confirm no commit: its container does not run, or PostgreSQL is kept from starting."""
-    is_held = member.report is not None and member.report.is_held and member.role in (STOPPED, EMPTY)
-    return is_held or not member.has_container
+    """Whether it can confirm no commit: PostgreSQL is kept from starting, or its container does not run. A Pod that
+    is being deleted runs for a while."""
+    states = member.body["status"].get("containerStatuses", []) if member.body else []
+    return member.is_kept_stopped or not any("running" in each.get("state", {}) for each in states)
 
 
 def find_data_obstacle(pod: str, earlier: Mapping[str, Report], now: Mapping[str, Report]) -> str:
