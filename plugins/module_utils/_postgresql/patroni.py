@@ -35,8 +35,12 @@ wait
 printf '%s\n' "name $PATRONI_NAME" "patroni $own" "cluster $cluster" "config $config" "guard $guard"
 echo "definition ${DEFINITION_VARIABLE}"
 [ ! -e {STOP} ] || echo held
+"""
+# A server that is still starting only says in the title of a process which file of the WAL it needs.
+_PROCESS_SCRIPT = rf"""
 runs() {{ grep -qsx "$1" /proc/[0-9]*/comm; }}
 if [ -e {STOP} ] && runs {HELD} && ! runs postgres; then echo stopped; fi
+grep -ahsoE '^postgres: [^ ]+ startup [a-z ]+[0-9A-F]{{24}}' /proc/[0-9]*/cmdline | sed 's/.* /segment /'
 """
 # A parameter that waits for a restart counts as an error in pg_file_settings.
 _SERVER_QUERY = f"""
@@ -78,7 +82,7 @@ def read_member(client: Client, namespace: str, pod: str, timeout: float) -> Mem
 
 def describe_member(client: Client, namespace: str, pod: str, timeout: float) -> str:
     """For ``parse_state``, and with the parameters and the roles of its server. Never print it. Raises ApiError."""
-    return _read(client, namespace, pod, _make_script(READ_SETTINGS, READ_ROLES), timeout)
+    return _read(client, namespace, pod, _PROCESS_SCRIPT + _make_script(READ_SETTINGS, READ_ROLES), timeout)
 
 
 def _make_script(*queries: str) -> str:

@@ -47,6 +47,18 @@ def test_replica_was_away_too_long(database: LocalPostgreSQL) -> None:
     assert repair(database) == []
 
 
+def test_former_primary_lacks_the_wal_after_its_rewind(database: LocalPostgreSQL) -> None:
+    old = database.await_healthy()[0]
+    with cut_off(database, old):
+        old.run("psql", "-c", "SET synchronous_commit = local", "-c", "CREATE TABLE rewound ()")
+        others = [each for each in database.clusters if each is not old]
+        database.await_writes(*others)
+        write_wal(next(each for each in others if each.await_role("primary", "standby").role == "primary"), 20)
+    wait_until(lambda: "pg_rewind exit code=0" in old.read_log(), "its rewind")
+    assert any("new copy of the data: it waits in vain" in step for step in repair(database))
+    database.check_rows()
+
+
 @pytest.mark.parametrize(
     ("damage", "reason"),
     [
@@ -109,12 +121,13 @@ def test_role_was_changed(database: LocalPostgreSQL, change: str) -> None:
 
 def test_pooler_and_rewind_do_not_need_the_superuser(database: LocalPostgreSQL) -> None:
     old, *others = database.await_healthy()
+    rewinds = old.read_log().count("pg_rewind exit code=0")
     old.run("psql", "-c", "CREATE ROLE shop LOGIN PASSWORD 'of-shop'", "-c", "ALTER ROLE postgres PASSWORD 'new'")
     with cut_off(database, old):
         old.run("psql", "-c", "SET synchronous_commit = local", "-c", "CREATE TABLE only_here ()")
         wait_until(lambda: any(each.await_role("primary", "standby").role == "primary" for each in others), "failover")
     database.await_healthy()
-    assert "pg_rewind exit code=0" in old.read_log()
+    assert old.read_log().count("pg_rewind exit code=0") == rewinds + 1
     restart(old.proxy)
     login = ["psql", "postgresql://shop:of-shop@db:6432/postgres", "-XAtc", "SELECT pg_is_in_recovery()"]
     wait_until(lambda: old.execute(NAMESPACE, old.member.name, "postgresql", login, 60) == (0, "f\n"), "PgBouncer")

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ..pod.election import EMPTY, STANDBY, STOPPED
+from ..pod.election import EMPTY, STANDBY, STARTING, STOPPED
 from .changes import Member, Members
 
 NEW_POD, NEW_COPY, NEW_VOLUME = "a new Pod", "a new copy of the data", "a new volume"
@@ -66,5 +66,8 @@ def _find_data_problem(states: Sequence[Member], members: Members) -> str:
         return "its data has an unknown age"
     if STOPPED in roles and STANDBY not in roles:
         return "PostgreSQL does not start"
+    segments = {each.segment for each in states if each.role}
+    if roles - {""} == {STARTING} and len(segments) == 1 and "" not in segments:
+        return "it waits in vain for the WAL that it needs to start"
     positions = {each.report.lsn for each in states if each.report and each.role == STANDBY} - {0}
     return "it cannot follow the primary" if len(positions) == 1 else ""
