@@ -14,7 +14,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.trial import try_in_container
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
-from helpers.local_postgresql import LocalPostgreSQL
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT
 from helpers.written_rows import NAMESPACE
 
@@ -44,13 +44,14 @@ def apply_parameters(database: LocalPostgreSQL, parameters: dict[str, Any]) -> l
     return database.call(apply, wait_timeout=TIMEOUT)
 
 
-def repair(database: LocalPostgreSQL, timeout: float = TIMEOUT) -> list[str]:
+def repair(database: LocalPostgreSQL, *accept: str, marked: LocalCluster | None = None) -> list[str]:
     """Returns its steps."""
+    clients = {context: each for context, each in database.clients.items() if not marked or context != marked.context}
 
     def run(module: Module) -> list[str]:
-        work = Repair(module, database.clients, database.cluster, bool)
+        work = Repair(module, clients, database.cluster, bool)
         work.read()
         work.repair([])
         return work.steps
 
-    return database.call(run, wait_timeout=timeout)
+    return database.call(run, wait_timeout=TIMEOUT, accept=accept)

@@ -38,7 +38,7 @@ from .rules.checks import (
     check_options,
     get_etcd_version,
 )
-from .rules.members import find_member_warnings
+from .rules.members import READ_ONLY, find_dangers, find_member_warnings
 from .rules.objects import render
 from .rules.proxy import make_external_services, make_proxy
 from .rules.settings import POSTGRESQL
@@ -145,19 +145,19 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
 def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
     """Wait until all members run as the setup says, and open it to clients. Raises ModuleError."""
     module, database = roll.module, roll.database
-    copies, was_helped = (
-        save_copies(module),
-        False,
-    )  # now, so that a new control plane knows of a change that is half done
+    copies = save_copies(module)  # now, so that a new control plane knows of a change that is half done
+    was_helped = False
     if module.check_mode:
         roll.read()
         roll.apply_settings()
-        rolled = _describe(module, database, [f"restart {roll.describe(each)}" for each in roll.list_outdated()])
+        lines = [f"restart {roll.describe(each)}" for each in roll.list_outdated()]
+        rolled = _describe(module, database, lines + [f"let {pod} write again" for pod in roll.allow_writes()])
     else:
         if not is_new and (roll.known or roll.read()).find_problems():
             with_members = {name: client for name, client in roll.clients.items() if database.members_in(name)}
             was_helped = bool(create_missing_objects(module, roll.control, with_members, database))
         roll.run()
+        roll.replaced += roll.allow_writes()
         _require_writes(roll)
         roll.require_parameters()
         was_helped |= _set_first_passwords(roll)
@@ -180,7 +180,8 @@ def _require_writes(roll: SetupRoll) -> None:
     for warning in find_member_warnings(roll.members.samples):
         if "needs a restart" not in warning:  # Patroni may still say so for a moment
             roll.module.warn(f"{warning}.")
-    if alarms := [alarm for each in roll.members.samples if (alarm := each.get("alarm"))]:
+    alarms = [alarm for each in roll.members.samples if (alarm := each.get("alarm"))]
+    if alarms := alarms + [line for line in find_dangers(roll.members.samples) if line == READ_ONLY]:
         raise ModuleError(f"{roll.database.key} does not work: {alarms[0]}.")
 
 

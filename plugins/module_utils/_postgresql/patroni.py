@@ -14,7 +14,7 @@ from .._kube.parallel import query_all
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberState, make_free_script, parse_sizes
 from .pod import volume
-from .pod.places import API_PORT, HELD, STOP, USED_RESERVE, VOLUME, list_siblings
+from .pod.places import API_PORT, GUARDED, HELD, STOP, VOLUME, list_siblings
 from .rules.accounts import READ_ROLES
 from .rules.changes import READ_SETTINGS
 from .rules.members import Report, make_state, parse_report
@@ -50,7 +50,7 @@ SELECT concat('server ', jsonb_build_object(
   'errors', (SELECT jsonb_agg(coalesce(name, error || ' in line ' || sourceline, error)) FROM pg_file_settings
     WHERE error IS NOT NULL AND coalesce(name, '') NOT IN (SELECT name FROM pg_settings WHERE pending_restart)),
   'lsn', CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0',
-  'is_read_only', (SELECT source = 'command line' FROM pg_settings WHERE name = 'default_transaction_read_only'),
+  'is_read_only', strpos(pg_read_file('postmaster.opts'), '--default_transaction_read_only=on') > 0,
   'has_lost_slot', EXISTS (SELECT FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_type = 'physical')))
 """  # noqa: S608 - constants
 _SIZE_QUERY = "SELECT 'size ' || sum(pg_database_size(oid)) FROM pg_database"
@@ -59,6 +59,10 @@ _SESSION = "export PGCONNECT_TIMEOUT=2 PGOPTIONS='--statement-timeout=2s --searc
 _SQL_SCRIPT = """
 export PGCONNECT_TIMEOUT=5 PGOPTIONS='--statement-timeout=30s --search-path=pg_catalog'
 head -n "$0" | psql -XAtq -v ON_ERROR_STOP=1 -v VERBOSITY=terse 2>&1
+"""
+_LOGIN_SCRIPT = f"""
+export PGCONNECT_TIMEOUT=5 PGPASSWORD="${GUARDED["replicator"]}"
+psql -Xw "host=$0 user=replicator replication=true" -c IDENTIFY_SYSTEM
 """
 # The checkpoint would otherwise be made while the poolers wait.
 _HOLD_SCRIPT = f"{{ timeout {_WRITE_SECONDS:g} psql -Xqc CHECKPOINT; {HOLD_POOLERS}; }} </dev/null >/dev/null 2>&1"
@@ -159,14 +163,9 @@ def change_volume(client: Client, namespace: str, pod: str, command: str) -> Non
     _run(client, namespace, pod, command.replace("-", " "), make_command(volume, command))
 
 
-def allow_writes(client: Client, namespace: str, pod: str) -> None:
-    """From its next start on, which also makes a new reserve."""
-    _run(client, namespace, pod, "allow writes", ["rm", "-f", str(USED_RESERVE)])
-
-
-def reaches(client: Client, namespace: str, pod: str, other: str) -> bool:
-    """Whether the server of the other member accepts connections from this one."""
-    command = ["pg_isready", "--quiet", f"--host={other}.{namespace}.svc"]
+def may_copy(client: Client, namespace: str, pod: str, primary: str) -> bool:
+    """Whether the primary accepts a connection for replication from this member."""
+    command = ["bash", "-c", _LOGIN_SCRIPT, f"{primary}.{namespace}.svc"]
     return client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS)[0] == 0
 
 

@@ -20,7 +20,7 @@ from .._module import Module
 from .._report import format_table
 from .._run_lock import make_lock
 from .passwords import read_passwords, set_passwords
-from .patroni import change_volume, reaches, run_sql
+from .patroni import change_volume, may_copy, run_sql
 from .roll import MemberRoll, is_doomed
 from .rules.accounts import list_wrong_roles
 from .rules.changes import Member, Members
@@ -56,27 +56,27 @@ class Repair(MemberRoll):
 
     def use_reserves(self) -> None:
         """All start again read-only, so that none can fill the others again."""
+        if not needs_reserve(self.members):
+            return
+        self.require_unpaused()
         pods = [pod for pod, member in self.members.by_pod.items() if member.has_container]
-        if needs_reserve(self.members) and self.announce(f"use the reserves of {', '.join(pods)}, which are full"):
+        if self.announce(f"use the reserves of {', '.join(pods)}, which are full"):
             with stopped(self, pods):
                 for pod in pods:
                     change_volume(self.get_client(pod), self.database.namespace, pod, "use-reserve")
             wait_until(self._find_problems, self.module.params["wait_timeout"] / 5, self.module.display)
 
-    def reset_passwords(self) -> None:
+    def reset_passwords(self) -> bool:
+        """Whether it has changed one."""
         primary = self.members.primary
         if primary is None or not primary.roles:
-            return
+            return False
         passwords = read_passwords(self.control, self.clients, self.database)
-        wrong = list_wrong_roles(primary.roles, passwords)
-        if wrong and self.announce(f"give {', '.join(wrong)} the password that is in the Secret"):
-            set_passwords(
-                self.get_client(primary.pod),
-                self.database,
-                primary.pod,
-                primary.roles,
-                {each: passwords[each] for each in wrong},
-            )
+        wrong = {role: passwords[role] for role in list_wrong_roles(primary.roles, passwords)}
+        if not (wrong and self.announce(f"give {', '.join(wrong)} the password that is in the Secret")):
+            return False
+        set_passwords(self.get_client(primary.pod), self.database, primary.pod, primary.roles, wrong)
+        return True
 
     def drop_lost_slots(self) -> None:
         """PostgreSQL 18 does not let a member stream through one. Patroni creates them again."""
@@ -95,12 +95,16 @@ class Repair(MemberRoll):
         while history[-1].find_problems() and time.monotonic() < end:
             time.sleep(2)
             history.append(self.read())
+        if self.reset_passwords():  # which may have been the cause
+            return
         for pod in self.members.by_pod:
             cure, reason = choose_cure(pod, history, is_named=pod in named)
             earlier = self._chosen.get(pod)
             is_next = earlier is None or (earlier == NEW_POD and cure == NEW_COPY)
-            if cure and is_next and self.announce(f"give {pod} {cure}: {reason}"):
-                self._cures[pod], self._chosen[pod] = (cure, reason), cure
+            if cure and is_next:
+                self.require_unpaused()
+                if self.announce(f"give {pod} {cure}: {reason}"):
+                    self._cures[pod], self._chosen[pod] = (cure, reason), cure
 
     def find_reason(self, member: Member) -> str:
         return self._cures.get(member.pod, ("", ""))[1]
@@ -121,25 +125,34 @@ class Repair(MemberRoll):
             self.drop_lost_slots()
 
     def _require_source(self, pod: str) -> None:
-        """Otherwise the network is the cause, and no copy could be made either."""
+        """Otherwise the network or a login is the cause, and no copy could be made either."""
         primary = self.members.primary
-        if not (primary and reaches(self.get_client(pod), self.database.namespace, pod, primary.pod)):
-            raise ModuleError(f"{pod}: will not delete its data: it does not reach a primary. Check the network.")
+        if not (primary and may_copy(self.get_client(pod), self.database.namespace, pod, primary.pod)):
+            raise ModuleError(
+                f"{pod}: will not delete its data: no primary lets it copy. Check the network, and its log."
+            )
 
     def repair(self, named: Sequence[str]) -> None:
         """``named``: the members that may get new volumes. The members have been read."""
         self.use_reserves()
-        self.reset_passwords()
         self.drop_lost_slots()
+        if self.module.check_mode:
+            self.choose_cures(named)
+        else:
+            self._cure_members(named)
+        self.steps += [f"let {pod} write again" for pod in self.allow_writes()]
+
+    def _cure_members(self, named: Sequence[str]) -> None:
+        self.reset_passwords()
         for _round in range(_ROUNDS):
             self.choose_cures(named)
-            if self.module.check_mode:
-                return
             # A member that does not work need not wait for the others, who may need a cure too.
             for member in self.list_outdated():
                 if not member.is_healthy and (member.uid or self._cures[member.pod][0] == NEW_VOLUME):
                     self.replace(member)
         self.run()
+        if not (self.members.primary and self.members.primary.roles):
+            raise ModuleError(f"{self.database.key}: the primary does not answer queries. Check its log.")
 
 
 def repair(module: Module, database: Database) -> dict[str, Any]:

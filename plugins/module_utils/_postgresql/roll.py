@@ -19,7 +19,7 @@ from .._kubeblocks.volumes import Volumes, get_owner_path, is_smaller
 from .._module import Module
 from .leader import Switchover
 from .members import read_members
-from .patroni import allow_writes, release, send
+from .patroni import change_volume, release, send
 from .rules.changes import Member, Members, find_reason, get_definition, make_view
 from .rules.settings import POSTGRESQL, make_patch
 from .rules.setup import get_setup
@@ -60,7 +60,10 @@ class MemberRoll(Roll):
         with suppress(ApiError):  # the view says what is wrong, and the next round tries again
             self.adjust()
         view = self._make_view()
-        return replace(view, obstacles=self.find_obstacles()) if any(each.reason for each in view.members) else view
+        if not any(each.reason for each in view.members):
+            return view
+        self.require_unpaused()
+        return replace(view, obstacles=self.find_obstacles())
 
     def _make_view(self) -> RollView:
         return make_view(self.members, {pod: self.find_reason(each) for pod, each in self.members.by_pod.items()})
@@ -93,9 +96,25 @@ class MemberRoll(Roll):
                 f"{member.pod}: will not replace its Pod, because its volume is being deleted and would go with it. "
                 f"Run repair -e kubeblocks_database={self.database.key} -e repair_new_volumes={member.pod}"
             )
-        if found.report and found.report.is_read_only and found.has_room:
-            allow_writes(self.get_client(member.pod), self.database.namespace, member.pod)
         super().replace(member)
+
+    def require_unpaused(self) -> None:
+        if self.members.is_paused:
+            raise ModuleError(
+                f"{self.database.key}: cannot restart a member: Patroni is paused, and would not start it again. Run "
+                "patronictl resume in a member, and run again."
+            )
+
+    def allow_writes(self) -> list[str]:
+        """After full volumes. It takes no new Pod, so a cluster may be marked. Returns the restarted members."""
+        pods, namespace = self.members.list_writable(), self.database.namespace
+        for pod in pods if not self.module.check_mode else ():
+            self.lock()
+            self.module.display(f"{self.database.key}: restart {pod}: its volume has room again")
+            change_volume(self.get_client(pod), namespace, pod, "renew-reserve")
+            send(self.get_client(pod), namespace, pod, "POST restart", {}, holds_poolers=True)
+            self.run()
+        return pods
 
 
 def is_doomed(member: Member) -> bool:

@@ -20,7 +20,7 @@ from .._kubeblocks.volumes import await_volume, get_capacity, get_claim_path, is
 from .._module import Module
 from .patroni import hold, release
 from .roll import MemberRoll, is_doomed
-from .rules.changes import Member, Members, find_data_obstacle, is_stopped
+from .rules.changes import Member, Members, find_data_obstacle, is_stopped, offer_one_copy
 from .rules.setup import ANNOTATION, Setup
 from .trial import make_probe_settings
 
@@ -55,7 +55,8 @@ def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
 
 @contextmanager
 def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
-    """In this block the member is stopped, and both others have all that it had. Raises ApiError and ModuleError."""
+    """In this block the member is stopped, and both others have all that it had, or the primary if a person has
+    accepted that. Raises ApiError and ModuleError."""
     _await_others(roll, pod, lambda _members: "")  # before anything stops
     with stopped(roll, [pod]):
         _await_others(roll, pod, lambda members: "" if is_stopped(members.by_pod[pod]) else "it runs again")
@@ -63,17 +64,19 @@ def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
 
 
 def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], str]) -> None:
-    earlier = roll.read().reports
+    earlier, accepted = roll.read().reports, roll.module.params["accept"]
 
     def find_missing() -> list[str]:
         members = roll.read()
-        obstacle = find_other(members) or find_data_obstacle(pod, earlier, members.reports)
+        obstacle = find_other(members) or find_data_obstacle(pod, earlier, members.reports, accepted)
         return [obstacle] if obstacle else list(members.unreachable)
 
     if missing := wait_until(find_missing, _CATCH_UP_SECONDS, pause=0.5):
+        risk = offer_one_copy(pod, roll.members.reports)
+        offer = f" If the third is broken too, save a pg_dump of the primary, and accept [{risk}]." if risk else ""
         raise ModuleError(
             f"{pod}: will not delete its data, because {missing[0]}. It may have the only copy of a commit. Run "
-            "status, and run again when both other members work."
+            f"status, and run again when both other members work.{offer}"
         )
 
 

@@ -68,6 +68,7 @@ def _connect(**options: str) -> Any:
     import psycopg2  # the image has it, and the Ansible host does not
 
     own = "-c search_path=pg_catalog -c synchronous_commit=local -c statement_timeout=0 -c log_statement=none"
+    own += " -c default_transaction_read_only=off"
     connection = psycopg2.connect(
         host=str(TEMPORARY), port=PORT, user="postgres", application_name="guard", options=own, **options
     )
@@ -146,6 +147,12 @@ class Server:
             if not _get_history(unused).exists():
                 write_file(_get_history(unused), _UNUSED)
         self.query("SELECT pg_promote(true, 10)")
+
+    def keep_login(self) -> None:
+        """Without it, no member would work after its next start, and nobody could get in to correct that."""
+        if self.query("SELECT FROM pg_roles WHERE rolname = session_user AND NOT rolcanlogin"):
+            _logger.warning("letting postgres log in again: Patroni and the guard need this role")
+            self.query("ALTER ROLE postgres LOGIN")
 
     def prepare_database(self) -> bool:
         """Set what Patroni must not know or change. False if it has to create its roles first."""

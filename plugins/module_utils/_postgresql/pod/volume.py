@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The reserve on the volume, and what repair does to the volume of a member that it has stopped."""
+"""The reserve on the volume, and what repair does to the volume of a member."""
 
 from __future__ import annotations
 
@@ -29,15 +29,21 @@ def use_reserve() -> None:
     USED_RESERVE.write_bytes(b"")
 
 
+def renew_reserve() -> None:
+    """The member may write from its next start on."""
+    USED_RESERVE.unlink(missing_ok=True)
+    make_reserve()
+
+
 def _is_stopped() -> bool:
     return STOP.exists() and subprocess.run(["pg_ctl", "status", "-sD", FILES], check=False).returncode != 0
 
 
 def main(command: str) -> int:
-    if not _is_stopped():
+    if command != "renew-reserve" and not _is_stopped():
         sys.stdout.write("this member is not stopped\n")
         return 1
-    {"delete-data": delete_data, "use-reserve": use_reserve}[command]()
+    {"delete-data": delete_data, "use-reserve": use_reserve, "renew-reserve": renew_reserve}[command]()
     return 0
 
 

@@ -13,7 +13,9 @@ from ..pod.places import POOLER, REWINDER
 
 ROLES = ("postgres", "replicator", REWINDER, POOLER)
 READ_ROLES = f"""
-SELECT concat('role ', rolname, ' ', CASE WHEN rolcanlogin AND coalesce(rolvaliduntil > now(), true) THEN rolpassword
+SELECT concat('role ', rolname, ' ', CASE
+  WHEN rolcanlogin AND coalesce(rolvaliduntil > now(), true) AND rolconnlimit < 0
+    AND (rolreplication OR rolname <> 'replicator') THEN rolpassword
   WHEN rolpassword IS NOT NULL THEN 'locked' END) FROM pg_authid WHERE rolname = ANY ('{{{",".join(ROLES)}}}')
 """  # noqa: S608 - constants
 _ITERATIONS = 4096  # as in PostgreSQL
@@ -24,6 +26,7 @@ _OF_REWIND = (
 )
 _RIGHTS = (
     "ALTER ROLE replicator REPLICATION",
+    f"GRANT CONNECT ON DATABASE postgres TO {REWINDER}, {POOLER}",  # DBAs take it from PUBLIC
     f"GRANT EXECUTE ON FUNCTION {_OF_REWIND} TO {REWINDER}",
     f"ALTER ROLE {REWINDER} SET default_transaction_read_only = off",  # Patroni only rewinds to a server that can write
     # PgBouncer looks passwords up in the database of each client, and only this right holds in all of them.
@@ -64,6 +67,7 @@ def make_statements(verifiers: Mapping[str, str], existing: Collection[str]) -> 
     session = ["SET synchronous_commit = local", "SET default_transaction_read_only = off", "SET log_statement = none"]
     created = [f"CREATE ROLE {role}" for role in ROLES if role not in existing]
     passwords = [
-        f"ALTER ROLE {role} LOGIN PASSWORD '{each}' VALID UNTIL 'infinity'" for role, each in verifiers.items()
+        f"ALTER ROLE {role} LOGIN CONNECTION LIMIT -1 PASSWORD '{each}' VALID UNTIL 'infinity'"
+        for role, each in verifiers.items()
     ]
     return [*session, "BEGIN", *created, *_RIGHTS, *passwords, "COMMIT"]

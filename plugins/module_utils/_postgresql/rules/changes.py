@@ -5,14 +5,14 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
 from ..._kubeblocks.rules.roll import RollMember, RollView
 from ..pod.election import EMPTY, MEMBERS, STOPPED
-from .members import Report, find_dangers, find_member_problems, split_output
+from .members import READ_ONLY, Report, find_dangers, find_member_problems, split_output
 from .objects import DEFINITION_VARIABLE
 from .parameters import LOADED, Differences, Setting, compare
 from .settings import POSTGRESQL
@@ -117,6 +117,17 @@ class Members:
     def primary(self) -> Member | None:
         return next((each for each in self.by_pod.values() if each.is_primary and each.is_healthy), None)
 
+    @property
+    def is_paused(self) -> bool:
+        return any(each.settings.get("pause") for each in self.reports.values())
+
+    def list_writable(self) -> list[str]:
+        """The members that are read-only and need not be any more, the primary last."""
+        if not all(each.has_room for each in self.by_pod.values()):
+            return []
+        reports = sorted(self.reports.values(), key=lambda each: each.is_primary)
+        return [each.pod for each in reports if each.is_read_only]
+
     def find_problems(self) -> list[str]:
         return find_member_problems(self.samples, MEMBERS, len(self.marked))
 
@@ -139,9 +150,8 @@ def find_reason(member: Member, members: Members, setup: Setup, definition: str)
     if member.body and get_definition(member.body["spec"]) != definition:
         has_image = member.body["spec"]["containers"][0]["image"] == setup.image
         return "other resources or programs" if has_image else "another image"
-    if names := list_restart_parameters(member, members, setup):
-        return f"a restart for {', '.join(names)}"
-    return "its volume has room again" if member.report and member.report.is_read_only and member.has_room else ""
+    names = list_restart_parameters(member, members, setup)
+    return f"a restart for {', '.join(names)}" if names else ""
 
 
 def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[str] = ()) -> RollView:
@@ -152,7 +162,7 @@ def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[
     ]
     problems = members.find_problems()
     if not problems and any(reasons.values()):
-        problems = [line.partition(". ")[0] for line in find_dangers(members.samples)]
+        problems = [line.partition(". ")[0] for line in find_dangers(members.samples) if line != READ_ONLY]
         problems += [f"{pod} does not reach etcd" for pod, each in members.reports.items() if not each.settings]
     return RollView(rolled, problems, members.marked, members.unreachable, obstacles)
 
@@ -164,11 +174,14 @@ def is_stopped(member: Member) -> bool:
     return member.is_kept_stopped or not any("running" in each.get("state", {}) for each in states)
 
 
-def find_data_obstacle(pod: str, earlier: Mapping[str, Report], now: Mapping[str, Report]) -> str:
+def find_data_obstacle(
+    pod: str, earlier: Mapping[str, Report], now: Mapping[str, Report], accepted: Collection[str] = ()
+) -> str:
     """Why this member may have a commit that one of the others lacks. Empty if it has none.
 
     ``earlier``: read after it had stopped. The primary of the latest vote has all commits, and there is no later vote
     without one of these two. So the replica has them too, when it has replayed what the primary had then.
+    ``accepted``: risks, see ``offer_one_copy``.
     """
     others = [each for name, each in now.items() if name != pod and each.guard]
     primary = next((each for each in others if each.is_primary and each.is_healthy), None)
@@ -178,8 +191,22 @@ def find_data_obstacle(pod: str, earlier: Mapping[str, Report], now: Mapping[str
     before = earlier.get(primary.pod)
     if max(votes) > primary.timeline or not (before and before.is_primary and before.timeline == primary.timeline):
         return "the primary has just changed"
-    # If it is alone, a person has given up both others.
-    return "" if primary.guard.is_alone else _find_replica_obstacle(primary, others, before.lsn)
+    if primary.guard.is_alone or offer_one_copy(pod, now) in {*accepted} - {""}:
+        return ""  # a person has given up the third member, too
+    return _find_replica_obstacle(primary, others, before.lsn)
+
+
+def offer_one_copy(pod: str, reports: Mapping[str, Report]) -> str:
+    """The risk of deleting its data while the third member is broken too, and only the primary has all commits.
+
+    Empty unless the vote of that member shows that no later primary was elected, and it neither streams nor copies.
+    """
+    primary = next((each for name, each in reports.items() if name != pod and each.is_primary), None)
+    third = next((each for name, each in reports.items() if name != pod and each is not primary), None)
+    if not (primary and third and third.guard) or third.guard.number != primary.timeline:
+        return ""
+    is_broken = third.guard.role != EMPTY and third.pod not in primary.confirming
+    return f"postgresql.one_copy={pod}.{primary.timeline}" if is_broken else ""
 
 
 def _find_replica_obstacle(primary: Report, others: Sequence[Report], lsn: int) -> str:

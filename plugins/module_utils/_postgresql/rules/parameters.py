@@ -56,6 +56,12 @@ _RESERVED = re.compile(
     r"|(hba|ident|config|external_pid|promote_trigger)_file|include\w*|primary_\w+|kubeblocks\..*"
     r"|(restore|recovery_end|archive_cleanup)_command|recovery_(target\w*|min_apply_delay)"
 )
+# Parameter → the values that the trial accepts, because it has no replica, and what they would do.
+_HARMFUL = {
+    "default_transaction_isolation": ("serializable", "replicas would answer no query, and elect no primary"),
+    "wal_receiver_status_interval": (r"0+\s*[a-z]*", "replicas would not confirm commits in time"),
+    "superuser_reserved_connections": ("0+", "clients could leave no connection for Patroni and the guard"),
+}
 _NAME = re.compile(r"[a-z_][a-z0-9_]*(\.[a-z_][a-z0-9_]*)*")
 _MIB = 2**20
 _UNITS = {"B": 1, "kB": 2**10, "MB": _MIB, "GB": 2**30, "TB": 2**40}
@@ -112,6 +118,8 @@ def find_refused(requested: Mapping[str, Any]) -> Iterator[Problem]:
             yield start, "this collection or Patroni sets it, and the members depend on that", "Remove it"
         elif text not in SAFE_VALUES.get(name, (text,)):
             yield start, "commits could be lost with this value", "Remove it"
+        elif name in _HARMFUL and re.fullmatch(_HARMFUL[name][0], text.strip().lower()):
+            yield start, _HARMFUL[name][1], "Remove it"
         elif not all(isinstance(part, (str, int, float)) for part in parts):
             yield start, "its value is not a text, a number or a list of these", 'For an empty text, write ""'
         elif not text.isprintable():

@@ -36,8 +36,7 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
     if now.claim and now.claim["metadata"].get("deletionTimestamp") and is_named:
         return NEW_VOLUME, "the old one is being deleted"
     if now.is_healthy and (len(states) == 1 or states[-2].is_healthy or not history[-1].find_problems()):
-        has_room = now.report and now.report.is_read_only and now.has_room
-        return (NEW_POD, "its volume has room again") if has_room else ("", "")
+        return "", ""
     if is_named and not (now.role == EMPTY and now.claim and not _is_full(now) and _is_waiting(states)):
         return NEW_VOLUME, "it does not work"
     if not any(each.role for each in states):
@@ -64,7 +63,8 @@ def _find_data_problem(states: Sequence[Member], members: Members) -> str:
         return ""
     if report.guard.number is None:
         return "its data has an unknown age"
-    if STOPPED in roles and STANDBY not in roles:
+    # After one stop, it may be in a long recovery.
+    if STOPPED in {each.role for each in states[len(states) // 2 :]} and STANDBY not in roles:
         return "PostgreSQL does not start"
     segments = {each.segment for each in states if each.role}
     if roles - {""} == {STARTING} and len(segments) == 1 and "" not in segments:

@@ -14,6 +14,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.changes import (
     find_data_obstacle,
+    offer_one_copy,
     parse_settings,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
@@ -73,6 +74,16 @@ def test_data_stays(pod: str, change: dict[str, Any]) -> None:
 @pytest.mark.parametrize("change", [{"timeline": 4}, {"is_primary": False}, {"lsn": 0}, {"lsn": 101}])
 def test_data_stays_without_the_earlier_position_of_this_primary(change: dict[str, Any]) -> None:
     assert find_data_obstacle("s", {"p": replace(PRIMARY, **change)}, SAFE)
+
+
+def test_one_copy_can_only_be_accepted_beside_a_broken_member_that_knows_the_last_vote() -> None:
+    broken, risk = SAFE | {"p": replace(PRIMARY, confirming=[])}, "postgresql.one_copy=s.5"
+    assert (offer_one_copy("s", SAFE), offer_one_copy("s", broken)) == ("", risk)
+    assert find_data_obstacle("s", broken, broken, [risk]) == ""
+    assert find_data_obstacle("s", broken, broken, ["", "postgresql.one_copy=s.4", "postgresql.one_copy=r.5"])
+    assert find_data_obstacle("s", broken, {"p": broken["p"]}, ["", risk])
+    for guard in (None, GuardReport("empty", 5), *(GuardReport("standby", number) for number in (None, 4, 6))):
+        assert find_data_obstacle("s", broken, broken | {"r": replace(REPLICA, guard=guard)}, ["", risk])
 
 
 def test_data_of_the_primary_and_of_its_only_replica_stays() -> None:

@@ -1,0 +1,59 @@
+"""Nobody has made the volumes larger in time."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    RESERVE,
+    VOLUME,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import find_dangers
+from helpers.local_changes import repair
+from helpers.local_faults import restart, stopped
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.waiting import wait_until
+
+
+def test_three_full_volumes_and_back(unstarted: LocalPostgreSQL) -> None:
+    database = unstarted
+    database.start()
+    primary = database.await_healthy()[0]
+    primary.query("CREATE TABLE big (filling text) WITH (toast_tuple_target = 8000)")
+    with suppress(AssertionError):
+        for _step in range(200):
+            primary.query("INSERT INTO big SELECT repeat('x', 1000) FROM generate_series(1, 10000)")
+    for each in database.clusters:  # what the next commits would do
+        each.run("sh", "-c", f"cat /dev/zero >>{VOLUME}/pgroot/filling 2>/dev/null; true")
+        restart(each.member)
+        each.await_role("primary", "standby", "starting", "stopped")
+    assert "use the reserves of" in repair(database)[0]
+    writing = ["-c", "SET default_transaction_read_only = off"]
+    database.await_healthy()[0].run(
+        "psql", *writing, "-c", "ALTER ROLE postgres SET default_transaction_read_only = off"
+    )
+    assert "it is read-only" in find_dangers(database.read_samples())[0]
+    database.await_healthy()[0].query("ALTER ROLE postgres RESET ALL")
+    database.check_no_writes(2)
+    database.check_rows()
+    database.await_healthy()[0].run("psql", *writing, "-c", "DROP TABLE big", "-c", "CHECKPOINT")
+    wait_until(lambda: all(each["free"] > 2**29 for each in database.read_samples()), "room")
+    assert len(repair(database)) == 3
+    database.await_writes()
+    database.check_rows()
+    assert all(each.run("stat", "-c%s", str(RESERVE)) == str(2**26) for each in database.clusters)
+
+
+def test_full_volumes_while_a_cluster_is_marked(unstarted: LocalPostgreSQL) -> None:
+    database = unstarted
+    database.start()
+    *left, lost = database.await_healthy()
+    with stopped(lost.member):
+        for each in left:
+            each.run("sh", "-c", f"cat /dev/zero >>{VOLUME}/pgroot/filling 2>/dev/null; true")
+        assert "use the reserves of" in repair(database, marked=lost)[0]
+        for each in left:
+            each.run("rm", f"{VOLUME}/pgroot/filling")
+        assert len(repair(database, marked=lost)) == 2
+        database.await_writes(*left)
+    database.check_rows()

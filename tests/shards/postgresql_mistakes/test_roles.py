@@ -1,0 +1,91 @@
+"""What people do in the database, and Patroni does not know."""
+
+from __future__ import annotations
+
+import re
+import time
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import (
+    find_changed_passwords,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
+from helpers.local_changes import apply_parameters, repair
+from helpers.local_faults import cut_off, restart
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.waiting import wait_until
+from helpers.written_rows import NAMESPACE, POOL, count_failures
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "ALTER ROLE postgres PASSWORD 'new'",
+        "ALTER ROLE replicator NOLOGIN",
+        "ALTER ROLE rewinder VALID UNTIL '2020-01-01'",
+        "ALTER ROLE replicator NOREPLICATION",
+        "ALTER ROLE pooler CONNECTION LIMIT 0",
+        "DROP OWNED BY pooler; DROP ROLE pooler",
+    ],
+)
+def test_role_was_changed(database: LocalPostgreSQL, change: str) -> None:
+    primary, role = database.await_healthy()[0], re.findall(r"ROLE (\w+)", change)[0]
+    client = database.clients[primary.context]
+    assert find_changed_passwords(client, database.database, primary.member.name) == []
+    primary.query(change)
+    (line,) = find_changed_passwords(client, database.database, primary.member.name)
+    assert line.startswith(f"{role} cannot log in") and line.endswith("run repair")
+    assert repair(database) == [f"give {role} the password that is in the Secret"]
+    assert find_changed_passwords(client, database.database, primary.member.name) == []
+
+
+def test_pooler_and_rewind_do_not_need_the_superuser(database: LocalPostgreSQL) -> None:
+    old, *others = database.await_healthy()
+    rewinds = old.read_log().count("pg_rewind exit code=0")
+    old.run("psql", "-c", "CREATE ROLE shop LOGIN PASSWORD 'of-shop'", "-c", "ALTER ROLE postgres PASSWORD 'new'")
+    old.query("CHECKPOINT")  # pg_rewind needs the WAL from there on
+    with cut_off(database, old):
+        old.run("psql", "-c", "SET synchronous_commit = local", "-c", "CREATE TABLE only_here ()")
+        wait_until(lambda: any(each.await_role("primary", "standby").role == "primary" for each in others), "failover")
+    database.await_healthy()
+    assert old.read_log().count("pg_rewind exit code=0") == rewinds + 1
+    restart(old.proxy)
+    login = ["psql", "postgresql://shop:of-shop@db:6432/postgres", "-XAtc", "SELECT pg_is_in_recovery()"]
+    wait_until(lambda: old.execute(NAMESPACE, old.member.name, "postgresql", login, 60) == (0, "f\n"), "PgBouncer")
+    repair(database)
+
+
+def test_user_cannot_pause_the_poolers(database: LocalPostgreSQL) -> None:
+    primary, since = database.await_healthy()[0], time.time()
+    primary.run("psql", "-U", "rewinder", "postgres", "-c", "NOTIFY kubeblocks_hold", "-c", "SELECT pg_sleep(2)")
+    assert not any("PAUSE" in line for each in database.clusters for line in read_pooler_log(each, since))
+    assert count_failures(database.read_rows(), since, POOL) == 0
+
+
+def read_pooler_log(cluster: LocalCluster, since: float) -> list[str]:
+    first = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(since))
+    return [line for line in cluster.proxy.containers["pgbouncer"].log.read_text().splitlines() if "3" > line >= first]
+
+
+def test_superuser_stays_able_to_log_in(database: LocalPostgreSQL) -> None:
+    primary = database.await_healthy()[0]
+    primary.query("ALTER ROLE postgres NOLOGIN")
+    wait_until(lambda: "letting postgres log in again" in primary.read_log(), "the guard")
+    restart(primary.member)
+    database.check_rows()
+
+
+def test_nothing_restarts_while_patroni_is_paused(database: LocalPostgreSQL) -> None:
+    primary, replica, _other = database.await_healthy()
+    target = (database.clients[primary.context], NAMESPACE, primary.member.name, "PATCH config")
+    send(*target, {"pause": True})
+    with pytest.raises(ModuleError, match="Patroni is paused"):
+        apply_parameters(database, {"max_connections": 150})
+    restart(replica.member)
+    replica.await_role("stopped")
+    with pytest.raises(ModuleError, match="Patroni is paused"):
+        repair(database)
+    send(*target, {"pause": None})
+    apply_parameters(database, {})
