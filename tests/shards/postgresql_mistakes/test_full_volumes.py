@@ -14,6 +14,8 @@ from helpers.local_faults import restart, stopped
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_until
 
+WRITING = ("-c", "SET default_transaction_read_only = off")
+
 
 def test_three_full_volumes_and_back(unstarted: LocalPostgreSQL) -> None:
     database = unstarted
@@ -28,15 +30,10 @@ def test_three_full_volumes_and_back(unstarted: LocalPostgreSQL) -> None:
         restart(each.member)
         each.await_role("primary", "standby", "starting", "stopped")
     assert "use the reserves of" in repair(database)[0]
-    writing = ["-c", "SET default_transaction_read_only = off"]
-    database.await_healthy()[0].run(
-        "psql", *writing, "-c", "ALTER ROLE postgres SET default_transaction_read_only = off"
-    )
     assert "it is read-only" in find_dangers(database.read_samples())[0]
-    database.await_healthy()[0].query("ALTER ROLE postgres RESET ALL")
     database.check_no_writes(2)
     database.check_rows()
-    database.await_healthy()[0].run("psql", *writing, "-c", "DROP TABLE big", "-c", "CHECKPOINT")
+    database.await_healthy()[0].run("psql", *WRITING, "-c", "DROP TABLE big", "-c", "CHECKPOINT")
     wait_until(lambda: all(each["free"] > 2**29 for each in database.read_samples()), "room")
     assert len(repair(database)) == 3
     database.await_writes()
@@ -54,6 +51,10 @@ def test_full_volumes_while_a_cluster_is_marked(unstarted: LocalPostgreSQL) -> N
         assert "use the reserves of" in repair(database, marked=lost)[0]
         for each in left:
             each.run("rm", f"{VOLUME}/pgroot/filling")
+        primary = next(each for each in left if each.await_role("primary", "standby").role == "primary")
+        primary.run("psql", *WRITING, "-c", "ALTER ROLE postgres SET default_transaction_read_only = off")
         assert len(repair(database, marked=lost)) == 2
+        for each in left:
+            assert each.run("psql", "-U", "pooler", "postgres", "-XAtc", "SHOW default_transaction_read_only") == "off"
         database.await_writes(*left)
     database.check_rows()

@@ -150,7 +150,7 @@ class Server:
 
     def keep_login(self) -> None:
         """Without it, no member would work after its next start, and nobody could get in to correct that."""
-        if self.query("SELECT FROM pg_roles WHERE rolname = session_user AND NOT rolcanlogin"):
+        if self.query("SELECT 1 FROM pg_roles WHERE rolname = session_user AND NOT rolcanlogin"):
             _logger.warning("letting postgres log in again: Patroni and the guard need this role")
             self.query("ALTER ROLE postgres LOGIN")
 
