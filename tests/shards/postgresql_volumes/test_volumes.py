@@ -8,7 +8,7 @@ from contextlib import suppress
 
 import pytest
 
-from helpers.etcd_repairs import run, succeed
+from helpers.etcd_repairs import succeed
 from helpers.labs import StartLab, make_lab
 from helpers.playbooks import kubectl
 from helpers.postgresql import (
@@ -83,12 +83,11 @@ def test_broken_volume(lab: Lab) -> None:
 def test_three_full_volumes_and_back(lab: Lab) -> None:
     primary = await_leader(lab)
     query(lab, primary, "CREATE TABLE big (filling text)")
-    fill = "INSERT INTO big SELECT repeat('x', 1000) FROM generate_series(1, 50000)"
-    while query(lab, primary, "SELECT pg_total_relation_size('big') < 1400 * 2^20") == "t":
+    fill = "INSERT INTO big SELECT repeat('x', 1000) FROM generate_series(1, 25000)"
+    while not re.search(r"is [89]\d % full. Raise postgresql_storage", str(read_status(lab))):
         query(lab, primary, fill)
-    assert re.search(r"is [89]\d % full. Raise postgresql_storage", run(lab, "playbooks/status.yml").output)
     with suppress(AssertionError):
-        for _step in range(20):
+        for _step in range(40):
             query(lab, primary, fill)
     for context in MEMBERS:  # what the next commits would do
         run_in_postgresql(lab, context, "sh", "-c", "cat /dev/zero >/home/postgres/pgdata/filling 2>&1; kill 1")
