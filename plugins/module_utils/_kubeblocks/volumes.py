@@ -58,7 +58,7 @@ def get_capacity(claim: Mapping[str, Any]) -> int:
 class Volumes:
     """Those of one database, which are to have ``size``. ``clients``: of the clusters that are not marked.
 
-    The operator creates no Pod while it tries in vain to enlarge a claim. So it is only told a larger size for the
+    The operator creates no Pod while it tries in vain to enlarge a claim. So it only gets a larger size for the
     moment in which a claim is missing, and when all claims have that size.
     """
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 
 import pytest
 
-from helpers.etcd_repairs import succeed
+from helpers.etcd_repairs import run, succeed
 from helpers.labs import StartLab, make_lab
 from helpers.playbooks import kubectl
 from helpers.postgresql import (
@@ -84,8 +84,9 @@ def test_three_full_volumes_and_back(lab: Lab) -> None:
     primary = await_leader(lab)
     query(lab, primary, "CREATE TABLE big (filling text)")
     fill = "INSERT INTO big SELECT repeat('x', 1000) FROM generate_series(1, 25000)"
-    while not re.search(r"is [89]\d % full. Raise postgresql_storage", str(read_status(lab))):
+    while not re.search(r" (8[5-9]|9\d)%", run_in_postgresql(lab, primary, "df", "-P", "/home/postgres/pgdata")):
         query(lab, primary, fill)
+    assert re.search(r"is [89]\d % full. Raise postgresql_storage", run(lab, "playbooks/status.yml").output)
     with suppress(AssertionError):
         for _step in range(40):
             query(lab, primary, fill)
