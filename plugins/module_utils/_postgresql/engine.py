@@ -88,7 +88,7 @@ class PostgreSQL(Engine):
         return find_outdated(samples, parse_database(cluster, POSTGRESQL).definition)
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
-        return make_probe(pod, apis)
+        return make_probe(apis)
 
     def parse_probe(self, text: str) -> MemberView:
         return parse_view(text)

@@ -4,44 +4,24 @@
 from __future__ import annotations
 
 import json
-import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ApiError
 from .._kube.parallel import query_all
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.members import MemberState, make_free_script, parse_sizes
-from .pod import volume
-from .pod.places import API_PORT, GUARDED, HELD, STOP, VOLUME, list_siblings
+from .._kubeblocks.rules.members import MemberState, parse_sizes
+from .pod import commands, volume
+from .pod.places import STOP
 from .rules.accounts import READ_ROLES
 from .rules.changes import READ_SETTINGS
 from .rules.members import Report, make_state, parse_report
-from .rules.objects import DEFINITION_VARIABLE
 from .rules.parameters import SAFE_VALUES
-from .rules.programs import HOLD_POOLERS, make_command
+from .rules.programs import make_command
 from .rules.settings import POSTGRESQL, make_guard_request
 
 _READ_SECONDS, _WRITE_SECONDS = 4.0, 60.0
-_API = f"http://127.0.0.1:{API_PORT}"
-# All at once, because two of them wait for etcd. Only this shell prints, so that long lines are not mixed.
-_REPORT_SCRIPT = rf"""
-get() {{ curl -s --fail --noproxy '*' --max-time "$LIMIT" "{_API}/$1"; }}
-exec 3< <(get patroni) 4< <(get cluster) 5< <(get config)
-exec 6< <({shlex.join(make_guard_request("GET", "state"))} --max-time "$LIMIT")
-read -r own <&3; read -r cluster <&4; read -r config <&5; read -r guard <&6
-wait
-printf '%s\n' "name $PATRONI_NAME" "patroni $own" "cluster $cluster" "config $config" "guard $guard"
-echo "definition ${DEFINITION_VARIABLE}"
-[ ! -e {STOP} ] || echo held
-"""
-# A server that is still starting only says in the title of a process which file of the WAL it needs.
-_PROCESS_SCRIPT = rf"""
-runs() {{ grep -qsx "$1" /proc/[0-9]*/comm; }}
-if [ -e {STOP} ] && runs {HELD} && ! runs postgres; then echo stopped; fi
-grep -ahsoE '^postgres: [^ ]+ startup [a-z ]+[0-9A-F]{{24}}' /proc/[0-9]*/cmdline | sed 's/.* /segment /'
-"""
 # A parameter that waits for a restart counts as an error in pg_file_settings.
 _SERVER_QUERY = f"""
 SELECT concat('server ', jsonb_build_object(
@@ -54,44 +34,16 @@ SELECT concat('server ', jsonb_build_object(
   'has_lost_slot', EXISTS (SELECT FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_type = 'physical')))
 """  # noqa: S608 - constants
 _SIZE_QUERY = "SELECT 'size ' || sum(pg_database_size(oid)) FROM pg_database"
-_SESSION = "export PGCONNECT_TIMEOUT=2 PGOPTIONS='--statement-timeout=2s --search-path=pg_catalog'"
-# Statements come by standard input, because API servers log the command.
-_SQL_SCRIPT = """
-export PGCONNECT_TIMEOUT=5 PGOPTIONS='--statement-timeout=30s --search-path=pg_catalog'
-head -n "$0" | psql -XAtq -v ON_ERROR_STOP=1 -v VERBOSITY=terse 2>&1
-"""
-_LOGIN_SCRIPT = f"""
-export PGCONNECT_TIMEOUT=5 PGPASSWORD="${GUARDED["replicator"]}"
-psql -Xw "host=$0 user=replicator replication=true" -c IDENTIFY_SYSTEM
-"""
-# The checkpoint would otherwise be made while the poolers wait.
-_HOLD_SCRIPT = f"{{ timeout {_WRITE_SECONDS:g} psql -Xqc CHECKPOINT; {HOLD_POOLERS}; }} </dev/null >/dev/null 2>&1"
-_REACH_SCRIPT = rf"""
-reach() {{ curl -sk --noproxy '*' --max-time 2 -o /dev/null --url "$3" && echo "$1 $2 yes" || echo "$1 $2 no"; }}
-for target in $APIS; do reach api "${{target%%,*}}" "${{target#*,}}/livez" & done
-for peer in $PEERS; do reach peer "$peer" "http://$peer.$NAMESPACE.svc:{API_PORT}/liveness" & done
-"""
-# The password does not leave the Pod. The body comes by standard input, because API servers log the command.
-_WRITE_SCRIPT = rf"""
-read -r body
-echo "user = $PATRONI_RESTAPI_USERNAME:$PATRONI_RESTAPI_PASSWORD" | curl --config - -s --noproxy '*' \
-  --max-time {_WRITE_SECONDS:g} --write-out '\n%{{http_code}}' --request "$1" --data-raw "$body" "{_API}/$2"
-"""
 
 
 def read_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
     """None if it does not respond yet. Raises ApiError."""
-    return parse_state(pod, _read(client, namespace, pod, _make_script(_SIZE_QUERY), timeout))
+    return parse_state(pod, _read(client, namespace, pod, timeout, _SERVER_QUERY, _SIZE_QUERY))
 
 
 def describe_member(client: Client, namespace: str, pod: str, timeout: float) -> str:
     """For ``parse_state``, and with the parameters and the roles of its server. Never print it. Raises ApiError."""
-    return _read(client, namespace, pod, _PROCESS_SCRIPT + _make_script(READ_SETTINGS, READ_ROLES), timeout)
-
-
-def _make_script(*queries: str) -> str:
-    psql = ["psql", "-XAt", *(f"--command={query}" for query in (_SERVER_QUERY, *queries))]
-    return f"{_REPORT_SCRIPT}{make_free_script(str(VOLUME))}{_SESSION}\n{shlex.join(psql)} 2>/dev/null"
+    return _read(client, namespace, pod, timeout, _SERVER_QUERY, READ_SETTINGS, READ_ROLES)
 
 
 def parse_state(pod: str, output: str) -> MemberState | None:
@@ -104,30 +56,32 @@ def read_reports(clients: Mapping[str, Client], database: Database) -> dict[str,
 
     def query(pod: str) -> Report | None:
         client = clients[database.get_context(pod)]
-        return parse_report(pod, _read(client, database.namespace, pod, _REPORT_SCRIPT, _READ_SECONDS))
+        return parse_report(pod, _read(client, database.namespace, pod, _READ_SECONDS))
 
     pods = [pod for pod in database.pods if database.get_context(pod) in clients]
     return {pod: report for pod, report in query_all(pods, query, 3 * _READ_SECONDS)[0].items() if report}
 
 
-def _read(client: Client, namespace: str, pod: str, script: str, timeout: float) -> str:
-    return client.execute(namespace, pod, POSTGRESQL, ["env", f"LIMIT={timeout:g}", "bash", "-c", script], 3 * timeout)[
-        1
-    ]
+def _make_command(function: Callable[..., None], *arguments: str) -> list[str]:
+    return make_command(commands, function.__name__, *arguments)
 
 
-def make_probe(pod: str, apis: Mapping[str, str]) -> list[str]:
-    targets = " ".join(f"{context},{server}" for context, server in apis.items())
-    peers = " ".join(each for each in list_siblings(pod) if each != pod)
-    return ["env", "LIMIT=2", f"APIS={targets}", f"PEERS={peers}", "bash", "-c", _REACH_SCRIPT + _REPORT_SCRIPT]
+def _read(client: Client, namespace: str, pod: str, timeout: float, *queries: str) -> str:
+    command = _make_command(commands.report, f"{timeout:g}", *queries)
+    return client.execute(namespace, pod, POSTGRESQL, command, 3 * timeout)[1]
+
+
+def make_probe(apis: Mapping[str, str]) -> list[str]:
+    return _make_command(commands.probe, *(f"{context},{server}" for context, server in apis.items()))
 
 
 def send(
     client: Client, namespace: str, pod: str, request: str, body: Mapping[str, Any], *, holds_poolers: bool = False
 ) -> None:
-    """``request``: method and path, such as ``PATCH config``. ``holds_poolers``: for a primary that stops. Patroni does
-    that too, but the proxies may end sessions before it. Raises ApiError."""
-    command = ["bash", "-c", f"{_HOLD_SCRIPT if holds_poolers else ''}{_WRITE_SCRIPT}", "bash", *request.split()]
+    """``request``: method and path, such as ``PATCH config``. ``holds_poolers``: for a primary that stops.
+    Raises ApiError."""
+    function = commands.stop_primary if holds_poolers else commands.send
+    command = _make_command(function, *request.split(), f"{_WRITE_SECONDS:g}")
     output = client.execute(namespace, pod, POSTGRESQL, command, 2 * _WRITE_SECONDS + 10, f"{json.dumps(body)}\n")[1]
     text, _newline, status = output.rpartition("\n")
     if status not in ("200", "202"):
@@ -145,13 +99,12 @@ def tell_guard(client: Client, namespace: str, pod: str, path: str) -> None:
 
 def run_sql(client: Client, namespace: str, pod: str, statements: Sequence[str]) -> str:
     """As the superuser. Never print what it returns. Raises ApiError."""
-    text = "".join(f"{statement};\n" for statement in statements)
-    return _run(client, namespace, pod, "run SQL", ["bash", "-c", _SQL_SCRIPT, str(text.count("\n"))], text)
+    return _run(client, namespace, pod, "run SQL", _make_command(commands.run_sql), f"{json.dumps(statements)}\n")
 
 
 def hold(client: Client, namespace: str, pod: str) -> None:
     """Let its server stop, and not start again before ``release`` or a new Pod. Raises ApiError."""
-    _run(client, namespace, pod, "stop PostgreSQL", ["bash", "-c", f": >{STOP} && kill -USR1 1"])
+    _run(client, namespace, pod, "stop PostgreSQL", _make_command(commands.hold))
 
 
 def release(client: Client, namespace: str, pod: str) -> None:
@@ -165,7 +118,7 @@ def change_volume(client: Client, namespace: str, pod: str, command: str) -> Non
 
 def may_copy(client: Client, namespace: str, pod: str, primary: str) -> bool:
     """Whether the primary accepts a connection for replication from this member."""
-    command = ["bash", "-c", _LOGIN_SCRIPT, f"{primary}.{namespace}.svc"]
+    command = _make_command(commands.try_copy, primary)
     return client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS)[0] == 0
 
 

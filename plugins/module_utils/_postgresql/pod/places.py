@@ -33,6 +33,7 @@ POOL_USERS = TEMPORARY / "users.txt"
 HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS = "kubeblocks_hold", 7742356437364736613, 3
 # Account → its variable. Only the guard gets these.
 GUARDED = {REWINDER: "REWINDER_PASSWORD", "replicator": "REPLICATOR_PASSWORD", "guard": "GUARD_PASSWORD"}
+DEFINITION_VARIABLE = "DEFINITION"  # in a member: from which its Pod was made
 FAILOVER_SECONDS = "kubeblocks_failover_seconds"  # in Patroni's dynamic configuration
 DEFAULT_FAILOVER_SECONDS = 3
 

@@ -12,8 +12,8 @@ from typing import Any
 from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
 from ..._kubeblocks.rules.roll import RollMember, RollView
 from ..pod.election import EMPTY, MEMBERS, STOPPED
+from ..pod.places import DEFINITION_VARIABLE
 from .members import READ_ONLY, Report, find_dangers, find_member_problems, split_output
-from .objects import DEFINITION_VARIABLE
 from .parameters import LOADED, Differences, Setting, compare
 from .settings import POSTGRESQL
 from .setup import Setup

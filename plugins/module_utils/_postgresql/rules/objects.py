@@ -17,6 +17,7 @@ from ..pod import launcher, places
 from ..pod.election import MEMBERS
 from ..pod.places import (
     API_PORT,
+    DEFINITION_VARIABLE,
     GUARD_PORT,
     GUARDED,
     PATRONI_FILE,
@@ -32,7 +33,6 @@ from .settings import POSTGRESQL, get_programs, make_bootstrap, make_configurati
 from .setup import ANNOTATION, Setup
 
 LABEL = ANNOTATION  # on what this collection creates for a PostgreSQL, with the name of its Cluster
-DEFINITION_VARIABLE = "DEFINITION"  # in a member: from which its Pod was made
 POD_SECURITY = {"runAsUser": 101, "runAsGroup": 103, "runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
 CONTAINER_SECURITY = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
 PORTS = {"postgresql": PORT, "patroni": API_PORT, "guard": GUARD_PORT}

@@ -11,6 +11,7 @@ from types import ModuleType
 
 from ..pod import (
     candidacy,
+    commands,
     election,
     files,
     guard,
@@ -33,19 +34,14 @@ from ..pod import (
 # Ansible only takes files along that a module imports.
 _MODULES = (
     *(candidacy, election, files, guard, keys, member, patroni_api, peers, places, server),
-    *(launcher, patches, start_patroni, start_patronictl, volume, wrappers),
+    *(commands, launcher, patches, start_patroni, start_patronictl, volume, wrappers),
 )
 HOLD_POOLERS = str(places.PROGRAMS / "hold-poolers")
-# See pod/pooler.py. On a standby it fails at once.
-_HOLD_POOLERS = f"""#!/bin/sh
-exec timeout {places.HOLD_SECONDS + 1} psql -Xq -o /dev/null -v ON_ERROR_STOP=1 -c 'SET synchronous_commit = local' \\
-  -c 'SET lock_timeout = {places.HOLD_SECONDS}000' -c 'NOTIFY {places.HOLD_CHANNEL}' \\
-  -c 'SELECT pg_advisory_lock({places.HOLD_LOCK})' 2>/dev/null
-"""
 # For Patroni's setting bin_name.
 WRAPPERS = {name: str(places.PROGRAMS / f"guarded-{name}") for name in wrappers.WRAPPERS}
 _COMMANDS = {
     "patronictl": "start_patronictl",
+    Path(HOLD_POOLERS).name: "commands hold_poolers",
     **{Path(path).name: f"wrappers {name}" for name, path in WRAPPERS.items()},
 }
 
@@ -63,10 +59,10 @@ def make_checks() -> list[list[str]]:
 @cache
 def read_programs() -> dict[str, str]:
     """File name → content, for a member."""
-    commands = {
+    scripts = {
         name: f'#!/bin/sh\nexec python3 -m {places.PROGRAMS.name}.{words} "$@"\n' for name, words in _COMMANDS.items()
     }
-    return {**_read_sources(_MODULES), **commands, Path(HOLD_POOLERS).name: _HOLD_POOLERS}
+    return {**_read_sources(_MODULES), **scripts}
 
 
 @cache

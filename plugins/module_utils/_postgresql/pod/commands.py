@@ -1,0 +1,215 @@
+# Private to this collection.
+"""What the playbooks run in the container of a member.
+
+The next version of the collection asks these Pods before it replaces them, so a command keeps its arguments. Secrets
+come by standard input, because API servers log the command.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import re
+import shutil
+import signal
+import socket
+import ssl
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import closing, suppress
+from functools import partial
+from http import HTTPStatus
+from http.client import HTTPConnection, HTTPException, HTTPSConnection
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+from . import places
+from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, STOP, VOLUME
+
+_REACH_SECONDS = 2.0
+# A server that is still starting only says in the title of a process which file of the WAL it needs.
+_STARTUP = re.compile(r"postgres: \S+ startup [a-z ]+([0-9A-F]{24})")
+
+
+def _say(*words: object) -> None:
+    sys.stdout.write(" ".join(map(str, words)) + "\n")
+    sys.stdout.flush()
+
+
+def _connect(seconds: int, **address: str) -> Any:
+    """``seconds``: for each statement."""
+    import psycopg2  # the image has it, and the Ansible host does not
+
+    own = {"host": str(places.TEMPORARY), "user": "postgres", "dbname": "postgres", "connect_timeout": min(seconds, 5)}
+    options = f"-c statement_timeout={seconds}s -c search_path=pg_catalog"
+    connection = psycopg2.connect(**own | address, options=options)
+    connection.autocommit = True
+    return connection
+
+
+def _say_rows(connection: Any, statement: str) -> None:
+    cursor = connection.cursor()
+    cursor.execute(statement)
+    for row in cursor.fetchall() if cursor.description else ():
+        _say(*row)
+
+
+def _get(path: str, seconds: float) -> str:
+    """From Patroni, or ``state`` from the guard."""
+    with closing(HTTPConnection("127.0.0.1", API_PORT, timeout=seconds)) as connection:
+        if path == "state":
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.connect(str(GUARD_SOCKET))
+        connection.request("GET", f"/{path}")
+        response = connection.getresponse()
+        return response.read().decode().partition("\n")[0] if response.status == HTTPStatus.OK else ""
+
+
+def _reach(url: str) -> str:
+    """Any response counts. Nothing secret is sent, so the certificate does not matter."""
+    parts, context = urlsplit(url), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    connect = partial(HTTPSConnection, context=context) if parts.scheme == "https" else HTTPConnection
+    with closing(connect(parts.netloc, timeout=_REACH_SECONDS)) as connection:
+        connection.request("GET", parts.path)
+        connection.getresponse()
+    return "yes"
+
+
+def _ask_all(questions: Mapping[str, Callable[[], str]], seconds: float) -> dict[str, str]:
+    """At once, because some wait for etcd or for a lost cluster. Those without an answer in time are left out."""
+    answers = {}
+
+    def ask(name: str) -> None:
+        with suppress(OSError, HTTPException, ValueError):
+            answers[name] = questions[name]()
+
+    threads = [threading.Thread(target=ask, args=[name], daemon=True) for name in questions]
+    end = time.monotonic() + seconds
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join(max(0, end - time.monotonic()))
+    return dict(answers)
+
+
+def _read_processes(file: str) -> Iterator[str]:
+    for path in Path("/proc").glob(f"[0-9]*/{file}"):
+        with suppress(OSError):  # it has ended
+            yield path.read_text(errors="replace").strip()
+
+
+def _say_container() -> None:
+    _say("name", places.get_name())
+    _say("definition", os.environ[places.DEFINITION_VARIABLE])
+    if STOP.exists():
+        _say("held")
+        names = {*_read_processes("comm")}
+        if HELD in names and "postgres" not in names:
+            _say("stopped")
+    for match in filter(None, map(_STARTUP.match, _read_processes("cmdline"))):
+        _say("segment", match[1])
+    with suppress(OSError):
+        space = shutil.disk_usage(VOLUME)
+        _say(f"free {space.free}\ncapacity {space.used + space.free}")
+
+
+def _say_state(seconds: float, targets: Mapping[str, str]) -> None:
+    paths = {"patroni": "patroni", "cluster": "cluster", "config": "config", "guard": "state"}
+    questions = {name: partial(_get, path, seconds) for name, path in paths.items()}
+    answers = _ask_all(questions | {name: partial(_reach, url) for name, url in targets.items()}, seconds)
+    for name in (*targets, *paths):
+        _say(name, answers.get(name, "no" if name in targets else ""))
+    _say_container()
+
+
+def report(seconds: str, *queries: str) -> None:
+    """Print a line for each fact, with its name first, and the rows of those queries that work."""
+    _say_state(float(seconds), {})
+    if queries:
+        import psycopg2
+
+        with suppress(psycopg2.Error), closing(_connect(2)) as connection:
+            for query in queries:
+                with suppress(psycopg2.Error):
+                    _say_rows(connection, query)
+
+
+def probe(*apis: str) -> None:
+    """Also print which of the other members it reaches, and of these API servers, each CONTEXT,URL."""
+    servers = dict(each.split(",", 1) for each in apis)
+    targets = {f"api {context}": f"{url}/livez" for context, url in servers.items()}
+    for peer in {*places.list_siblings(places.get_name())} - {places.get_name()}:
+        targets[f"peer {peer}"] = f"http://{places.get_host(peer)}:{API_PORT}/liveness"
+    _say_state(_REACH_SECONDS, targets)
+
+
+def run_sql() -> None:
+    """It reads a line with a list of statements in JSON. An error does not show them."""
+    import psycopg2
+
+    statements = json.loads(sys.stdin.readline())
+    try:
+        with closing(_connect(30)) as connection:
+            for statement in statements:
+                _say_rows(connection, statement)
+    except psycopg2.Error as problem:
+        sys.exit(problem.diag.message_primary or str(problem))
+
+
+def send(method: str, path: str, seconds: str) -> None:
+    """To Patroni. It reads a line with the body, and prints the response, and its status in the last line."""
+    login = "{PATRONI_RESTAPI_USERNAME}:{PATRONI_RESTAPI_PASSWORD}".format(**os.environ)
+    headers = {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"}
+    with suppress(OSError, HTTPException):
+        connection = HTTPConnection("127.0.0.1", API_PORT, timeout=float(seconds))
+        connection.request(method, f"/{path}", sys.stdin.readline().encode(), headers)
+        response = connection.getresponse()
+        sys.stdout.write(f"{response.read().decode(errors='replace')}\n{response.status}")
+
+
+def hold_poolers() -> None:
+    """Before a primary stops: see pooler.py. On a standby it does nothing."""
+    import psycopg2
+
+    signal.alarm(HOLD_SECONDS + 1)
+    statements = ("SET synchronous_commit = local", f"NOTIFY {HOLD_CHANNEL}", f"SELECT pg_advisory_lock({HOLD_LOCK})")
+    with suppress(psycopg2.Error), closing(_connect(HOLD_SECONDS)) as connection:
+        for statement in statements:
+            connection.cursor().execute(statement)
+    signal.alarm(0)
+
+
+def stop_primary(method: str, path: str, seconds: str) -> None:
+    """As ``send``. Patroni holds the poolers too, but the proxies may end sessions before that."""
+    import psycopg2
+
+    with suppress(psycopg2.Error), closing(_connect(int(float(seconds)))) as connection:
+        connection.cursor().execute("CHECKPOINT")  # or it would be made while the poolers wait
+    if not (child := os.fork()):  # which the alarm may end
+        hold_poolers()
+        os._exit(0)
+    os.waitpid(child, 0)
+    send(method, path, seconds)
+
+
+def hold() -> None:
+    """Let the server stop, and not start again: see launcher.py."""
+    STOP.touch()
+    os.kill(1, signal.SIGUSR1)
+
+
+def try_copy(primary: str) -> None:
+    """It fails unless that member accepts a connection for replication from this one."""
+    login = {"user": "replicator", "password": os.environ[places.GUARDED["replicator"]], "replication": "true"}
+    _connect(5, host=places.get_host(primary), **login).close()
+
+
+COMMANDS: list[Callable[..., None]] = [report, probe, run_sql, send, hold_poolers, stop_primary, hold, try_copy]
+
+if __name__ == "__main__":
+    {each.__name__: each for each in COMMANDS}[sys.argv[1]](*sys.argv[2:])
