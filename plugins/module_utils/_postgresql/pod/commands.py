@@ -158,7 +158,7 @@ def run_sql() -> None:
             for statement in statements:
                 _say_rows(connection, statement)
     except psycopg2.Error as problem:
-        sys.exit(problem.diag.message_primary or str(problem))
+        raise SystemExit(problem.diag.message_primary or str(problem)) from None
 
 
 def send(method: str, path: str, seconds: str) -> None:
