@@ -5,6 +5,7 @@ They have the paths, users and commands of the public ones, as far as the collec
 
 from __future__ import annotations
 
+import shutil
 import sys
 from functools import cache
 from pathlib import Path
@@ -29,7 +30,7 @@ _SITE_PACKAGES = "usr/lib/python3/dist-packages"
 _LOCALE = Path("/usr/lib/locale/C.utf8")
 # Packages of conda-forge and wheels are built for an older glibc, which had these as libraries of their own.
 _GLIBC = ("libdl.so.2", "libm.so.6", "libpthread.so.0", "libresolv.so.2", "librt.so.1", "libutil.so.1")
-_KEY = content_key([*_REQUIREMENTS, *_TEXTS.values(), PYTHON.resolve().name])
+_KEY = content_key([*_REQUIREMENTS, *_TEXTS.values(), PYTHON.resolve().name, str(PYTHON.stat().st_size)])
 
 
 def install(log: Log) -> None:
@@ -42,9 +43,21 @@ def install(log: Log) -> None:
 def _install_patroni(folder: Path) -> None:
     pip = [sys.executable, "-m", "pip", "--python", str(PYTHON), "install", "--no-compile"]
     run([*pip, "--target", str(folder / _SITE_PACKAGES), *_REQUIREMENTS], what="install Patroni")
+    _compile(folder)
     (folder / "etc").mkdir()
     for name, text in _TEXTS.items():
         (folder / name).write_text(text)
+
+
+def _compile(folder: Path) -> None:
+    """As a package manager does, also for Python's own library. Otherwise each start takes five times as long."""
+    for name, source in python().items():
+        if name.endswith(".py") and isinstance(source, Path):
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(source, folder / name)
+    # Files in an image have no times.
+    options = ["-q", "--invalidation-mode=checked-hash", "-s", str(folder), "-p", "/"]
+    run([str(PYTHON), "-m", "compileall", *options, str(folder)], what="compile the library of Python")
 
 
 def _list_files(folder: Path, target: str, *patterns: str) -> Files:
