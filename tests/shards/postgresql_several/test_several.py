@@ -49,7 +49,7 @@ def lab(start_lab: StartLab) -> Lab:
 def test_creation_that_fails_does_not_stop_the_others(lab: Lab) -> None:
     write_inventory(lab, ORDERS | {"resources": {"requests": {"cpu": "900"}}}, BILLING)
     succeed(lab, "site", kubeblocks_database="first")
-    failed = run(lab, SITE, kubeblocks_wait_timeout=120)
+    failed = run(lab, SITE, kubeblocks_wait_timeout=180)
     assert failed.code != 0 and "site has not finished postgresql/orders." in failed.joined_output, failed.output
     assert show_work_mem(lab, "money", "billing") == "5MB"
 
