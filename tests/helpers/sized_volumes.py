@@ -48,7 +48,8 @@ class _Driver:
             elif claim["status"].get("capacity", {}).get("storage", size) != size:
                 self._enlarge(name, claim, size)
         for name, volume in volumes.items():
-            if name.startswith("sized-") and volume["status"].get("phase") == "Released":
+            is_released = volume["status"].get("phase") == "Released" and "deletionTimestamp" not in volume["metadata"]
+            if name.startswith("sized-") and is_released:
                 self._client.delete(f"{_VOLUMES}/{name}")
                 self._run(name, "umount", "--lazy")
 
