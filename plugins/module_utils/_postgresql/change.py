@@ -38,7 +38,7 @@ from .rules.checks import (
     check_options,
     get_etcd_version,
 )
-from .rules.members import READ_ONLY, find_dangers, find_member_warnings
+from .rules.members import find_member_warnings, find_read_only
 from .rules.objects import render
 from .rules.proxy import make_external_services, make_proxy
 from .rules.settings import POSTGRESQL
@@ -181,7 +181,7 @@ def _require_writes(roll: SetupRoll) -> None:
         if "needs a restart" not in warning:  # Patroni may still say so for a moment
             roll.module.warn(f"{warning}.")
     alarms = [alarm for each in roll.members.samples if (alarm := each.get("alarm"))]
-    if alarms := alarms + [line for line in find_dangers(roll.members.samples) if line == READ_ONLY]:
+    if alarms := alarms + find_read_only(roll.members.samples):
         raise ModuleError(f"{roll.database.key} does not work: {alarms[0]}.")
 
 

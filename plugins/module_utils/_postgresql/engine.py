@@ -27,7 +27,14 @@ from .pod.places import API_PORT, PORT
 from .remains import delete_remains
 from .repair import repair
 from .rules.checks import check_domains, check_etcd_version
-from .rules.members import find_dangers, find_member_problems, find_member_warnings, find_outdated, parse_view
+from .rules.members import (
+    find_dangers,
+    find_member_problems,
+    find_member_warnings,
+    find_outdated,
+    find_read_only,
+    parse_view,
+)
 from .rules.objects import CONTAINER_PORTS, CONTAINER_SECURITY, POD_SECURITY
 from .rules.proxy import render_urls
 from .rules.settings import POSTGRESQL
@@ -40,7 +47,9 @@ def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequenc
         with suppress(ApiError):  # the credential may not read the Secret
             if each["linearizable"] and each["details"]["is_primary"] and each["context"] in clients:
                 advice += find_changed_passwords(clients[each["context"]], database, each["pod"])
-    return Inspection(find_dangers(samples) + find_closed_addresses(clients, database), advice)
+    return Inspection(
+        find_dangers(samples) + find_read_only(samples) + find_closed_addresses(clients, database), advice
+    )
 
 
 def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:

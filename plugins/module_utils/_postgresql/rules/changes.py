@@ -13,7 +13,7 @@ from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
 from ..._kubeblocks.rules.roll import RollMember, RollView
 from ..pod.election import EMPTY, MEMBERS, STOPPED
 from ..pod.places import DEFINITION_VARIABLE
-from .members import READ_ONLY, Report, find_dangers, find_member_problems, split_output
+from .members import Report, find_dangers, find_member_problems, split_output
 from .parameters import LOADED, Differences, Setting, compare
 from .settings import POSTGRESQL
 from .setup import Setup
@@ -162,7 +162,7 @@ def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[
     ]
     problems = members.find_problems()
     if not problems and any(reasons.values()):
-        problems = [line.partition(". ")[0] for line in find_dangers(members.samples) if line != READ_ONLY]
+        problems = [line.partition(". ")[0] for line in find_dangers(members.samples)]
         problems += [f"{pod} does not reach etcd" for pod, each in members.reports.items() if not each.settings]
     return RollView(rolled, problems, members.marked, members.unreachable, obstacles)
 

@@ -19,7 +19,7 @@ from ..pod.places import GUARD_PORT, list_siblings, make_standby_names
 from .parameters import SAFE_VALUES
 
 MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
-READ_ONLY = "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
+_READ_ONLY = "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
 _WAITING = "writes wait for a replica, because none confirms them. Run failover if a cluster is dead"
 
 
@@ -258,8 +258,6 @@ def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
         for pod, each in details.items()
         if each["unsafe"]
     ]
-    if any(each["is_read_only"] and each["is_primary"] for each in details.values()):
-        lines.append(READ_ONLY)
     # The primary is replaced by two members that reach each other.
     replicas = [each["pod"] for each in samples if each["linearizable"] and not each["details"]["is_primary"]]
     return lines + [
@@ -267,6 +265,12 @@ def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
         for pod, other in permutations(replicas, 2)
         if other not in details[pod]["heard"]
     ]
+
+
+def find_read_only(samples: Sequence[MemberSample]) -> list[str]:
+    """A line if the primary was started with its reserve used."""
+    details = [each["details"] for each in samples if not each["error"]]
+    return [_READ_ONLY] if any(each["is_read_only"] and each["is_primary"] for each in details) else []
 
 
 def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
