@@ -10,8 +10,8 @@ from typing import Any
 from figures import RUNS, format_median, machine, warn_if_busy
 from helpers.labs import make_lab, running
 from helpers.postgresql import read_rows
-from helpers.postgresql_changes import Effect, change, install, make_resources, watching
-from helpers.sized_volumes import FIXED, GROWING, sized_volumes
+from helpers.postgresql_changes import Effect, change, installed, make_resources, watching
+from helpers.sized_volumes import FIXED, GROWING
 from lab.build.postgresql import IMAGES, OLDER_IMAGE
 from lab.settings import Lab
 
@@ -47,8 +47,7 @@ def main() -> None:
     print("==", machine(), flush=True)
     for storage_class in (GROWING, FIXED):
         if names := [name for name in sys.argv[1:] or CHANGES if CHANGES[name][0] == storage_class]:
-            with running(make_lab()) as lab, sized_volumes(lab):
-                install(lab, pause=0.1, storage_class=storage_class)
+            with running(make_lab()) as lab, installed(lab, pause=0.1, storage_class=storage_class):
                 for name in names:
                     measure(lab, name)
 

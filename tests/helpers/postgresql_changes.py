@@ -28,6 +28,7 @@ from helpers.postgresql import (
     set_options,
     start_writers,
 )
+from helpers.sized_volumes import sized_volumes
 from helpers.waiting import wait_until
 from helpers.written_rows import count_failures, find_longest_gap
 from lab.build.oci import build_image
@@ -37,16 +38,19 @@ from lab.faults import Fault, fail
 from lab.settings import Lab
 
 
-def install(lab: Lab, pause: float = 0.5, **options: Any) -> None:
-    """A PostgreSQL with these options of its module, and its writers. The nodes also get the image with 18.4."""
+@contextmanager
+def installed(lab: Lab, pause: float = 0.5, **options: Any) -> Iterator[Lab]:
+    """The lab with sized volumes, the image with 18.4, a PostgreSQL with these options, and its writers."""
     OLDER_SERVER.install(print)
     for node in lab.nodes[1:]:
         machine.import_images(node, build_image(OLDER_IMAGE, print))
     shorten_restart_pauses(lab)
     add_postgresql(lab, load_balancer_addresses=[], postgresql_client_exposure="none", etcd_heartbeat_interval=100)
     set_options(lab, **options)
-    succeed(lab, "site")
-    start_writers(lab, pause)
+    with sized_volumes(lab):
+        succeed(lab, "site")
+        start_writers(lab, pause)
+        yield lab
 
 
 def make_resources(memory: str) -> dict[str, Any]:

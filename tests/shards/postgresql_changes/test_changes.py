@@ -22,22 +22,20 @@ from helpers.postgresql import (
 )
 from helpers.postgresql_changes import (
     change,
-    install,
+    installed,
     make_resources,
     read_sizes,
     read_uids,
     watching,
 )
-from helpers.sized_volumes import FIXED, GROWING, sized_volumes
+from helpers.sized_volumes import FIXED, GROWING
 from lab.build.postgresql import IMAGES, OLDER_IMAGE
 from lab.settings import Lab
 
 
 @pytest.fixture(scope="module")
 def lab(start_lab: StartLab) -> Iterator[Lab]:
-    new_lab = start_lab(make_lab())
-    with sized_volumes(new_lab):
-        install(new_lab, storage_class=GROWING, image=OLDER_IMAGE.reference)
+    with installed(start_lab(make_lab()), storage_class=GROWING, image=OLDER_IMAGE.reference) as new_lab:
         yield new_lab
 
 

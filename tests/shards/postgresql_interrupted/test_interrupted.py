@@ -17,7 +17,7 @@ from helpers.postgresql import (
 )
 from helpers.postgresql_changes import (
     change,
-    install,
+    installed,
     kill_site,
     lose_cluster_during_site,
     make_resources,
@@ -25,16 +25,14 @@ from helpers.postgresql_changes import (
     replace_control_plane,
     watching,
 )
-from helpers.sized_volumes import GROWING, sized_volumes
+from helpers.sized_volumes import GROWING
 from lab.build.postgresql import IMAGES, OLDER_IMAGE
 from lab.settings import Lab
 
 
 @pytest.fixture(scope="module")
 def lab(start_lab: StartLab) -> Iterator[Lab]:
-    new_lab = start_lab(make_lab())
-    with sized_volumes(new_lab):
-        install(new_lab, storage_class=GROWING, image=OLDER_IMAGE.reference)
+    with installed(start_lab(make_lab()), storage_class=GROWING, image=OLDER_IMAGE.reference) as new_lab:
         yield new_lab
 
 

@@ -10,22 +10,20 @@ from helpers.labs import StartLab, make_lab
 from helpers.postgresql import MEMBERS, await_leader, set_options
 from helpers.postgresql_changes import (
     change,
-    install,
+    installed,
     kill_site,
     lose_cluster_during_site,
     read_sizes,
     replace_control_plane,
     watching,
 )
-from helpers.sized_volumes import FIXED, sized_volumes
+from helpers.sized_volumes import FIXED
 from lab.settings import Lab
 
 
 @pytest.fixture(scope="module")
 def lab(start_lab: StartLab) -> Iterator[Lab]:
-    new_lab = start_lab(make_lab())
-    with sized_volumes(new_lab):
-        install(new_lab, storage_class=FIXED)
+    with installed(start_lab(make_lab()), storage_class=FIXED) as new_lab:
         yield new_lab
 
 

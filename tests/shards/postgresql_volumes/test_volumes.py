@@ -26,22 +26,20 @@ from helpers.postgresql import (
 )
 from helpers.postgresql_changes import (
     change,
-    install,
+    installed,
     kill_site,
     read_sizes,
     read_uids,
     watching,
 )
-from helpers.sized_volumes import FIXED, sized_volumes
+from helpers.sized_volumes import FIXED
 from helpers.waiting import wait_for
 from lab.settings import Lab
 
 
 @pytest.fixture(scope="module")
 def lab(start_lab: StartLab) -> Iterator[Lab]:
-    new_lab = start_lab(make_lab())
-    with sized_volumes(new_lab):
-        install(new_lab, storage_class=FIXED)
+    with installed(start_lab(make_lab()), storage_class=FIXED) as new_lab:
         yield new_lab
 
 
