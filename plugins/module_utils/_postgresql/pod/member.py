@@ -125,8 +125,8 @@ class Member:
                 self._cast(first)
         elif vote.is_alone and any(each.number == vote.number for each in others):
             self._cast(vote._replace(is_alone=False))  # it is no longer the only one that knows the last vote
-        else:
-            self._server.keep_login()
+        elif self._observation.is_locked_out:
+            self._server.allow_login()
 
     def _follow(self, own: State, primary: State, vote: Vote) -> None:
         self._cast(vote)

@@ -10,11 +10,12 @@ import hmac
 import json
 import os
 import secrets
+import socket
 import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
-from contextlib import closing
+from contextlib import closing, suppress
 from http.client import HTTPConnection, HTTPException
 from typing import Any
 
@@ -25,6 +26,8 @@ PROBE_SECONDS = 0.25  # between two questions to each other guard
 SIGNATURE = "Signature"
 _ANSWER_SECONDS, _ANSWER_BYTES = 3.0, 2**20
 _RECENT_PROBES = 6
+# Where each member has answered its last question. Without this, the DNS of a cluster gets dozens of queries a second.
+_addresses: dict[str, str] = {}
 
 
 def sign(*parts: bytes) -> str:
@@ -50,14 +53,16 @@ def parse_state(content: Mapping[str, Any]) -> State:
 def ask(member: str, question: str, **values: Any) -> Any:
     """None without an answer that this member has signed."""
     request = json.dumps({"to": member, "question": question, "nonce": secrets.token_hex(16), **values}).encode()
-    try:
-        with closing(HTTPConnection(get_host(member), GUARD_PORT, timeout=_ANSWER_SECONDS)) as connection:
+    with suppress(OSError, HTTPException):
+        address = _addresses.pop(member, "") or socket.gethostbyname(get_host(member))
+        with closing(HTTPConnection(address, GUARD_PORT, timeout=_ANSWER_SECONDS)) as connection:
             connection.request("POST", "/", request, {SIGNATURE: sign(b"request", request)})
             response = connection.getresponse()
             answer = response.read(_ANSWER_BYTES)
-    except (OSError, HTTPException):
-        return None
-    return json.loads(answer) if is_signed(response.getheader(SIGNATURE, ""), b"answer", request, answer) else None
+        if is_signed(response.getheader(SIGNATURE, ""), b"answer", request, answer):
+            _addresses[member] = address
+            return json.loads(answer)
+    return None
 
 
 def ask_for_votes(voters: Sequence[str], number: int) -> Iterator[tuple[str, Position]]:

@@ -22,12 +22,14 @@ _WAL = DATA / "pg_wal"
 _SEGMENT_BYTES, _HEADER_BYTES = 2**24, 40
 _END_OF_WAL = "could not find (a valid record|file)|error in WAL record"  # as pg_waldump says it
 _UNUSED = "# No member has written this timeline, as far as this one knows.\n"
-# A receiver that the primary turns away is also streaming for a moment.
-_OBSERVE = """
+# Planning it takes longer than running it. A receiver that the primary turns away is also streaming for a moment.
+_PREPARE = """
+PREPARE observe AS
 SELECT pg_is_in_recovery(), status = 'streaming' AND backend_start < now() - interval '1 s',
   extract(epoch FROM clock_timestamp() - last_msg_receipt_time),
   CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END,
-  CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) END
+  CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) END,
+  (SELECT rolcanlogin FROM pg_roles WHERE rolname = session_user)
 FROM (SELECT) AS always LEFT JOIN (pg_stat_wal_receiver JOIN pg_stat_activity USING (pid)) ON true
 """
 # pg_stat_wal_receiver lacks one that is still connecting.
@@ -51,12 +53,13 @@ class ServerError(Exception):
 
 class Observation(NamedTuple):
     """``position``: of a standby without its timeline. ``quiet``: seconds since it has heard of its primary, None
-    unless it streams."""
+    unless it streams. ``is_locked_out``: on this primary, postgres may not log in any more."""
 
     role: str
     position: Position = Position()
     forks: tuple[Position, ...] = ()
     quiet: float | None = None
+    is_locked_out: bool = False
 
 
 def parse_lsn(text: str) -> int:
@@ -86,7 +89,9 @@ class Server:
         import psycopg2
 
         try:
-            self._connection = self._connection or _connect(dbname="postgres")
+            if self._connection is None:
+                self._connection = _connect(dbname="postgres")
+                self._connection.cursor().execute(_PREPARE)
             cursor = self._connection.cursor()
             cursor.execute(statement, values or None)
             return cursor.fetchall() if cursor.description else []
@@ -102,12 +107,13 @@ class Server:
         if status != ["ready"]:
             return Observation(STARTING if status == ["starting"] else STOPPED)
         try:
-            ((is_standby, streams, quiet, lsn, timeline),) = self.query(_OBSERVE)
+            ((is_standby, streams, quiet, lsn, timeline, may_log_in),) = self.query("EXECUTE observe")
         except ServerError:
             return Observation(STOPPED)
         if is_standby:
             return Observation(STANDBY, Position(0, parse_lsn(lsn)), (), float(quiet) if streams else None)
-        return Observation(PRIMARY, Position(int(timeline, 16), parse_lsn(lsn)), _read_forks(int(timeline, 16)))
+        position = Position(int(timeline, 16), parse_lsn(lsn))
+        return Observation(PRIMARY, position, _read_forks(position.timeline), is_locked_out=not may_log_in)
 
     def read_final_position(self, seconds: float) -> Position | None:
         """Of a standby without the password for streaming: after its receiver has ended, and all is replayed.
@@ -148,11 +154,10 @@ class Server:
                 write_file(_get_history(unused), _UNUSED)
         self.query("SELECT pg_promote(true, 10)")
 
-    def keep_login(self) -> None:
+    def allow_login(self) -> None:
         """Without it, no member would work after its next start, and nobody could get in to correct that."""
-        if self.query("SELECT 1 FROM pg_roles WHERE rolname = session_user AND NOT rolcanlogin"):
-            _logger.warning("letting postgres log in again: Patroni and the guard need this role")
-            self.query("ALTER ROLE postgres LOGIN")
+        _logger.warning("letting postgres log in again: Patroni and the guard need this role")
+        self.query("ALTER ROLE postgres LOGIN")
 
     def prepare_database(self) -> bool:
         """Set what Patroni must not know or change. False if it has to create its roles first."""
