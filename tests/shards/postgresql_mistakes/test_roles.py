@@ -12,6 +12,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     find_changed_passwords,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.commands import make_hold_command
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import HOLD_LOCK
 from helpers.local_changes import apply_parameters, repair
 from helpers.local_faults import cut_off, restart
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
@@ -62,6 +64,18 @@ def test_user_cannot_pause_the_poolers(database: LocalPostgreSQL) -> None:
     primary.run("psql", "-U", "rewinder", "postgres", "-c", "NOTIFY kubeblocks_hold", "-c", "SELECT pg_sleep(2)")
     assert not any("PAUSE" in line for each in database.clusters for line in read_pooler_log(each, since))
     assert count_failures(database.read_rows(), since, POOL) == 0
+
+
+@pytest.mark.parametrize("function", ["pg_advisory_lock_shared", "pg_advisory_lock"])
+def test_user_cannot_keep_the_lock_of_the_poolers(database: LocalPostgreSQL, function: str) -> None:
+    primary = database.await_healthy()[0]
+    primary.run(
+        "sh", "-c", f"psql -U rewinder postgres -c 'SELECT {function}({HOLD_LOCK}), pg_sleep(300)' >/dev/null 2>&1 &"
+    )
+    locks = "SELECT 1 FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE objid > 0 AND usename = 'rewinder'"
+    wait_until(lambda: primary.query(locks), "its lock")
+    primary.execute(NAMESPACE, primary.member.name, "postgresql", make_hold_command(), 60)
+    wait_until(lambda: not primary.query(locks), "the end of its session")
 
 
 def read_pooler_log(cluster: LocalCluster, since: float) -> list[str]:

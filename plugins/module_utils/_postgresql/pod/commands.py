@@ -15,6 +15,7 @@ import shutil
 import signal
 import socket
 import ssl
+import subprocess
 import sys
 import threading
 import time
@@ -33,6 +34,11 @@ from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_
 _REACH_SECONDS = 2.0
 # A server that is still starting only says in the title of a process which file of the WAL it needs.
 _STARTUP = re.compile(r"postgres: \S+ startup [a-z ]+([0-9A-F]{24})")
+# Each user can take that lock, and all clients would wait for it.
+_END_STRANGERS = (
+    "SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) "  # noqa: S608 - constants
+    f"WHERE locktype = 'advisory' AND classid::int8 << 32 | objid::int8 = {HOLD_LOCK} AND usename <> '{places.POOLER}'"
+)
 
 
 def _say(*words: object) -> None:
@@ -172,16 +178,16 @@ def send(method: str, path: str, seconds: str) -> None:
         sys.stdout.write(f"{response.read().decode(errors='replace')}\n{response.status}")
 
 
-def hold_poolers() -> None:
-    """Before a primary stops: see pooler.py. On a standby it does nothing."""
-    import psycopg2
-
-    signal.alarm(HOLD_SECONDS + 1)
-    statements = ("SET synchronous_commit = local", f"NOTIFY {HOLD_CHANNEL}", f"SELECT pg_advisory_lock({HOLD_LOCK})")
-    with suppress(psycopg2.Error), closing(_connect(HOLD_SECONDS)) as connection:
-        for statement in statements:
-            connection.cursor().execute(statement)
-    signal.alarm(0)
+def make_hold_command() -> list[str]:
+    """It lets the poolers pause before a primary stops: see pooler.py. Clients wait for it, and psql starts fast."""
+    statements = (
+        f"SET statement_timeout = '{HOLD_SECONDS}s'; SET synchronous_commit = local; SET search_path = pg_catalog",
+        _END_STRANGERS,
+        f"SELECT pg_notify('{HOLD_CHANNEL}', '') WHERE NOT pg_is_in_recovery()",
+        f"SELECT pg_advisory_lock({HOLD_LOCK})",
+    )
+    psql = ["psql", "-Xq", f"--output={os.devnull}", *(f"--command={each}" for each in statements)]
+    return ["timeout", str(HOLD_SECONDS + 1), *psql]
 
 
 def stop_primary(method: str, path: str, seconds: str) -> None:
@@ -190,10 +196,7 @@ def stop_primary(method: str, path: str, seconds: str) -> None:
 
     with suppress(psycopg2.Error), closing(_connect(int(float(seconds)))) as connection:
         connection.cursor().execute("CHECKPOINT")  # or it would be made while the poolers wait
-    if not (child := os.fork()):  # which the alarm may end
-        hold_poolers()
-        os._exit(0)
-    os.waitpid(child, 0)
+    subprocess.run(make_hold_command(), stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
     send(method, path, seconds)
 
 
@@ -209,7 +212,7 @@ def try_copy(primary: str) -> None:
     _connect(5, host=places.get_host(primary), **login).close()
 
 
-COMMANDS: list[Callable[..., None]] = [report, probe, run_sql, send, hold_poolers, stop_primary, hold, try_copy]
+COMMANDS: list[Callable[..., None]] = [report, probe, run_sql, send, stop_primary, hold, try_copy]
 
 if __name__ == "__main__":
     {each.__name__: each for each in COMMANDS}[sys.argv[1]](*sys.argv[2:])

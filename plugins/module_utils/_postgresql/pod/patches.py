@@ -8,6 +8,7 @@ to an image as text, so it imports nothing of the collection.
 from __future__ import annotations
 
 import inspect
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -94,6 +95,21 @@ def widen_failsafe(hears_a_member: Callable[[], bool]) -> None:
     Ha.check_failsafe_topology = lambda self: check(self) or hears_a_member()
 
 
+def notice_stop_at_once() -> None:
+    """In a switchover, Patroni looks once a second whether the primary has stopped, while all clients wait."""
+    from patroni.postgresql.postmaster import PostmasterProcess
+
+    signal_stop = _get_function(PostmasterProcess, "signal_stop", "self", "mode")
+
+    def signal_and_wait(self: Any, *arguments: Any) -> Any:
+        result, end = signal_stop(self, *arguments), time.monotonic() + 1
+        while self.is_running() and time.monotonic() < end:
+            time.sleep(0.01)
+        return result
+
+    PostmasterProcess.signal_stop = signal_and_wait
+
+
 if __name__ == "__main__":
     import sys
 
@@ -101,4 +117,5 @@ if __name__ == "__main__":
     drop_token_after_errors()
     return_to_etcd_member("", bool)
     widen_failsafe(bool)
+    notice_stop_at_once()
     sys.stdout.write(f"{FITS}\n")

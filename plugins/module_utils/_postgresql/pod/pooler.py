@@ -2,7 +2,7 @@
 """The first process in the container of PgBouncer. It holds back transactions while the primary stops on purpose.
 
 It keeps a shared lock on the primary. Before that stops, it sends a notification and waits for the lock: see
-``hold_poolers`` in commands.py. So nobody must know where the poolers are, and none stays paused.
+``make_hold_command`` in commands.py. So nobody must know where the poolers are, and none stays paused.
 """
 
 from __future__ import annotations

@@ -124,6 +124,7 @@ def main() -> None:
     patches.drop_token_after_errors()
     patches.return_to_etcd_member(next(iter(list_etcd_hosts())), lambda host: answers(host, "/health", 0.5))
     patches.widen_failsafe(_hears_a_member)
+    patches.notice_stop_at_once()
     configuration = json.loads(CONFIGURATION.read_text())
     is_creator = election.may_create(_await_data_or_source())
     bootstrap = {"bootstrap": json.loads(BOOTSTRAP.read_text())} if is_creator else {}

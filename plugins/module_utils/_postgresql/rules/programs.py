@@ -36,12 +36,10 @@ _MODULES = (
     *(candidacy, election, files, guard, keys, member, patroni_api, peers, places, server),
     *(commands, launcher, patches, start_patroni, start_patronictl, volume, wrappers),
 )
-HOLD_POOLERS = str(places.PROGRAMS / "hold-poolers")
 # For Patroni's setting bin_name.
 WRAPPERS = {name: str(places.PROGRAMS / f"guarded-{name}") for name in wrappers.WRAPPERS}
 _COMMANDS = {
     "patronictl": "start_patronictl",
-    Path(HOLD_POOLERS).name: "commands hold_poolers",
     **{Path(path).name: f"wrappers {name}" for name, path in WRAPPERS.items()},
 }
 

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..._report import DAY
+from ..pod.commands import make_hold_command
 from ..pod.places import (
     API_PORT,
     DATA,
@@ -18,7 +19,7 @@ from ..pod.places import (
     TEMPORARY,
     make_standby_names,
 )
-from .programs import HOLD_POOLERS, WRAPPERS
+from .programs import WRAPPERS
 
 POSTGRESQL = "postgresql"  # name of the engine
 ETCD_PORT = 2379
@@ -87,7 +88,7 @@ def make_configuration(version: int, pod: str) -> dict[str, Any]:
             "bin_name": WRAPPERS,
             "pgpass": str(STREAM_PASSWORD),  # without a password, Patroni only names it for the WAL receiver
             "pre_promote": shlex.join(make_guard_request("POST", "promote")),
-            "before_stop": HOLD_POOLERS,
+            "before_stop": shlex.join(make_hold_command()),
             "use_unix_socket": True,
             "use_unix_socket_repl": True,
             "parameters": {
