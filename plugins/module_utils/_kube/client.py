@@ -158,8 +158,8 @@ class Client:
         query = {"fieldManager": FIELD_MANAGER, "force": "true"} | ({"dryRun": "All"} if dry_run else {})
         return self._request_object("patch", path, body=body, query=query, content_type=APPLY_PATCH)
 
-    def patch(self, path: str, body: Any, content_type: str = MERGE_PATCH) -> Any:
-        query = {"fieldManager": FIELD_MANAGER}
+    def patch(self, path: str, body: Any, content_type: str = MERGE_PATCH, *, dry_run: bool = False) -> Any:
+        query = {"fieldManager": FIELD_MANAGER} | ({"dryRun": "All"} if dry_run else {})
         return self._request_object("patch", path, body=body, query=query, content_type=content_type)
 
     def replace(self, path: str, body: Any) -> Any:

@@ -62,6 +62,8 @@ def suggest_fix(status: int, verb: str, resource: str, reason: str = "") -> str:
         return ""
     if lacks_credential(status, reason):
         return "The credential is missing, invalid or has expired. Renew it in the kubeconfig."
+    if "exceeded quota" in reason:
+        return "Raise this ResourceQuota, or ask for less."
     if status == 403:
         return f"Grant {verb} on {resource} to the user of this kubeconfig."
     return ""

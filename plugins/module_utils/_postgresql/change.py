@@ -44,7 +44,7 @@ from .rules.proxy import make_external_services, make_proxy
 from .rules.settings import POSTGRESQL
 from .rules.setup import Setup, get_setup
 from .trial import try_in_container, try_in_new_pod
-from .volumes import Growth, GrowthRoll, plan_growth
+from .volumes import Growth, GrowthRoll, check_growth, plan_growth
 
 
 @dataclass(frozen=True)
@@ -73,6 +73,7 @@ class Change:
         is_new = render(database, setup, "").definition["metadata"]["name"] != database.definition
         has_down = any(each.is_down for each in members.by_pod.values())
         findings = check_new_volumes(database, growth.new, setup.storage)
+        findings += check_growth(self.clients, database, growth.in_place, setup.storage)
         if (is_new and not has_down) or setup.storage != existing.storage or growth.new:
             findings += check_marks(database, members.marked)
         refuse(module, findings, "change")

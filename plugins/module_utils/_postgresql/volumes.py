@@ -12,12 +12,14 @@ from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.probe_pod import ProbeError, ProbePod, run_probe
 from .._kube.wait import wait_until
+from .._kubeblocks.cluster_copies import save_copies
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.rules.cluster_object import make_claim, parse_size
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.roll import RollMember
 from .._kubeblocks.volumes import await_volume, get_capacity, get_claim_path, is_smaller
 from .._module import Module
+from .._report import FatalFinding, Finding
 from .patroni import hold, release
 from .roll import MemberRoll, is_doomed
 from .rules.changes import Member, Members, find_data_obstacle, is_stopped, offer_one_copy
@@ -112,6 +114,23 @@ def _is_growing(claim: Mapping[str, Any], size: str) -> bool:
     return 0 < get_capacity(claim) < parse_size(size)
 
 
+def _make_request(size: str) -> dict[str, Any]:
+    return {"spec": {"resources": {"requests": {"storage": size}}}}
+
+
+def check_growth(clients: Mapping[str, Client], database: Database, pods: Collection[str], size: str) -> list[Finding]:
+    """Whether their clusters would let these claims grow. Once the first has, the size cannot be taken back."""
+    findings = list[Finding]()
+    for pod in pods:
+        try:
+            clients[database.get_context(pod)].patch(get_claim_path(database, pod), _make_request(size), dry_run=True)
+        except ApiError as problem:
+            message = f"{database.get_context(pod)} does not let its volume grow to {size}: {problem.reason}"
+            cure = "Check the ResourceQuota and the LimitRange there, or lower postgresql_storage"
+            findings.append(FatalFinding("postgresql.growth", pod, message, "the volumes would differ", cure))
+    return findings
+
+
 def require_claim(module: Module, client: Client, database: Database, setup: Setup) -> None:
     """Raises ModuleError unless a Pod in this cluster gets a volume of this size. It is deleted with that Pod."""
     template = {"spec": make_claim(setup.storage, setup.storage_class)["spec"]}
@@ -146,6 +165,7 @@ class GrowthRoll(MemberRoll):
         # A new control plane makes the Cluster from this.
         annotations = {ANNOTATION: str(self.setup)}
         self.control.patch(cluster_path(database.namespace, database.name), {"metadata": {"annotations": annotations}})
+        save_copies(module)
         if growth.in_place:
             self._grow_in_place(growth.in_place)
         if growth.new:
@@ -155,8 +175,7 @@ class GrowthRoll(MemberRoll):
     def _grow_in_place(self, pods: Collection[str]) -> None:
         self.volumes.request(self.setup.storage)  # first, or the operator would take the request back
         for pod in pods:
-            request = {"spec": {"resources": {"requests": {"storage": self.setup.storage}}}}
-            self.get_client(pod).patch(get_claim_path(self.database, pod), request)
+            self.get_client(pod).patch(get_claim_path(self.database, pod), _make_request(self.setup.storage))
         cure = (
             "Check the events of its claim. If that only grows without a Pod, delete the Pod of one replica at a time"
         )

@@ -29,6 +29,7 @@ from helpers.postgresql_changes import (
     watching,
 )
 from helpers.sized_volumes import FIXED, GROWING
+from helpers.waiting import wait_until
 from lab.build.postgresql import IMAGES, OLDER_IMAGE
 from lab.settings import Lab
 
@@ -84,6 +85,17 @@ def test_parameter_with_a_restart(lab: Lab) -> None:
     with watching(lab) as effect:
         change(lab, parameters={"max_connections": 150})
     assert effect.pooled == 0 and show(lab, "SHOW max_connections") == {"150"}
+
+
+def test_growth_that_clusters_refuse_changes_nothing(lab: Lab) -> None:
+    limits = {"limits": [{"type": "PersistentVolumeClaim", "max": {"storage": "2Gi"}}]}
+    body = {"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "small"}, "spec": limits}
+    kubectl(lab, "k8s-2", "create", "-n", NAMESPACE, "-f", "-", stdin=json.dumps(body))
+    kubectl(lab, "k8s-3", "create", "quota", "-n", NAMESPACE, "small", "--hard=requests.storage=2Gi")
+    wait_until(lambda: get_object(lab, "resourcequotas", "small", NAMESPACE, "k8s-3")["status"].get("used"))
+    audit, refused = AuditLog(lab), apply_postgresql(lab, storage="3Gi")["msg"]
+    assert re.findall(r"(\S+) does not let its volume grow to 3Gi", refused) == ["k8s-2", "k8s-3"], refused
+    assert not any(audit.writes().values())
 
 
 def test_volumes_grow_in_place(lab: Lab) -> None:
