@@ -162,7 +162,7 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
         _require_writes(roll)
         roll.require_parameters()
         was_helped |= _set_first_passwords(roll)
-        rolled = {"changed": bool(roll.replaced)}
+        rolled = {"changed": bool(roll.replaced or roll.steps)}
     settings = {"changed": bool(roll.patches), "diff": roll.patches}
     opened = [_open_to_clients(module, client, database, roll.setup) for client in roll.clients.values()]
     if not (module.check_mode or roll.members.marked):

@@ -36,13 +36,12 @@ _READ_ONLY = (
 
 
 class Repair(MemberRoll):
-    """``steps``: what it has done, or would do in check mode, a line each."""
+    """Its ``steps`` are all that it has done, or would do in check mode."""
 
     def __init__(
         self, module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
     ) -> None:
         super().__init__(module, clients, cluster, lock)
-        self.steps: list[str] = []
         self._cures: dict[str, tuple[str, str]] = {}  # Pod → cure and reason, until it has got that
         self._chosen: dict[str, str] = {}  # Pod → its latest cure
 

@@ -24,17 +24,20 @@ from .rules.changes import Member, Members, find_reason, get_definition, make_vi
 from .rules.settings import POSTGRESQL, make_patch
 from .rules.setup import get_setup
 
+_REQUEST_PODS = "let the operator create the Pods and claims that are missing"
 _RELOAD_SECONDS = 8.0  # in which Patroni passes new parameters on by itself
 
 
 class MemberRoll(Roll):
-    """It only waits until all members work. Subclasses give reasons. ``members``: as they were last read."""
+    """It only waits until all members work. Subclasses give reasons. ``members``: as they were last read.
+    ``steps``: what it has done besides, a line each."""
 
     def __init__(
         self, module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
     ) -> None:
         super().__init__(module, parse_database(cluster, POSTGRESQL), clients, lock)
         self.control, self.setup, self.members = module.client(), get_setup(cluster), Members({})
+        self.steps: list[str] = []
 
     @property
     def volumes(self) -> Volumes:
@@ -71,15 +74,18 @@ class MemberRoll(Roll):
     def adjust(self) -> None:
         """What needs no new Pod. A killed run may have left a member stopped, or without a claim."""
         for pod, member in self.members.by_pod.items():
-            if member.report and member.report.is_held and not is_doomed(member):
+            if member.report and member.report.is_held and member.uid:
                 self.lock()  # or the run that has stopped it is still at work
                 release(self.get_client(pod), self.database.namespace, pod)
+                self.steps.append(f"start {pod}, which an earlier run has stopped")
         members = self.members.by_pod.values()
         has_smaller = any(is_smaller(each.claim, self.setup.storage) for each in members)
         is_missing = any(each.claim is None if each.body else has_smaller for each in members)
         if is_missing and not self.members.unreachable:
             self.lock()
             self.volumes.request_pods()
+            if _REQUEST_PODS not in self.steps:
+                self.steps.append(_REQUEST_PODS)
 
     def move_leader(self, member: RollMember) -> None:
         self.module.display(f"{self.database.key}: move the primary away from {self.describe(member)}")

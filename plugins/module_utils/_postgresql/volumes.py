@@ -14,6 +14,7 @@ from .._kube.probe_pod import ProbeError, ProbePod, run_probe
 from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import save_copies
 from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.roll import get_pod_path
 from .._kubeblocks.rules.cluster_object import make_claim, parse_size
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.roll import RollMember
@@ -32,12 +33,12 @@ _STOP_SECONDS, _CATCH_UP_SECONDS = 120.0, 30.0
 
 @contextmanager
 def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
-    """These members stay stopped until the block ends. Raises ApiError and ModuleError."""
+    """These members stay stopped until the block ends, or their Pods if these are ending. Raises ApiError and ModuleError."""
     namespace = roll.database.namespace
 
     def find_running() -> list[str]:
         members = roll.read()
-        running = [pod for pod in pods if not is_stopped(members.by_pod[pod])]
+        running = [pod for pod in pods if not is_stopped(members, pod)]
         for pod in running:
             if members.by_pod[pod].has_container:
                 hold(roll.get_client(pod), namespace, pod)
@@ -51,7 +52,7 @@ def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
         for pod in pods:
             with suppress(ApiError):  # it has no Pod any more, or the next run does it
                 client = roll.get_client(pod)
-                if not is_doomed(Member(pod, claim=client.get(get_claim_path(roll.database, pod)))):
+                if Member(pod, client.get(get_pod_path(roll.database, pod))).uid:
                     release(client, namespace, pod)
 
 
@@ -61,7 +62,7 @@ def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
     accepted that. Raises ApiError and ModuleError."""
     _await_others(roll, pod, lambda _members: "")  # before anything stops
     with stopped(roll, [pod]):
-        _await_others(roll, pod, lambda members: "" if is_stopped(members.by_pod[pod]) else "it runs again")
+        _await_others(roll, pod, lambda members: "" if is_stopped(members, pod) else "it runs again")
         yield
 
 

@@ -8,7 +8,9 @@ from contextlib import suppress
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
 from helpers.etcd_repairs import run, succeed
+from helpers.kubeblocks import make_client
 from helpers.labs import StartLab, make_lab
 from helpers.playbooks import kubectl
 from helpers.postgresql import (
@@ -33,7 +35,7 @@ from helpers.postgresql_changes import (
     watching,
 )
 from helpers.sized_volumes import FIXED
-from helpers.waiting import wait_for
+from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
 
 
@@ -63,6 +65,22 @@ def test_larger_volumes_with_a_killed_run(lab: Lab) -> None:
         kill_site(lab, "give a new volume", "db-postgresql", accept=accept("2Gi"))
         change(lab, accept("2Gi"))
     assert effect.pooled == 0 and read_sizes(lab) == {2}
+
+
+def test_member_runs_again_if_a_killed_run_has_only_deleted_its_claim(lab: Lab) -> None:
+    """Without it, the loss of the primary would leave nobody to elect another."""
+    context = min(MEMBERS.keys() - {await_leader(lab)})
+    claims, pod = read_uids(lab, "persistentvolumeclaims"), MEMBERS[context]
+    hold(make_client(lab, context), NAMESPACE, pod)
+    kubectl(lab, context, "delete", "-n", NAMESPACE, f"pvc/data-{pod}", "--wait=false")
+    wait_until(lambda: "stopped by a playbook" in str(read_status(lab)["summary"]))
+    repaired = call_for(lab, "database_repair")
+    assert repaired["steps"] == [f"start {pod}, which an earlier run has stopped"], repaired
+    await_leader(lab)
+    assert read_uids(lab, "persistentvolumeclaims") == claims
+    with watching(lab):
+        assert call_for(lab, "database_repair", new_volumes=[pod])["changed"]
+    assert {*dict(read_uids(lab, "persistentvolumeclaims").items() - claims.items())} == {context}
 
 
 def test_broken_volume(lab: Lab) -> None:

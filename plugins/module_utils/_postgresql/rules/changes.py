@@ -167,9 +167,12 @@ def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[
     return RollView(rolled, problems, members.marked, members.unreachable, obstacles)
 
 
-def is_stopped(member: Member) -> bool:
+def is_stopped(members: Members, pod: str) -> bool:
     """Whether it can confirm no commit: PostgreSQL is kept from starting, or its container does not run. A Pod that
-    is being deleted runs for a while."""
+    is being deleted runs for a while, and the status of a Pod can be old, so the primary is asked too."""
+    member = members.by_pod[pod]
+    if any(pod in each.confirming for each in members.reports.values()):
+        return False
     states = member.body["status"].get("containerStatuses", []) if member.body else []
     return member.is_kept_stopped or not any("running" in each.get("state", {}) for each in states)
 
@@ -205,7 +208,7 @@ def offer_one_copy(pod: str, reports: Mapping[str, Report]) -> str:
     third = next((each for name, each in reports.items() if name != pod and each is not primary), None)
     if not (primary and third and third.guard) or third.guard.number != primary.timeline:
         return ""
-    is_broken = third.guard.role != EMPTY and third.pod not in primary.confirming
+    is_broken = third.guard.role != EMPTY and third.pod not in primary.confirming and not third.is_held
     return f"postgresql.one_copy={pod}.{primary.timeline}" if is_broken else ""
 
 

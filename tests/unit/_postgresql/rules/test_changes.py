@@ -13,7 +13,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     make_verifier,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.changes import (
+    Member,
+    Members,
     find_data_obstacle,
+    is_stopped,
     offer_one_copy,
     parse_settings,
 )
@@ -82,6 +85,7 @@ def test_one_copy_can_only_be_accepted_beside_a_broken_member_that_knows_the_las
     assert find_data_obstacle("s", broken, broken, [risk]) == ""
     assert find_data_obstacle("s", broken, broken, ["", "postgresql.one_copy=s.4", "postgresql.one_copy=r.5"])
     assert find_data_obstacle("s", broken, {"p": broken["p"]}, ["", risk])
+    assert find_data_obstacle("s", broken, broken | {"r": replace(REPLICA, is_held=True)}, ["", risk])
     for guard in (None, GuardReport("empty", 5), *(GuardReport("standby", number) for number in (None, 4, 6))):
         assert find_data_obstacle("s", broken, broken | {"r": replace(REPLICA, guard=guard)}, ["", risk])
 
@@ -89,6 +93,11 @@ def test_one_copy_can_only_be_accepted_beside_a_broken_member_that_knows_the_las
 def test_data_of_the_primary_and_of_its_only_replica_stays() -> None:
     assert all(find_data_obstacle(pod, SAFE, SAFE) for pod in ("p", "r"))
     assert find_data_obstacle("s", {}, SAFE)
+
+
+def test_member_that_confirms_commits_has_not_stopped_whatever_its_pod_says() -> None:
+    members = Members({"p": Member("p", report=PRIMARY), "r": Member("r"), "s": Member("s")})
+    assert (is_stopped(members, "r"), is_stopped(members, "s")) == (False, True)
 
 
 def test_differences() -> None:
