@@ -24,7 +24,16 @@ from .patroni import change_volume, may_copy, run_sql
 from .roll import MemberRoll, is_doomed
 from .rules.accounts import list_wrong_roles
 from .rules.changes import Member, Members
-from .rules.repair import DROP_LOST_SLOTS, NEW_COPY, NEW_POD, NEW_VOLUME, choose_cure, needs_reserve
+from .rules.repair import (
+    DROP_LOST_SLOTS,
+    NEW_COPY,
+    NEW_POD,
+    NEW_VOLUME,
+    choose_cure,
+    may_go_on,
+    needs_reserve,
+    rank_cure,
+)
 from .volumes import give_new_volume, require_claim, stopped, without_own_commits
 
 _WATCH_SECONDS = 30.0  # longer than the guard and Patroni need to help a member themselves
@@ -55,11 +64,15 @@ class Repair(MemberRoll):
 
     def use_reserves(self) -> None:
         """All start again read-only, so that none can fill the others again."""
+        end = time.monotonic() + _WATCH_SECONDS
+        while needs_reserve(self.members) and may_go_on(self.members) and time.monotonic() < end:
+            time.sleep(2)
+            self.read()
         if not needs_reserve(self.members):
             return
         self.require_unpaused()
         pods = [pod for pod, member in self.members.by_pod.items() if member.has_container]
-        if self.announce(f"use the reserves of {', '.join(pods)}, which are full"):
+        if self.announce(f"use the reserves of {', '.join(pods)}, and make them read-only"):
             with stopped(self, pods):
                 for pod in pods:
                     change_volume(self.get_client(pod), self.database.namespace, pod, "use-reserve")
@@ -141,12 +154,15 @@ class Repair(MemberRoll):
             self._cure_members(named)
         self.steps += [f"let {pod} write again" for pod in self.allow_writes()]
 
+    def _rank(self, member: RollMember) -> tuple[bool, int]:
+        return rank_cure(self.members.by_pod[member.pod], self._cures[member.pod][0])
+
     def _cure_members(self, named: Sequence[str]) -> None:
         self.reset_passwords()
         for _round in range(_ROUNDS):
             self.choose_cures(named)
             # A member that does not work need not wait for the others, who may need a cure too.
-            for member in self.list_outdated():
+            for member in sorted(self.list_outdated(), key=self._rank):
                 if not member.is_healthy and (member.uid or self._cures[member.pod][0] == NEW_VOLUME):
                     self.replace(member)
         self.run()

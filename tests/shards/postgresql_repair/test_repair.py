@@ -93,10 +93,11 @@ def test_only_copy_is_not_deleted(database: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
-def test_both_replicas_are_broken(database: LocalPostgreSQL) -> None:
-    _primary, *replicas = database.await_healthy()
-    for each in replicas:
-        break_data(database, each, BROKEN_CONTROL)
+@pytest.mark.parametrize("damage", [BROKEN_CONTROL, f"rm {VOTE}"], ids=["alike", "the last without a vote"])
+def test_both_replicas_are_broken(database: LocalPostgreSQL, damage: str) -> None:
+    _primary, first, last = database.await_healthy()
+    break_data(database, first, BROKEN_CONTROL)
+    break_data(database, last, damage)
     with pytest.raises(ModuleError, match="will not delete its data") as refusal:
         repair(database)
     assert len(repair(database, *re.findall(r"\[(postgresql.one_copy=.*)\]", str(refusal.value)))) == 2

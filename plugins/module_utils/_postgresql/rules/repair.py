@@ -23,9 +23,14 @@ def _is_full(member: Member) -> bool:
 def needs_reserve(members: Members) -> bool:
     """A single member whose volume is full gets a new copy or a new volume instead, while the others go on."""
     full = [each for each in members.by_pod.values() if _is_full(each)]
-    working = [each for each in members.by_pod.values() if each.is_healthy and each not in full]
+    working = [each for each in members.by_pod.values() if each.report and each.report.is_working and each not in full]
     is_begun = any(each.is_read_only for each in members.reports.values())
     return bool(full) and (len(working) < 2 or is_begun)
+
+
+def may_go_on(members: Members) -> bool:
+    """Whether two members are not known to be full. They may only be restarting, or electing a primary."""
+    return sum(not _is_full(each) for each in members.by_pod.values()) >= 2
 
 
 def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tuple[str, str]:
@@ -35,6 +40,8 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
     now = states[-1]
     if now.claim and now.claim["metadata"].get("deletionTimestamp") and is_named:
         return NEW_VOLUME, "the old one is being deleted"
+    if is_named and _is_short_alone(now, history[-1]):
+        return NEW_VOLUME, "only its volume has no room"
     if now.is_healthy and (len(states) == 1 or states[-2].is_healthy or not history[-1].find_problems()):
         return "", ""
     if is_named and not (now.role == EMPTY and now.claim and not _is_full(now) and _is_waiting(states)):
@@ -43,6 +50,18 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
         return (NEW_POD, "it does not run") if now.uid and not any(each.settings for each in states) else ("", "")
     reason = _find_data_problem(states, history[-1])
     return (NEW_COPY, reason) if reason else ("", "")
+
+
+def _is_short_alone(member: Member, members: Members) -> bool:
+    """It works, but keeps all of them read-only."""
+    short = [each.pod for each in members.by_pod.values() if not each.has_room]
+    return member.report is not None and member.report.is_read_only and short == [member.pod]
+
+
+def rank_cure(member: Member, cure: str) -> tuple[bool, int]:
+    """The lowest comes first. Whether data may be deleted depends on the others: that they run, and on their votes."""
+    guard = member.report.guard if member.report else None
+    return cure != NEW_POD, (guard.number or 0) if guard else 0
 
 
 def _is_waiting(states: Sequence[Member]) -> bool:

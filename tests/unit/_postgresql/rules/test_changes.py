@@ -29,6 +29,15 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     Setting,
     compare,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.repair import (
+    NEW_COPY,
+    NEW_POD,
+    NEW_VOLUME,
+    choose_cure,
+    may_go_on,
+    needs_reserve,
+    rank_cure,
+)
 
 PRIMARY = Report(
     "p",
@@ -98,6 +107,41 @@ def test_data_of_the_primary_and_of_its_only_replica_stays() -> None:
 def test_member_that_confirms_commits_has_not_stopped_whatever_its_pod_says() -> None:
     members = Members({"p": Member("p", report=PRIMARY), "r": Member("r"), "s": Member("s")})
     assert (is_stopped(members, "r"), is_stopped(members, "s")) == (False, True)
+
+
+def make_members(*states: tuple[Report, int]) -> Members:
+    """Each with the MiB that are free of a GiB."""
+    samples: list[Any] = [{"free": free * 2**20, "capacity": 2**30} for _report, free in states]
+    pairs = zip(states, samples, strict=True)
+    return Members({report.pod: Member(report.pod, sample=sample, report=report) for (report, _free), sample in pairs})
+
+
+@pytest.mark.parametrize(
+    ("replica", "free", "expected"),
+    [
+        (REPLICA, 900, (False, True)),
+        (replace(REPLICA, lag=2**30), 900, (False, True)),
+        (replace(REPLICA, is_streaming=False), 900, (True, True)),
+        (REPLICA, 1, (True, False)),
+    ],
+)
+def test_reserves_beside_a_full_member(replica: Report, free: int, expected: tuple[bool, bool]) -> None:
+    members = make_members((PRIMARY, 900), (replica, free), (STOPPED, 0))
+    assert (needs_reserve(members), may_go_on(members)) == expected
+
+
+@pytest.mark.parametrize(
+    ("is_read_only", "of_primary", "is_named", "cure"),
+    [(True, 900, True, NEW_VOLUME), (False, 900, True, ""), (True, 60, True, ""), (True, 900, False, "")],
+)
+def test_new_volume_for_a_member_that_works(is_read_only: bool, of_primary: int, is_named: bool, cure: str) -> None:
+    members = make_members((PRIMARY, of_primary), (replace(REPLICA, is_read_only=is_read_only), 60))
+    assert choose_cure("r", [members], is_named=is_named)[0] == cure
+
+
+def test_new_pods_come_first_and_members_with_a_vote_last() -> None:
+    voter, other = Member("s", report=STOPPED), Member("r", report=Report("r", guard=GuardReport("standby", None)))
+    assert rank_cure(voter, NEW_POD) < rank_cure(other, NEW_COPY) < rank_cure(voter, NEW_COPY)
 
 
 def test_differences() -> None:
