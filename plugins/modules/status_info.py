@@ -78,7 +78,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from typing import Any, TypeVar
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.record import describe_last_backups
@@ -170,9 +170,20 @@ Item = TypeVar("Item")
 Result = TypeVar("Result")
 
 
+class _Connections(Contexts):
+    """All databases share the connections to a cluster."""
+
+    def __init__(self, params: Mapping[str, Any]) -> None:
+        super().__init__(params)
+        self._connect = cache(super().client)
+
+    def client(self, key: str, timeout: float | None = None) -> Client:
+        return self._connect(key, timeout)
+
+
 def run(module: Module) -> dict[str, Any]:
     """Query all contexts in parallel. A context that does not respond is shown as such."""
-    params, contexts = module.params, Contexts(module.params)
+    params, contexts = module.params, _Connections(module.params)
     keys = list(dict.fromkeys([f"{params['namespace']}/{params['name']}", *params["others"]]))
     states, statuses, refused = _observe(contexts, params, keys)
     unknown = sorted({*states.get(contexts.control, {}).get("databases", ())} - {*keys})
@@ -211,7 +222,7 @@ def _observe(
         state = {"error": "", "version": read_version(client), "server": client.server}
         if contexts[context]["plane"] == "control":
             return state | _read_operator(client, params, keys)
-        found = _map_parallel(lambda key: _read_members(contexts.client(context), _select(params, key)), keys)
+        found = _map_parallel(lambda key: _read_members(client, _select(params, key)), keys)
         return state | {"found": dict(zip(keys, found, strict=True))}
 
     answers, problems = query_all(contexts, query, params["request_timeout"] * (3 + 3 * len(keys)))
@@ -276,7 +287,9 @@ def _read_members(client: Client, names: Mapping[str, Any]) -> dict[Engine, list
     pods = [pod for pod in pods if is_host(pod["metadata"]["name"])]  # names become parts of commands
 
     def read(engine: Engine, pod: Mapping[str, Any]) -> MemberSample:
-        sample = query_member(client, pod, engine.name, engine.read_member, _EXEC_SECONDS)
+        sample = query_member(
+            client, pod, engine.name, engine.parts.inspect_member or engine.read_member, _EXEC_SECONDS
+        )
         with suppress(ApiError, TimeoutError):
             if sample["error"] and engine.parts.read_space:
                 return {

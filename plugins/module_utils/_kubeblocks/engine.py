@@ -95,7 +95,8 @@ class Parts:
     and gets the marked contexts. ``get_config_map_name``: of its configuration in the control plane.
     ``read_member_list``: for a database without a leader. ``read_space``: of a member that does not respond.
     ``time_addresses``: where a TCP connection does not show that an address works. ``inspect``: more checks of status
-    for a database that can write, with the data planes that respond.
+    for a database that can write, with the data planes that respond. ``inspect_member``: status calls it in place of
+    ``read_member``, so that one command also finds out what ``inspect`` needs.
     """
 
     backup: Callable[[Module, Database, Collection[str], Mapping[str, str]], BackupSource] | None = None
@@ -109,6 +110,7 @@ class Parts:
     read_member_list: Callable[[Client, str, str, float], Sequence[ListedMember]] | None = None
     read_space: Callable[[Client, str, str], Space] | None = None
     time_addresses: Callable[[Client, str, str, Sequence[Target]], Times] | None = None
+    inspect_member: Callable[[Client, str, str, float], MemberState | None] | None = None
     inspect: Callable[[Clients, Database, Sequence[MemberSample]], Inspection] | None = None
 
 

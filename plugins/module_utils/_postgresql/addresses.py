@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Mapping
+from contextlib import suppress
 from functools import partial
 
 from .._kube.client import Client
@@ -13,18 +15,13 @@ from .._kube.ownership import make_selector
 from .._kube.parallel import query_all
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import get_pod_phase
-from .pod.places import GUARDED, POOL_PORT, PORT, REWINDER
+from .patroni import try_ports
+from .pod.places import PORT
+from .rules.members import parse_closed_ports
 from .rules.objects import LABEL
-from .rules.settings import POSTGRESQL
 
 _SECONDS = 20.0
-# Both print the ports that fail twice: a proxy needs a moment to notice a new primary.
-_ASK_MEMBER = rf"""
-export PGPASSWORD=${GUARDED[REWINDER]} PGUSER={REWINDER} PGDATABASE=postgres PGCONNECT_TIMEOUT=3
-ask() {{ [ "$(timeout 4 psql -h "$0" -p "$1" -wXAtc 'SELECT pg_is_in_recovery()' 2>/dev/null)" = f ]; }}
-for port; do {{ ask "$port" || {{ sleep 2; ask "$port"; }} || echo "closed $port"; }} & done
-wait
-"""
+_NOTICE_SECONDS = 2.0  # in which a proxy notices a new primary
 # There is no password in such a cluster. PostgreSQL answers a request for TLS with one letter.
 _ASK_PROXY = r"""
 ask() { { printf '\0\0\0\10\4\322\26\57'; sleep 1; } | timeout 4 nc "$0" "$1" 2>/dev/null | grep -q '^[NS]'; }
@@ -45,14 +42,12 @@ def find_closed_addresses(clients: Mapping[str, Client], database: Database) -> 
 
 
 def list_closed_ports(client: Client, database: Database) -> list[int]:
-    """From the member in this cluster, or else from a proxy. Raises ApiError."""
+    """From the member in this cluster, whose first try has just failed, or else from a proxy. Raises ApiError."""
     host, execute = f"{database.name}.{database.namespace}.svc", partial(client.execute, database.namespace)
     for pod in database.members_in(client.context):
-        try:
-            output = execute(pod, POSTGRESQL, ["bash", "-c", _ASK_MEMBER, host, str(PORT), str(POOL_PORT)], _SECONDS)[1]
-        except ApiError:  # its container does not run
-            break
-        return [port for port in (PORT, POOL_PORT) if f"closed {port}" in output]
+        with suppress(ApiError):  # its container does not run
+            time.sleep(_NOTICE_SECONDS)
+            return parse_closed_ports(try_ports(client, database.namespace, pod))
     pods = client.list(collection_path("v1", "Pod", database.namespace), labels=make_selector({LABEL: database.name}))
     running = [pod["metadata"]["name"] for pod in pods if get_pod_phase(pod, "haproxy") == "Running"]
     if (

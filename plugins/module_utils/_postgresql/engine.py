@@ -21,11 +21,12 @@ from .alone import restore
 from .cluster import prepare_takeover
 from .leader import Switchover
 from .passwords import find_changed_passwords
-from .patroni import make_probe, read_member, read_reports
+from .patroni import inspect_member, make_probe, parse_state, read_member, read_reports
 from .pod.election import MEMBERS
-from .pod.places import API_PORT, PORT
+from .pod.places import API_PORT, PORT, get_database_name
 from .remains import delete_remains
 from .repair import repair
+from .rules.accounts import parse_roles
 from .rules.checks import check_domains, check_etcd_version
 from .rules.members import (
     find_dangers,
@@ -33,6 +34,7 @@ from .rules.members import (
     find_member_warnings,
     find_outdated,
     find_read_only,
+    parse_closed_ports,
     parse_view,
 )
 from .rules.objects import CONTAINER_PORTS, CONTAINER_SECURITY, POD_SECURITY
@@ -41,15 +43,22 @@ from .rules.settings import POSTGRESQL
 from .rules.setup import DEFINITION, get_setup
 
 
-def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
-    advice = []
-    for each in samples:
+def _inspect_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
+    output = inspect_member(client, namespace, pod, timeout)
+    state, verifiers, advice = parse_state(pod, output), parse_roles(output), list[str]()
+    if state is None:
+        return None
+    if state["linearizable"] and state["details"]["is_primary"] and verifiers:
         with suppress(ApiError):  # the credential may not read the Secret
-            if each["linearizable"] and each["details"]["is_primary"] and each["context"] in clients:
-                advice += find_changed_passwords(clients[each["context"]], database, each["pod"])
-    return Inspection(
-        find_dangers(samples) + find_read_only(samples) + find_closed_addresses(clients, database), advice
-    )
+            advice = find_changed_passwords(client, Database(namespace, get_database_name(pod), POSTGRESQL), verifiers)
+    return {**state, "details": {**state["details"], "advice": advice, "closed_ports": parse_closed_ports(output)}}
+
+
+def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
+    details = {each["context"]: each["details"] for each in samples if not each["error"]}
+    doubtful = {name: each for name, each in clients.items() if name not in details or details[name]["closed_ports"]}
+    failures = find_dangers(samples) + find_read_only(samples) + find_closed_addresses(doubtful, database)
+    return Inspection(failures, [line for each in details.values() for line in each["advice"]])
 
 
 def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
@@ -78,6 +87,7 @@ class PostgreSQL(Engine):
             delete_remains=delete_remains,
         ),
         takeover=Takeover(_check_takeover, prepare_takeover),
+        inspect_member=_inspect_member,
         inspect=_inspect,
     )
 

@@ -16,7 +16,7 @@ from .._kubeblocks.rules.database import Database
 from .._report import remember_secrets
 from .patroni import run_sql
 from .pod.election import MEMBERS
-from .rules.accounts import READ_ROLES, ROLES, list_wrong_roles, make_statements, make_verifier, parse_roles
+from .rules.accounts import ROLES, list_wrong_roles, make_statements, make_verifier
 from .rules.objects import ACCOUNTS, get_secret_name, make_secret
 
 _SECONDS = 30.0
@@ -53,14 +53,12 @@ def set_passwords(
     run_sql(client, database.namespace, primary, make_statements(verifiers, existing))
 
 
-def find_changed_passwords(client: Client, database: Database, primary: str) -> list[str]:
-    """A line for status. ``client``: of the primary, whose copy of the Secret is used. Raises ApiError."""
+def find_changed_passwords(client: Client, database: Database, verifiers: Mapping[str, str]) -> list[str]:
+    """A line for status. ``client`` and ``verifiers``: of the primary, whose copy of the Secret is used.
+    Raises ApiError."""
     passwords = decode_secret(client.get(object_path(make_secret(database, {}))))
     if not passwords.keys() >= {*ROLES}:
         return [f"{client.context} lacks the Secret {get_secret_name(database)}. Run site"]
-    wrong = list_wrong_roles(parse_roles(run_sql(client, database.namespace, primary, [READ_ROLES])), passwords)
-    return (
-        [f"{', '.join(wrong)} cannot log in with the password in the Secret. To set that again, run repair"]
-        if wrong
-        else []
-    )
+    wrong = ", ".join(list_wrong_roles(verifiers, passwords))
+    cure = f"To set that again, run repair -e kubeblocks_database={database.key}"
+    return [f"{wrong} cannot log in with the password in the Secret. {cure}"] if wrong else []

@@ -46,6 +46,18 @@ def describe_member(client: Client, namespace: str, pod: str, timeout: float) ->
     return _read(client, namespace, pod, timeout, _SERVER_QUERY, READ_SETTINGS, READ_ROLES)
 
 
+def inspect_member(client: Client, namespace: str, pod: str, timeout: float) -> str:
+    """For ``parse_state``, and with its roles and its open ports. Never print it. Raises ApiError."""
+    command = _make_command(commands.inspect, f"{timeout:g}", _SERVER_QUERY, _SIZE_QUERY, READ_ROLES)
+    return client.execute(namespace, pod, POSTGRESQL, command, 4 * timeout)[1]
+
+
+def try_ports(client: Client, namespace: str, pod: str) -> str:
+    """For ``parse_closed_ports``. Raises ApiError."""
+    command = _make_command(commands.try_ports, f"{_READ_SECONDS:g}")
+    return client.execute(namespace, pod, POSTGRESQL, command, 4 * _READ_SECONDS)[1]
+
+
 def parse_state(pod: str, output: str) -> MemberState | None:
     report = parse_report(pod, output)
     return {**make_state(report), **parse_sizes(output)} if report else None

@@ -57,6 +57,7 @@ def test_output_has_no_secrets(lab: Lab, site: PlaybookResult) -> None:
     credentials = get_object(lab, "secrets", "kubeblocks-contexts", OPERATOR_NAMESPACE)
     assert set(credentials["data"]) == {"kubeconfig", "token-k8s-1", "token-k8s-2", "token-k8s-3"}
     assert "eyJ" not in site.output  # how each token begins
+    assert "SCRAM-SHA-256$" not in site.output
     for secret in (credentials, get_object(lab, "secrets", "db-passwords", NAMESPACE)):
         values = [*secret["data"].values(), *decode_secret(secret).values()]
         assert [value for value in values if value in site.output] == []

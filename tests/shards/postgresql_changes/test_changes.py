@@ -17,6 +17,7 @@ from helpers.postgresql import (
     NAMESPACE,
     apply_postgresql,
     await_leader,
+    call_for,
     query,
     read_status,
 )
@@ -56,6 +57,13 @@ def test_refusals(lab: Lab) -> None:
         "is not known to work with etcd 3.6.9" in run(lab, SITE, "--tags", "etcd", etcd_version="3.6.9").joined_output
     )
     assert read_uids(lab) == pods and not apply_postgresql(lab)["changed"]
+
+
+def test_status_names_a_changed_password(lab: Lab) -> None:
+    query(lab, await_leader(lab), "ALTER ROLE postgres PASSWORD 'new'")
+    assert "postgres cannot log in with the password in the Secret" in read_status(lab)["summary"][0]
+    assert call_for(lab, "database_repair")["steps"] == ["give postgres the password that is in the Secret"]
+    assert "cannot log in" not in str(read_status(lab))
 
 
 def test_more_memory(lab: Lab) -> None:

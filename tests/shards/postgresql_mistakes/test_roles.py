@@ -11,14 +11,21 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import (
     find_changed_passwords,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import inspect_member, send
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.commands import make_hold_command
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import HOLD_LOCK
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import parse_roles
 from helpers.local_changes import apply_parameters, repair
 from helpers.local_faults import cut_off, restart
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE, POOL, count_failures
+
+
+def read_advice(database: LocalPostgreSQL, primary: LocalCluster) -> list[str]:
+    client = database.clients[primary.context]
+    verifiers = parse_roles(inspect_member(client, NAMESPACE, primary.member.name, 10))
+    return find_changed_passwords(client, database.database, verifiers)
 
 
 @pytest.mark.parametrize(
@@ -34,13 +41,12 @@ from helpers.written_rows import NAMESPACE, POOL, count_failures
 )
 def test_role_was_changed(database: LocalPostgreSQL, change: str) -> None:
     primary, role = database.await_healthy()[0], re.findall(r"ROLE (\w+)", change)[0]
-    client = database.clients[primary.context]
-    assert find_changed_passwords(client, database.database, primary.member.name) == []
+    assert read_advice(database, primary) == []
     primary.query(change)
-    (line,) = find_changed_passwords(client, database.database, primary.member.name)
-    assert line.startswith(f"{role} cannot log in") and line.endswith("run repair")
+    (line,) = read_advice(database, primary)
+    assert line.startswith(f"{role} cannot log in") and line.endswith("run repair -e kubeblocks_database=postgresql/db")
     assert repair(database) == [f"give {role} the password that is in the Secret"]
-    assert find_changed_passwords(client, database.database, primary.member.name) == []
+    assert read_advice(database, primary) == []
 
 
 def test_pooler_and_rewind_do_not_need_the_superuser(database: LocalPostgreSQL) -> None:

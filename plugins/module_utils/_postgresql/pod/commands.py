@@ -145,6 +145,31 @@ def report(seconds: str, *queries: str) -> None:
                     _say_rows(connection, query)
 
 
+def _is_primary_behind(port: int) -> str:
+    import psycopg2
+
+    host = places.get_host(places.get_database_name(places.get_name()))
+    login = {"user": places.REWINDER, "password": os.environ[places.GUARDED[places.REWINDER]], "dbname": "postgres"}
+    with suppress(psycopg2.Error), closing(psycopg2.connect(host=host, port=port, **login)) as connection:
+        connection.autocommit = True
+        cursor = connection.cursor()
+        cursor.execute("SELECT WHERE NOT pg_catalog.pg_is_in_recovery()")
+        return "yes" if cursor.rowcount else ""
+    return ""
+
+
+def try_ports(seconds: str) -> None:
+    """Print those on which a client in this cluster reaches the primary."""
+    questions = {str(port): partial(_is_primary_behind, port) for port in (places.PORT, places.POOL_PORT)}
+    _say("open", *(port for port, answer in _ask_all(questions, float(seconds)).items() if answer))
+
+
+def inspect(seconds: str, *queries: str) -> None:
+    """All that status needs. Starting a command takes longer than any of this."""
+    report(seconds, *queries)
+    try_ports(str(_REACH_SECONDS))
+
+
 def probe(*apis: str) -> None:
     """Also print which of the other members it reaches, and of these API servers, each CONTEXT,URL."""
     servers = dict(each.split(",", 1) for each in apis)
@@ -212,7 +237,7 @@ def try_copy(primary: str) -> None:
     _connect(5, host=places.get_host(primary), **login).close()
 
 
-COMMANDS: list[Callable[..., None]] = [report, probe, run_sql, send, stop_primary, hold, try_copy]
+COMMANDS: list[Callable[..., None]] = [report, try_ports, inspect, probe, run_sql, send, stop_primary, hold, try_copy]
 
 if __name__ == "__main__":
     {each.__name__: each for each in COMMANDS}[sys.argv[1]](*sys.argv[2:])

@@ -43,6 +43,11 @@ def list_siblings(pod: str) -> list[str]:
     return [f"{pod.rpartition('-')[0]}-{ordinal}" for ordinal in range(MEMBERS)]
 
 
+def get_database_name(pod: str) -> str:
+    """It is also that of the Service for clients."""
+    return pod.rsplit("-", 2)[0]
+
+
 def make_standby_names(pod: str) -> str:
     """The value of synchronous_standby_names. It never changes, and no other reader of the WAL is in it."""
     return "ANY 1 ({})".format(", ".join(f'"{name}"' for name in list_siblings(pod)))

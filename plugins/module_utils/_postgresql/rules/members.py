@@ -15,7 +15,7 @@ from ..._kubeblocks.rules.members import ListedMember, MemberSample, MemberState
 from ..._report import format_size
 from ..pod.election import EMPTY, STANDBY, is_winner
 from ..pod.peers import parse_state
-from ..pod.places import GUARD_PORT, list_siblings, make_standby_names
+from ..pod.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
 from .parameters import SAFE_VALUES
 
 MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
@@ -78,6 +78,11 @@ class Report:
 def split_output(text: str) -> dict[str, str]:
     """The first word of each line → the rest."""
     return {name: rest for name, _blank, rest in (line.partition(" ") for line in text.splitlines())}
+
+
+def parse_closed_ports(text: str) -> list[int]:
+    """Those of the address in its cluster on which a member has not reached the primary."""
+    return [port for port in (PORT, POOL_PORT) if str(port) not in split_output(text).get("open", "").split()]
 
 
 def parse_report(pod: str, text: str) -> Report | None:
