@@ -16,7 +16,8 @@ from helpers.postgresql import NAMESPACE
 from helpers.waiting import wait_for
 from lab.settings import Lab
 
-ORDERS: dict[str, Any] = {"name": "orders", "parameters": {"work_mem": "7MB"}}
+LIBRARIES = {"shared_preload_libraries": ["pg_stat_statements", "auto_explain"]}
+ORDERS: dict[str, Any] = {"name": "orders", "parameters": {"work_mem": "7MB", **LIBRARIES}}
 BILLING: dict[str, Any] = {"name": "billing", "namespace": "money", "etcd": "second", "version": 14}
 HEALTHY = r"(\S+): 3 of 3 members [^:]*: any one more cluster may fail"
 
@@ -47,10 +48,16 @@ def lab(start_lab: StartLab) -> Lab:
 
 @pytest.mark.timeout(900)
 def test_creation_that_fails_does_not_stop_the_others(lab: Lab) -> None:
-    write_inventory(lab, ORDERS | {"resources": {"requests": {"cpu": "900"}}}, BILLING)
+    """PostgreSQL refuses the first, and no node takes the second."""
+    refused = {"name": "shop", "parameters": {"shared_preload_libraries": ["absent"]}}
+    write_inventory(lab, refused, ORDERS | {"resources": {"requests": {"cpu": "900"}}, "parameters": {}}, BILLING)
     succeed(lab, "site", kubeblocks_database="first")
     failed = run(lab, SITE, kubeblocks_wait_timeout=180)
-    assert failed.code != 0 and "site has not finished postgresql/orders." in failed.joined_output, failed.output
+    assert failed.code != 0 and "site has not finished postgresql/shop, postgresql/orders." in failed.joined_output, (
+        failed.output
+    )
+    assert 'could not access file "absent"' in failed.joined_output
+    assert "shop" not in kubectl(lab, "control", "get", "-n", NAMESPACE, "clusters.apps.kubeblocks.io,secrets")
     assert show_work_mem(lab, "money", "billing") == "5MB"
 
 
@@ -82,6 +89,11 @@ def test_removed_entry_is_kept_and_shown(lab: Lab) -> None:
     for output in (succeed(lab, "site"), succeed(lab, "status")):
         assert "money/billing is not in the inventory, so site neither changes nor deletes it" in output
         assert "money/billing" in re.findall(HEALTHY, output)
+
+
+def test_changed_name_is_warned_of(lab: Lab) -> None:
+    output = succeed(lab, "site", "--check", postgresql_clusters=[], postgresql_name="renamed")
+    assert "postgresql/orders is not in the inventory, so site neither changes nor deletes it" in output
 
 
 def test_protection_is_only_lifted_with_an_acceptance(lab: Lab) -> None:
