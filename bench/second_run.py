@@ -1,4 +1,4 @@
-"""Measures a ``site.yml`` that changes nothing beside a shell script, on the lab of ``make demo``. Run: make bench"""
+"""Measures a ``site.yml`` that changes nothing beside a shell script, with etcd alone. Run: make bench"""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ import tempfile
 from pathlib import Path
 
 from figures import RUNS, format_median, machine, warn_if_busy
+from helpers.etcd_repairs import succeed
+from helpers.labs import make_lab, running
 from helpers.playbooks import ROOT, kubectl, make_command, make_environment
 from lab.build import crds
 from lab.inventory import CHARTS
-from lab.settings import Lab
 
-LAB = Lab("lab")
-INVENTORY = LAB.inventory
+LAB = make_lab()
 DATA_PLANES = [node.name for node in LAB.nodes[1:]]
 _CRD_PARTS = 4  # applied in parallel
 _NAMESPACES = ["namespace/kb-system", "namespace/etcd"]
@@ -67,8 +67,8 @@ def save_input(folder: Path) -> None:
 
 
 def measure_pair(name: str) -> tuple[float, ...]:
-    """Time and processor time of site, and the same of the script. Both leave the PostgreSQL of the demo out."""
-    site = measure(make_command(LAB, "playbooks/site.yml", "-e", "postgresql_name=", long_timeouts=False))
+    """Time and processor time of site, and the same of the script."""
+    site = measure(make_command(LAB, "playbooks/site.yml", long_timeouts=False))
     with tempfile.TemporaryDirectory() as folder:
         save_input(Path(folder))
         command = ["bash", str(ROOT / "bench" / "by_hand.sh"), str(CHARTS), *DATA_PLANES]
@@ -81,12 +81,12 @@ def measure_pair(name: str) -> tuple[float, ...]:
 
 
 def main() -> None:
-    if not INVENTORY.exists():
-        sys.exit("bench: the lab of make demo is not running: run make demo first")
     warn_if_busy()
-    print(machine())
-    measure_pair("not counted")  # fills the caches
-    pairs = [measure_pair(f"pair {number + 1}") for number in range(RUNS)]
+    with running(LAB):
+        succeed(LAB, "site")
+        measure_pair("not counted")  # fills the caches
+        print(machine())
+        pairs = [measure_pair(f"pair {number + 1}") for number in range(RUNS)]
     for column, name in enumerate(("time", "processor time")):
         ratio = statistics.median(pair[column] / pair[column + 2] for pair in pairs)
         print(format_median(f"{name} of the script", [pair[column + 2] for pair in pairs]))
