@@ -33,7 +33,10 @@ _STOP_SECONDS, _CATCH_UP_SECONDS = 120.0, 30.0
 
 @contextmanager
 def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
-    """These members stay stopped until the block ends, or their Pods if these are ending. Raises ApiError and ModuleError."""
+    """These members stay stopped until the block ends, and in a Pod that is ending.
+
+    Raises ApiError and ModuleError.
+    """
     namespace = roll.database.namespace
 
     def find_running() -> list[str]:

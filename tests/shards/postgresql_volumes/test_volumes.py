@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from typing import Any
 
 import pytest
 
@@ -30,6 +31,7 @@ from helpers.postgresql_changes import (
     change,
     installed,
     kill_site,
+    make_resources,
     read_sizes,
     read_uids,
     watching,
@@ -41,7 +43,9 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="module")
 def lab(start_lab: StartLab) -> Iterator[Lab]:
-    with installed(start_lab(make_lab()), storage_class=FIXED) as new_lab:
+    """These volumes are in memory, and count towards the limit of their Pods."""
+    options: dict[str, Any] = {"resources": make_resources("5Gi"), "parameters": {"shared_buffers": "128MB"}}
+    with installed(start_lab(make_lab()), storage_class=FIXED, **options) as new_lab:
         yield new_lab
 
 
