@@ -166,9 +166,10 @@ def _wait_for_answer(client: Client, probe: ProbePod, name: str, seconds: float,
             if answer is not None:
                 answers.append(answer)
                 return []
-            state_text = (
-                f"it is {state.get('waiting', {}).get('reason') or pod['status'].get('phase', 'without phase')}"
-            )
+            waiting = state.get("waiting", {})
+            if waiting.get("reason") in _IMAGE_ERRORS:
+                raise ProbeError("image", _first_line(waiting.get("message") or waiting["reason"]))
+            state_text = f"it is {waiting.get('reason') or pod['status'].get('phase', 'without phase')}"
         return [state_text]
 
     left = wait_until(missing, seconds, pause=0.25)
@@ -182,14 +183,12 @@ def _get_name_if_running(pod: Mapping[str, Any], state: Mapping[str, Any]) -> st
 
 
 def _get_message_if_ended(_pod: Mapping[str, Any], state: Mapping[str, Any]) -> str | None:
-    """Raises ProbeError if the Pod failed or its image cannot be pulled."""
-    ended, waiting = state.get("terminated"), state.get("waiting", {})
+    """Raises ProbeError if the Pod failed."""
+    ended = state.get("terminated")
     if ended and ended["exitCode"] == 0:
         return str(ended.get("message", ""))
     if ended:
         raise ProbeError("no_answer", _first_line(ended.get("message") or ended.get("reason") or "it failed"))
-    if waiting.get("reason") in _IMAGE_ERRORS:
-        raise ProbeError("image", _first_line(waiting.get("message") or waiting["reason"]))
     return None
 
 

@@ -52,7 +52,7 @@ def test_refusals(lab: Lab) -> None:
     assert "Conflicting" in apply_postgresql(lab, parameters={"datestyle": "iso, dmy, mdy"}, check=True)["msg"]
     assert not any(audit.writes().values())
     assert "Conflicting" in apply_postgresql(lab, parameters={"datestyle": "iso, dmy, mdy"})["msg"]
-    assert "cannot start a Pod with" in apply_postgresql(lab, image="lab.invalid/absent:1")["msg"]
+    assert re.search("cannot start a Pod with .*pull", apply_postgresql(lab, image="lab.invalid/absent:1")["msg"])
     assert (
         "is not known to work with etcd 3.6.9" in run(lab, SITE, "--tags", "etcd", etcd_version="3.6.9").joined_output
     )
