@@ -24,7 +24,10 @@ NEVER_ACCEPTED = frozenset(
     | {"restore.majority", "restore.names", "restore.no_survivor", "restore.not_marked", "restore.quorum"}
     | {"restore.member_missing", "restore.not_empty", "restore.unclear"}
     | {"placement.replicas", "placement.unknown", "values.multi_cluster", "values.multi_cluster_set"}
-    | {f"postgresql.{name}" for name in ("changed", "domains", "etcd", "image", "marked", "option", "orphans")}
+    | {
+        f"postgresql.{name}"
+        for name in ("changed", "domains", "etcd", "growth", "image", "marked", "option", "orphans")
+    }
 )
 
 Summary = list[tuple[str, str, str]]  # id, context, severity
