@@ -161,6 +161,8 @@ class Repair(MemberRoll):
         self.reset_passwords()
         for _round in range(_ROUNDS):
             self.choose_cures(named)
+            if not self.members.find_problems():
+                break
             # A member that does not work need not wait for the others, who may need a cure too.
             for member in sorted(self.list_outdated(), key=self._rank):
                 if not member.is_healthy and (member.uid or self._cures[member.pod][0] == NEW_VOLUME):
