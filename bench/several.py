@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import os
 import statistics
 import sys
 import time
+from pathlib import Path
 
 from figures import RUNS, format_median, machine, warn_if_busy
 from helpers.labs import make_lab, running
@@ -23,6 +25,17 @@ def run(lab: Lab, playbook: str, *, may_change: bool = False) -> float:
     return time.monotonic() - began
 
 
+def measure_busy_cores(seconds: float = 10) -> float:
+    """While no playbook runs. All members share the processors with Ansible here, unlike in real clusters."""
+
+    def read_idle_seconds() -> float:
+        return float(Path("/proc/uptime").read_text().split()[1])
+
+    before = read_idle_seconds()
+    time.sleep(seconds)
+    return (os.cpu_count() or 1) - (read_idle_seconds() - before) / seconds
+
+
 def measure(lab: Lab, count: int) -> dict[str, float]:
     """The median seconds of each playbook."""
     entries = [{"name": f"db{number}"} for number in range(count)]
@@ -30,6 +43,7 @@ def measure(lab: Lab, count: int) -> dict[str, float]:
     (lab.inventory / "group_vars/all/postgresql.yml").write_text(json.dumps(variables))
     for _first in range(2):
         run(lab, "site", may_change=True)
+    print(f"the idle lab with {count} takes {measure_busy_cores():.2f} cores", flush=True)
     seconds = {playbook: [run(lab, playbook) for _run in range(RUNS)] for playbook in PLAYBOOKS}
     for playbook, each in seconds.items():
         print(format_median(f"{playbook} with {count}", each, f" ({machine()})"), flush=True)
