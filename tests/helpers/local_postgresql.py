@@ -127,10 +127,11 @@ class LocalCluster:
         return {**self.member.body, "metadata": metadata, "status": status}
 
     def delete(self, path: str, uid: str) -> None:
-        """The Pod of its member. Only its container starts again."""
+        """The Pod of its member. Only its container starts again, unless a test has stopped that."""
         assert self.get(path)["metadata"]["uid"] == uid
-        self.deleted.add(uid)
-        self.run("sh", "-c", f"rm -f {STOP}; kill 1")
+        if self.member.containers[POSTGRESQL].is_started:
+            self.deleted.add(uid)
+            self.run("sh", "-c", f"rm -f {STOP}; kill 1")
 
     def run(self, *command: str) -> str:
         """In the container of its member."""

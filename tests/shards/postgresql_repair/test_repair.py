@@ -75,7 +75,11 @@ def test_former_primary_lacks_the_wal_after_its_rewind(database: LocalPostgreSQL
 def test_replica_has_broken_data(database: LocalPostgreSQL, damage: str, reason: str) -> None:
     _primary, broken, _other = database.await_healthy()
     break_data(database, broken, damage)
-    assert [step.rpartition(": ")[2] for step in repair(database)] == [reason]
+    pod = broken.member.name
+    assert repair(database) == [
+        f"start {pod}, which an earlier run has stopped",
+        f"give {pod} a new copy of the data: {reason}",
+    ]
     database.check_rows()
 
 
