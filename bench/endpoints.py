@@ -9,9 +9,7 @@ import subprocess
 import sys
 import time
 
-from second_run import INVENTORY
-
-from figures import RUNS, format_median, machine, warn_if_busy
+from figures import INVENTORY, RUNS, format_median, machine, warn_if_busy
 
 DISCONNECTED = "k8s-2"
 LIMIT = 5

@@ -9,7 +9,10 @@ import statistics
 import sys
 from collections.abc import Sequence
 
+from lab.settings import Lab
+
 RUNS = 5
+INVENTORY = Lab("lab").inventory  # of make demo
 _MAX_LOAD = 1.0  # per processor, averaged over a minute
 
 

@@ -16,9 +16,8 @@ import time
 from pathlib import Path
 
 import yaml
-from second_run import INVENTORY
 
-from figures import RUNS, format_median, machine, warn_if_busy
+from figures import INVENTORY, RUNS, format_median, machine, warn_if_busy
 from lab import lifecycle
 from lab.settings import Lab
 
