@@ -12,7 +12,8 @@ from typing import Any
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import restrict_to
-from .._kubeblocks.roll import Roll
+from .._kube.wait import wait_until
+from .._kubeblocks.roll import Roll, get_pod_path
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.roll import RollMember, RollView
 from .._kubeblocks.volumes import Volumes, get_owner_path, is_smaller
@@ -25,6 +26,7 @@ from .rules.settings import POSTGRESQL, make_patch
 from .rules.setup import get_setup
 
 _REQUEST_PODS = "let the operator create the Pods and claims that are missing"
+_SUCCESSOR_SECONDS = 10.0
 _RELOAD_SECONDS = 8.0  # in which Patroni passes new parameters on by itself
 
 
@@ -103,6 +105,18 @@ class MemberRoll(Roll):
                 f"Run repair -e kubeblocks_database={self.database.key} -e repair_new_volumes={member.pod}"
             )
         super().replace(member)
+        self._await_successor(member)
+
+    def _await_successor(self, member: RollMember) -> None:
+        """For a while, with a request that costs far less than a command in each member."""
+        client, path = self.get_client(member.pod), get_pod_path(self.database, member.pod)
+
+        def find_missing() -> list[str]:
+            now = Member(member.pod, client.get(path))
+            return [] if now.uid not in ("", member.uid) and now.has_container else [f"{member.pod} gets its new Pod"]
+
+        with suppress(ApiError):  # the next view says what is wrong
+            wait_until(find_missing, _SUCCESSOR_SECONDS, self.module.display, subject=self.database.key, pause=0.5)
 
     def require_unpaused(self) -> None:
         if self.members.is_paused:
