@@ -4,6 +4,7 @@ others."""
 
 from __future__ import annotations
 
+import hashlib
 import secrets
 from collections.abc import Collection, Mapping
 
@@ -45,11 +46,16 @@ def read_passwords(control: Client, clients: Mapping[str, Client], database: Dat
     return passwords
 
 
+def _make_salt(database: Database, role: str) -> bytes:
+    """Always the same. With another one, PgBouncer could open no more connections for the clients that it has."""
+    return hashlib.sha256(f"{database.key}/{role}".encode()).digest()[:16]
+
+
 def set_passwords(
     client: Client, database: Database, primary: str, existing: Collection[str], passwords: Mapping[str, str]
 ) -> None:
     """``existing``: the roles that the primary has. ``passwords``: by role. Raises ApiError."""
-    verifiers = {role: make_verifier(password, secrets.token_bytes(16)) for role, password in passwords.items()}
+    verifiers = {role: make_verifier(password, _make_salt(database, role)) for role, password in passwords.items()}
     run_sql(client, database.namespace, primary, make_statements(verifiers, existing))
 
 

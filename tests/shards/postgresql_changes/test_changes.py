@@ -60,6 +60,7 @@ def test_refusals(lab: Lab) -> None:
 
 
 def test_status_names_a_changed_password(lab: Lab) -> None:
+    """The next test shows that the clients of PgBouncer survive a switchover after that."""
     query(lab, await_leader(lab), "ALTER ROLE postgres PASSWORD 'new'")
     assert "postgres cannot log in with the password in the Secret" in read_status(lab)["summary"][0]
     assert call_for(lab, "database_repair")["steps"] == ["give postgres the password that is in the Secret"]
