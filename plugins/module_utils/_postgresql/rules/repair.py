@@ -47,9 +47,17 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
     if is_named and not (now.role == EMPTY and now.claim and not _is_full(now) and _is_waiting(states)):
         return NEW_VOLUME, "it does not work"
     if not any(each.role for each in states):
-        return (NEW_POD, "it does not run") if now.uid and not any(each.settings for each in states) else ("", "")
+        return (NEW_POD, "it does not run") if now.uid and _is_dead(pod, history) else ("", "")
     reason = _find_data_problem(states, history[-1])
     return (NEW_COPY, reason) if reason else ("", "")
+
+
+def _is_dead(pod: str, history: Sequence[Members]) -> bool:
+    """For one whose guard does not answer. The way into its container may be the cause, so the others must agree."""
+    if any(each.by_pod[pod].settings for each in history):
+        return False
+    signs = [pod in (*each.guard.heard, *each.confirming) for each in history[-1].reports.values() if each.guard]
+    return not any(signs) and (bool(signs) or not history[-1].by_pod[pod].has_container)
 
 
 def _is_short_alone(member: Member, members: Members) -> bool:

@@ -139,6 +139,22 @@ def test_new_volume_for_a_member_that_works(is_read_only: bool, of_primary: int,
     assert choose_cure("r", [members], is_named=is_named)[0] == cure
 
 
+@pytest.mark.parametrize(
+    ("state", "witness", "cure"),
+    [
+        ("running", PRIMARY, NEW_POD),
+        ("running", None, ""),
+        ("running", replace(PRIMARY, confirming=["s"]), ""),
+        ("running", replace(PRIMARY, guard=GuardReport("primary", 5, heard={"s": True})), ""),
+        ("waiting", None, NEW_POD),
+    ],
+)
+def test_member_that_does_not_answer_may_well_run(state: str, witness: Report | None, cure: str) -> None:
+    status = {"containerStatuses": [{"name": "postgresql", "state": {state: {"reason": "CrashLoopBackOff"}}}]}
+    members = {"s": Member("s", {"metadata": {"uid": "1"}, "status": status}), "p": Member("p", report=witness)}
+    assert choose_cure("s", [Members(members)], is_named=False)[0] == cure
+
+
 def test_new_pods_come_first_and_members_with_a_vote_last() -> None:
     voter, other = Member("s", report=STOPPED), Member("r", report=Report("r", guard=GuardReport("standby", None)))
     assert rank_cure(voter, NEW_POD) < rank_cure(other, NEW_COPY) < rank_cure(voter, NEW_COPY)
