@@ -140,7 +140,7 @@ def test_new_volume_for_a_member_that_works(is_read_only: bool, of_primary: int,
 
 
 @pytest.mark.parametrize(
-    ("state", "witness", "cure"),
+    ("state", "primary", "cure"),
     [
         ("running", PRIMARY, NEW_POD),
         ("running", None, ""),
@@ -149,9 +149,9 @@ def test_new_volume_for_a_member_that_works(is_read_only: bool, of_primary: int,
         ("waiting", None, NEW_POD),
     ],
 )
-def test_member_that_does_not_answer_may_well_run(state: str, witness: Report | None, cure: str) -> None:
+def test_member_that_does_not_answer_may_well_run(state: str, primary: Report | None, cure: str) -> None:
     status = {"containerStatuses": [{"name": "postgresql", "state": {state: {"reason": "CrashLoopBackOff"}}}]}
-    members = {"s": Member("s", {"metadata": {"uid": "1"}, "status": status}), "p": Member("p", report=witness)}
+    members = {"s": Member("s", {"metadata": {"uid": "1"}, "status": status}), "p": Member("p", report=primary)}
     assert choose_cure("s", [Members(members)], is_named=False)[0] == cure
 
 
