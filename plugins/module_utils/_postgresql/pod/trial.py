@@ -68,6 +68,10 @@ def _select_errors(output: str) -> list[str]:
     )
 
 
+def _read_logs(folder: Path) -> str:
+    return "".join(each.read_text(errors="replace") for each in [folder / "log", *folder.glob("data/log/*")])
+
+
 def try_parameters(programs: Path, folder: Path, parameters: Mapping[str, str]) -> dict[str, Any]:
     data, log = folder / "data", folder / "log"
     created = _run(programs / "initdb", "--no-sync", "--encoding=UTF8", "--locale=C.UTF-8", "--auth=trust", data)
@@ -78,13 +82,15 @@ def try_parameters(programs: Path, folder: Path, parameters: Mapping[str, str]) 
     options = f"-c listen_addresses= -c unix_socket_directories={folder}"
     try:
         if _run(programs / "pg_ctl", "start", "--pgdata", data, "--log", log, "--options", options).returncode:
-            logs = [log, *data.glob("log/*")]
-            return {"errors": _select_errors("".join(each.read_text(errors="replace") for each in logs))}
+            return {"errors": _select_errors(_read_logs(folder))}
         answer = _run(programs / "psql", f"--host={folder}", "-XAtc", _VALUES, "postgres")
     finally:
         _run(programs / "pg_ctl", "stop", "--pgdata", data, "--mode=immediate")
     if answer.returncode:
         return {"errors": _select_errors(answer.stderr)}
+    # A library only warns of a parameter that it cannot use, and takes its default.
+    if warnings := re.findall(r"\bWARNING:  (.*\bparameter\b.*)", _read_logs(folder) + answer.stderr):
+        return {"errors": [*dict.fromkeys(warnings)]}
     values = json.loads(answer.stdout)
     return {"values": {name: values[name] for name in parameters if name in values}}
 
