@@ -54,7 +54,7 @@ def installed(lab: Lab, pause: float = 0.5, **options: Any) -> Iterator[Lab]:
 
 
 def make_resources(memory: str) -> dict[str, Any]:
-    return {"requests": {"cpu": "100m", "memory": "256Mi"}, "limits": {"cpu": "2", "memory": memory}}
+    return {"requests": {"cpu": 0.1, "memory": "256Mi"}, "limits": {"cpu": "2", "memory": memory}}
 
 
 @dataclass

@@ -24,6 +24,7 @@ _OLDEST_PATRONI, _UNKNOWN_PATRONI = (4, 0, 7), (4, 2)
 # From these versions on, etcd wants a token for more calls. Patroni sends it from 4.1.1 on.
 _STRICT_ETCD, _PATRONI_FOR_STRICT_ETCD = {(3, 5): 28, (3, 6): 9}, (4, 1, 1)
 _NAME = re.compile(r"[a-z]([-a-z0-9]{0,28}[a-z0-9])?")
+_RESOURCE = re.compile(r"cpu|memory|ephemeral-storage|hugepages-.+|.+/.+")
 # Above, Patroni's leader key ends first. Below, a few lost packets would be a failover.
 _FAILOVER_SECONDS = range(2, 16)
 _LEAST_MEMORY = 2**28
@@ -60,6 +61,8 @@ def _find_resource_problems(resources: Mapping[str, Any]) -> list[Problem]:
     )
     invalid = [name for name, value in [*requests.items(), *limits.items()] if not value]
     problems = [f"{name} in postgresql_resources is no quantity, such as 500m or 2Gi" for name in invalid]
+    unknown = [name for name in requests | limits if not _RESOURCE.fullmatch(str(name))]
+    problems += [f"{name} in postgresql_resources is no resource, such as cpu or memory" for name in unknown]
     problems += [
         f"{name} is requested with {resources['requests'][name]}, but its limit is {resources['limits'][name]}"
         for name, value in requests.items()

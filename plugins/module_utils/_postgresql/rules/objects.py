@@ -166,13 +166,20 @@ def _make_cluster(database: Database, setup: Setup, definition: Mapping[str, Any
         "replicas": MEMBERS,
         # If a cluster is lost during a rolling update, KubeBlocks cannot create the Pod that it has just deleted.
         "instanceUpdateStrategy": {"type": "OnDelete"},
-        "resources": setup.resources,
+        "resources": {kind: _format_quantities(each) for kind, each in setup.resources.items()},
         "services": [service],
         "volumeClaimTemplates": [make_claim(setup.storage, setup.storage_class)],
     }
     cluster = make_placed_cluster(database.namespace, database.name, database.placement, policy, component)
     cluster["metadata"]["annotations"][ANNOTATION] = str(setup)
     return cluster
+
+
+def _format_quantities(quantities: Mapping[str, Any]) -> dict[str, Any]:
+    """A Cluster takes whole numbers and texts, but not 0.5."""
+    return {
+        name: f"{round(1000 * each)}m" if isinstance(each, float) else each for name, each in quantities.items()
+    }
 
 
 def make_files(database: Database, purpose: str, files: Mapping[str, str]) -> dict[str, Any]:
