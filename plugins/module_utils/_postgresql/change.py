@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -23,13 +23,14 @@ from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.store import OpenStore
 from .._module import Module, join_results
+from .._report import Finding
 from .cluster import apply_objects, plan_objects, refuse, replace_options, write_objects
 from .members import read_members
 from .passwords import read_passwords, set_passwords
 from .remains import delete_unused
 from .roll import SetupRoll
 from .rules.accounts import list_wrong_roles
-from .rules.changes import Members
+from .rules.changes import Member, Members
 from .rules.checks import (
     check_change,
     check_etcd_version,
@@ -80,18 +81,15 @@ class Change:
         return (setup if setup.tried == setup.trial_id else self._try(setup, members)), growth
 
     def _try(self, setup: Setup, members: Members) -> Setup:
-        """Check mode makes no Pod, and uses that of a member if it has the image."""
+        """Check mode makes no Pod, and uses that of a member if it has the image and the memory."""
         module, database = self.module, self.database
         if module.check_mode:
-            running = [each for each in members.by_pod.values() if each.report and each.body]
-            usable = [
-                each for each in running if each.body and each.body["spec"]["containers"][0]["image"] == setup.image
-            ]
+            running = [each for each in members.by_pod.values() if each.report]
+            usable = [each for each in running if each.image == setup.image and not each.is_too_small(setup)]
             if not usable:
                 module.warn(f"{database.key}: its image and its parameters are only tried without --check.")
                 return replace(setup, values={})
-            pod = min(usable, key=lambda each: each.is_primary).pod
-            tried, findings = try_in_container(self._get_client(pod), (database.namespace, pod, POSTGRESQL), setup)
+            tried, findings = self._try_in_member(usable, setup)
         else:
             tried, findings = try_in_new_pod(module, self._get_client(next(iter(members.by_pod))), database, setup)
         if tried.patroni != setup.patroni:
@@ -101,6 +99,10 @@ class Change:
             findings = [each for each in findings if not each.acceptable]
         refuse(module, findings, "change")
         return tried
+
+    def _try_in_member(self, usable: Sequence[Member], setup: Setup) -> tuple[Setup, list[Finding]]:
+        pod = min(usable, key=lambda each: each.is_primary).pod
+        return try_in_container(self._get_client(pod), (self.database.namespace, pod, POSTGRESQL), setup)
 
     def _get_client(self, pod: str) -> Client:
         return self.clients[self.database.get_context(pod)]

@@ -21,7 +21,7 @@ from .._module import Module
 from .leader import Switchover
 from .members import read_members
 from .patroni import change_volume, release, send
-from .rules.changes import Member, Members, find_reason, get_definition, make_view
+from .rules.changes import Member, Members, find_reason, get_definition, make_view, must_delay_parameters
 from .rules.settings import POSTGRESQL, make_patch
 from .rules.setup import get_setup
 
@@ -174,12 +174,16 @@ class SetupRoll(MemberRoll):
     def observe(self) -> RollView:
         """No member that works is replaced before all have read the parameters, or the order could be wrong."""
         view = super().observe()
+        if must_delay_parameters(self.members, self.setup):
+            return view
         members = self.members.by_pod.values()
         unread = [f"{each.pod} has not read its parameters" for each in members if not each.has_loaded(self.setup)]
         return replace(view, problems=view.problems or unread)
 
     def adjust(self) -> None:
         super().adjust()
+        if must_delay_parameters(self.members, self.setup):
+            return
         self.apply_settings()
         if time.monotonic() - self._reloaded > _RELOAD_SECONDS:
             self._reloaded = time.monotonic()

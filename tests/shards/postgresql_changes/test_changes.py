@@ -118,14 +118,13 @@ def test_volumes_grow_in_place(lab: Lab) -> None:
 
 
 def test_new_member_does_not_start(lab: Lab) -> None:
-    """No node has that much memory. The others are left alone, and the earlier inventory takes it back."""
-    pods = read_uids(lab)
+    """No node has so many processors. The others are left alone, and the earlier inventory takes it back."""
+    pods, primary = read_uids(lab), await_leader(lab)
     with watching(lab) as effect:
-        failed = apply_postgresql(
-            lab, resources={"requests": {"memory": "900Gi"}}, parameters={"shared_buffers": "768MB"}, wait_timeout=45
-        )
+        failed = apply_postgresql(lab, resources={"requests": {"cpu": 900, "memory": "20Gi"}}, wait_timeout=45)
         assert "Pending" in failed["msg"] and "No other member was restarted" in failed["msg"], failed
         assert len(read_uids(lab).items() - pods.items()) == 1
+        assert query(lab, primary, "SELECT count(*) FROM pg_settings WHERE pending_restart") == "0"
         assert any("still need new Pods. Run site" in line for line in read_status(lab)["problems"])
         assert len(apply_postgresql(lab)["restarted"]) == 1
     assert effect.pooled == 0 and len(read_uids(lab).items() - pods.items()) == 1

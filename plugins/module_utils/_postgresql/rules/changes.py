@@ -14,7 +14,7 @@ from ..._kubeblocks.rules.roll import RollMember, RollView
 from ..pod.election import EMPTY, MEMBERS, STOPPED
 from ..pod.places import DEFINITION_VARIABLE
 from .members import Report, find_dangers, find_member_problems, split_output
-from .parameters import LOADED, Differences, Setting, compare
+from .parameters import LOADED, Differences, Setting, compare, get_memory, select_too_large
 from .settings import POSTGRESQL
 from .setup import Setup
 
@@ -89,6 +89,15 @@ class Member:
     def has_room(self) -> bool:
         return self.sample is not None and self.sample.get("free", 0) > _ROOM * self.sample.get("capacity", 0)
 
+    @property
+    def image(self) -> str:
+        return str(self.body["spec"]["containers"][0]["image"]) if self.body else ""
+
+    def is_too_small(self, setup: Setup) -> bool:
+        """Whether its Pod lacks the memory for these parameters."""
+        resources = self.body["spec"]["containers"][0].get("resources", {}) if self.body else {}
+        return bool(select_too_large(setup.all_parameters, get_memory(resources)))
+
     def has_loaded(self, setup: Setup) -> bool:
         return LOADED in self.settings and self.settings[LOADED].value == setup.all_parameters[LOADED]
 
@@ -138,8 +147,17 @@ def get_definition(pod_spec: Mapping[str, Any]) -> str:
     return next((str(each.get("value")) for each in variables if each["name"] == DEFINITION_VARIABLE), "")
 
 
+def must_delay_parameters(members: Members, setup: Setup) -> bool:
+    """Patroni gives them to all members at once. So those for much more memory wait until both replicas have it."""
+    replicas = [each for each in members.by_pod.values() if not each.is_primary]
+    has_small = any(each.is_too_small(setup) for each in members.by_pod.values())
+    return has_small and any(each.is_too_small(setup) or not each.has_container for each in replicas)
+
+
 def list_restart_parameters(member: Member, members: Members, setup: Setup) -> list[str]:
     """Those that a restart would apply now. A standby takes a lower limit only after the primary has."""
+    if must_delay_parameters(members, setup):
+        return []
     primary = members.primary
     later = primary.compare(setup).lowered if primary and primary.pod != member.pod else []
     return [name for name in member.compare(setup).restart if name not in later]
@@ -148,8 +166,7 @@ def list_restart_parameters(member: Member, members: Members, setup: Setup) -> l
 def find_reason(member: Member, members: Members, setup: Setup, definition: str) -> str:
     """Why it needs a new Pod. Empty if it does not."""
     if member.body and get_definition(member.body["spec"]) != definition:
-        has_image = member.body["spec"]["containers"][0]["image"] == setup.image
-        return "other resources or programs" if has_image else "another image"
+        return "other resources or programs" if member.image == setup.image else "another image"
     names = list_restart_parameters(member, members, setup)
     return f"a restart for {', '.join(names)}" if names else ""
 

@@ -132,13 +132,18 @@ def _parse_bytes(text: str, unit: int) -> int:
     return int(float(match[1]) * (_UNITS[match[2]] if match[2] else unit)) if match else 0
 
 
+def select_too_large(parameters: Mapping[str, str], memory: int) -> dict[str, int]:
+    """Those that do not fit into so many bytes of memory, with their own."""
+    sizes = {name: _parse_bytes(parameters.get(name, ""), unit) for name, unit in _IN_MEMORY.items()}
+    return {name: size for name, size in sizes.items() if memory and size > _MOST * memory}
+
+
 def find_misfits(parameters: Mapping[str, str], volume: int, memory: int) -> Iterator[Problem]:
     """``parameters``: from make_parameters."""
-    sizes = {name: _parse_bytes(parameters.get(name, ""), unit) for name, unit in (_IN_MEMORY | _ON_VOLUME).items()}
-    for name in _IN_MEMORY:
-        if memory and sizes[name] > _MOST * memory:
-            message = f"{name} is {format_size(sizes[name])}, but a member has {format_size(memory)} of memory"
-            yield message, "the members would be killed", "Lower it, or raise the limit in postgresql_resources"
+    for name, size in select_too_large(parameters, memory).items():
+        message = f"{name} is {format_size(size)}, but a member has {format_size(memory)} of memory"
+        yield message, "the members would be killed", "Lower it, or raise the limit in postgresql_resources"
+    sizes = {name: _parse_bytes(parameters.get(name, ""), unit) for name, unit in _ON_VOLUME.items()}
     if sizes["max_slot_wal_keep_size"] < 0:
         yield "max_slot_wal_keep_size has no limit", "a member that is away would fill the other volumes", "Remove it"
     largest = sorted(_ON_VOLUME, key=sizes.__getitem__)[-2:]

@@ -17,6 +17,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     Members,
     find_data_obstacle,
     is_stopped,
+    must_delay_parameters,
     offer_one_copy,
     parse_settings,
 )
@@ -38,6 +39,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     needs_reserve,
     rank_cure,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 
 PRIMARY = Report(
     "p",
@@ -158,6 +160,27 @@ def test_member_that_does_not_answer_may_well_run(state: str, primary: Report | 
 def test_new_pods_come_first_and_members_with_a_vote_last() -> None:
     voter, other = Member("s", report=STOPPED), Member("r", report=Report("r", guard=GuardReport("standby", None)))
     assert rank_cure(voter, NEW_POD) < rank_cure(other, NEW_COPY) < rank_cure(voter, NEW_COPY)
+
+
+def make_member(report: Report, memory: str, state: str = "running") -> Member:
+    spec = {"containers": [{"resources": {"limits": {"memory": memory}}}]}
+    status = {"containerStatuses": [{"name": "postgresql", "state": {state: {"reason": "ContainerCreating"}}}]}
+    return Member(report.pod, {"metadata": {"uid": "1"}, "spec": spec, "status": status}, report=report)
+
+
+@pytest.mark.parametrize(
+    ("of_primary", "of_last", "state", "is_delayed"),
+    [
+        ("2Gi", "2Gi", "running", True),
+        ("2Gi", "8Gi", "waiting", True),
+        ("2Gi", "8Gi", "running", False),
+        ("4Gi", "4Gi", "waiting", False),
+    ],
+)
+def test_large_buffers_wait_for_both_replicas(of_primary: str, of_last: str, state: str, is_delayed: bool) -> None:
+    setup = Setup("db", "etcd/etcd", [], {}, 18, "", "1Gi", {"limits": {"memory": "8Gi"}}, "", "", [], {}, 3)
+    members = [make_member(PRIMARY, of_primary), make_member(REPLICA, "8Gi"), make_member(STOPPED, of_last, state)]
+    assert must_delay_parameters(Members({each.pod: each for each in members}), setup) == is_delayed
 
 
 def test_differences() -> None:
