@@ -37,6 +37,7 @@ from .rules.checks import (
     check_marks,
     check_new_volumes,
     check_options,
+    explain_older_image,
     get_etcd_version,
 )
 from .rules.members import find_member_warnings, find_read_only
@@ -78,6 +79,7 @@ class Change:
         if (is_new and not has_down) or setup.storage != existing.storage or growth.new:
             findings += check_marks(database, members.marked)
         refuse(module, findings, "change")
+        refuse(module, self._check_older_image(setup, members), "change")
         return (setup if setup.tried == setup.trial_id else self._try(setup, members)), growth
 
     def _try(self, setup: Setup, members: Members) -> Setup:
@@ -99,6 +101,17 @@ class Change:
             findings = [each for each in findings if not each.acceptable]
         refuse(module, findings, "change")
         return tried
+
+    def _check_older_image(self, setup: Setup, members: Members) -> list[Finding]:
+        """The members get new parameters before they get the new image."""
+        existing = get_setup(self.cluster)
+        older = [each for each in members.by_pod.values() if each.settings and each.image != setup.image]
+        if not older or setup.parameters == existing.parameters:
+            return []
+        # Buffers work in any image, and may need the memory of the new Pods.
+        parameters = {name: each for name, each in setup.parameters.items() if str(name).lower() != "shared_buffers"}
+        findings = self._try_in_member(older, replace(setup, resources={}, parameters=parameters))[1]
+        return explain_older_image(findings, older[0].image)
 
     def _try_in_member(self, usable: Sequence[Member], setup: Setup) -> tuple[Setup, list[Finding]]:
         pod = min(usable, key=lambda each: each.is_primary).pod

@@ -238,3 +238,14 @@ def check_trial(image: str, trial: Trial, output_of_patches: str) -> list[Findin
             Finding(f"postgresql.patroni={trial.patroni}", image, message, "it may fail over differently", cure)
         )
     return findings
+
+
+def explain_older_image(findings: Sequence[Finding], image: str) -> list[Finding]:
+    """``findings``: of a trial of new parameters with the image that is to be replaced."""
+    impact = f"members that still have {image} would get this too"
+    cure = "Correct it. If only the new image can use it, change the image first, and this in a second run"
+    return [
+        FatalFinding(each.id, "postgresql_parameters", each.message, impact, cure)
+        for each in findings
+        if each.id == "postgresql.option"
+    ]
