@@ -21,7 +21,7 @@ from .._module import Module
 from .leader import Switchover
 from .members import read_members
 from .patroni import change_volume, release, send
-from .rules.changes import Member, Members, find_reason, get_definition, make_view, must_delay_parameters
+from .rules.changes import Member, Members, find_reason, get_definition, make_view, must_delay_parameters, predict_reason
 from .rules.settings import POSTGRESQL, make_patch
 from .rules.setup import get_setup
 
@@ -161,6 +161,8 @@ class SetupRoll(MemberRoll):
 
     def find_reason(self, member: Member) -> str:
         reason = find_reason(member, self.members, self.setup, self.database.definition)
+        if self.module.check_mode:
+            reason = reason or predict_reason(member, self.setup)
         return reason or ("it does not run" if member.is_down and member.uid in self.retried else "")
 
     def find_obstacles(self) -> list[str]:

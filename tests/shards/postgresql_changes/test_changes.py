@@ -96,6 +96,7 @@ def test_parameter_with_a_restart(lab: Lab) -> None:
     with watching(lab) as effect:
         change(lab, parameters={"max_connections": 150})
     assert effect.pooled == 0 and show(lab, "SHOW max_connections") == {"150"}
+    assert str(apply_postgresql(lab, parameters={}, check=True)).count("a restart for max_connections") == 3
 
 
 def test_growth_that_clusters_refuse_changes_nothing(lab: Lab) -> None:

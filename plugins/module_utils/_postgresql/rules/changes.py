@@ -163,12 +163,23 @@ def list_restart_parameters(member: Member, members: Members, setup: Setup) -> l
     return [name for name in member.compare(setup).restart if name not in later]
 
 
+def predict_reason(member: Member, setup: Setup) -> str:
+    """Why it will need a restart, when it has read the parameters and its turn has come. Empty if it will not."""
+    present = member.report.settings.get("postgresql", {}).get("parameters", {}) if member.report else {}
+    fixed = {name for name, each in member.settings.items() if each.context == "postmaster"}
+    removed = fixed & present.keys() - setup.all_parameters.keys()
+    return _describe_restart(sorted({*member.compare(setup).restart, *removed}))
+
+
+def _describe_restart(names: Sequence[str]) -> str:
+    return f"a restart for {', '.join(names)}" if names else ""
+
+
 def find_reason(member: Member, members: Members, setup: Setup, definition: str) -> str:
     """Why it needs a new Pod. Empty if it does not."""
     if member.body and get_definition(member.body["spec"]) != definition:
         return "other resources or programs" if member.image == setup.image else "another image"
-    names = list_restart_parameters(member, members, setup)
-    return f"a restart for {', '.join(names)}" if names else ""
+    return _describe_restart(list_restart_parameters(member, members, setup))
 
 
 def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[str] = ()) -> RollView:

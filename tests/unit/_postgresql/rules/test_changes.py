@@ -20,6 +20,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     must_delay_parameters,
     offer_one_copy,
     parse_settings,
+    predict_reason,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
     GuardReport,
@@ -41,6 +42,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 
+SETUP = Setup("db", "etcd/etcd", [], {}, 18, "", "1Gi", {"limits": {"memory": "8Gi"}}, "", "", [], {}, 3)
 PRIMARY = Report(
     "p",
     "scope",
@@ -178,9 +180,15 @@ def make_member(report: Report, memory: str, state: str = "running") -> Member:
     ],
 )
 def test_large_buffers_wait_for_both_replicas(of_primary: str, of_last: str, state: str, is_delayed: bool) -> None:
-    setup = Setup("db", "etcd/etcd", [], {}, 18, "", "1Gi", {"limits": {"memory": "8Gi"}}, "", "", [], {}, 3)
     members = [make_member(PRIMARY, of_primary), make_member(REPLICA, "8Gi"), make_member(STOPPED, of_last, state)]
-    assert must_delay_parameters(Members({each.pod: each for each in members}), setup) == is_delayed
+    assert must_delay_parameters(Members({each.pod: each for each in members}), SETUP) == is_delayed
+
+
+def test_check_mode_knows_that_a_removed_parameter_needs_a_restart() -> None:
+    names = {"shared_preload_libraries": "postmaster", "work_mem": "user", "wal_level": "postmaster"}
+    running = {name: Setting("a", context, "configuration file", "", False) for name, context in names.items()}
+    member = Member("r", report=replace(REPLICA, settings={"postgresql": {"parameters": names}}), settings=running)
+    assert predict_reason(member, SETUP) == "a restart for shared_preload_libraries"
 
 
 def test_differences() -> None:
