@@ -153,7 +153,7 @@ class SetupRoll(MemberRoll):
         self.known: Members | None = None
         self.retried: set[str] = set()
         self.patches: list[dict[str, Any]] = []  # of Patroni's configuration, for --diff
-        self._reloaded = time.monotonic()
+        self._reloaded, self._patched = time.monotonic(), float("-inf")
 
     def read(self) -> Members:
         self.members, self.known = self.known or super().read(), None
@@ -178,9 +178,13 @@ class SetupRoll(MemberRoll):
         view = super().observe()
         if must_delay_parameters(self.members, self.setup):
             return view
-        members = self.members.by_pod.values()
-        unread = [f"{each.pod} has not read its parameters" for each in members if not each.has_loaded(self.setup)]
-        return replace(view, problems=view.problems or unread)
+        unread = [pod for pod, member in self.members.by_pod.items() if not self._has_read(member)]
+        return replace(view, problems=view.problems or [f"{pod} has not read its parameters" for pod in unread])
+
+    def _has_read(self, member: Member) -> bool:
+        """If a patch only takes back what somebody has changed in Patroni, it had loaded the same ones before."""
+        is_early = time.monotonic() - self._patched < 2 * _RELOAD_SECONDS
+        return member.has_loaded(self.setup) and not (is_early and member.compare(self.setup).overridden)
 
     def adjust(self) -> None:
         super().adjust()
@@ -201,7 +205,7 @@ class SetupRoll(MemberRoll):
             if not self.module.check_mode:
                 send(self.get_client(report.pod), self.database.namespace, report.pod, "PATCH config", patch)
             self.patches = self.patches or [{"before": restrict_to(report.settings, patch), "after": patch}]
-            self._reloaded = time.monotonic()
+            self._reloaded = self._patched = time.monotonic()
 
     def move_leader(self, member: RollMember) -> None:
         """A lower limit can only begin on the primary: as a standby, it would have to keep the higher one."""

@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from helpers.local_changes import apply_parameters, try_parameters
 from helpers.local_postgresql import LocalPostgreSQL
+from helpers.waiting import wait_until
 from helpers.written_rows import POOL, count_failures
 
 # Parameters → what PostgreSQL or Patroni says.
@@ -96,6 +97,13 @@ def test_parameter_that_alter_system_overrides(tuned: LocalPostgreSQL) -> None:
     with pytest.raises(ModuleError, match=f"work_mem in {member.member.name}: ALTER SYSTEM has set it"):
         apply_parameters(tuned, {"work_mem": "16MB"})
     member.query("ALTER SYSTEM RESET work_mem")
+
+
+def test_parameter_that_was_changed_in_patroni(tuned: LocalPostgreSQL) -> None:
+    apply_parameters(tuned, {"work_mem": "6MB"})
+    tuned.clusters[0].run("patronictl", "edit-config", "--force", "--quiet", "-p", "work_mem=9MB")
+    wait_until(lambda: show(tuned, "work_mem") == {"9MB"}, "the reload")
+    assert apply_parameters(tuned, {"work_mem": "6MB"}) == [] and show(tuned, "work_mem") == {"6MB"}
 
 
 def test_wal_does_not_fill_the_smallest_volume(database: LocalPostgreSQL) -> None:
