@@ -40,7 +40,7 @@ from .rules.checks import (
     explain_older_image,
     get_etcd_version,
 )
-from .rules.members import find_member_warnings, find_read_only
+from .rules.members import find_member_warnings, find_read_only, find_unsafe
 from .rules.objects import render
 from .rules.proxy import make_external_services, make_proxy
 from .rules.settings import POSTGRESQL
@@ -197,7 +197,7 @@ def _require_writes(roll: SetupRoll) -> None:
         if "needs a restart" not in warning:  # Patroni may still say so for a moment
             roll.module.warn(f"{warning}.")
     alarms = [alarm for each in roll.members.samples if (alarm := each.get("alarm"))]
-    if alarms := alarms + find_read_only(roll.members.samples):
+    if alarms := alarms + find_read_only(roll.members.samples) + find_unsafe(roll.members.samples):
         raise ModuleError(f"{roll.database.key} does not work: {alarms[0]}.")
 
 

@@ -20,6 +20,7 @@ from helpers.postgresql import (
     call_for,
     query,
     read_status,
+    run_in_postgresql,
 )
 from helpers.postgresql_changes import (
     change,
@@ -67,6 +68,17 @@ def test_status_names_a_changed_password(lab: Lab) -> None:
     assert "postgres cannot log in with the password in the Secret" in read_status(lab)["summary"][0]
     assert call_for(lab, "database_repair")["steps"] == ["give postgres the password that is in the Secret"]
     assert "cannot log in" not in str(read_status(lab))
+
+
+def test_site_fails_while_the_primary_commits_alone(lab: Lab) -> None:
+    def alter_system(words: str) -> None:
+        run_in_postgresql(lab, primary, "psql", "-c", f"ALTER SYSTEM {words}", "-c", "SELECT pg_reload_conf()")
+
+    primary = await_leader(lab)
+    alter_system("SET synchronous_standby_names = ''")
+    failed = apply_postgresql(lab)
+    alter_system("RESET synchronous_standby_names")
+    assert "commits can be lost" in failed["msg"], failed
 
 
 def test_more_memory(lab: Lab) -> None:

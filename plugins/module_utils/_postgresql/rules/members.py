@@ -254,18 +254,27 @@ def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavail
     ]
 
 
-def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
-    """Why the members, as they run now, could lose commits or elect nobody."""
-    details = {each["pod"]: each["details"] for each in samples if not each["error"]}
-    lines = [
+def _get_details(samples: Sequence[MemberSample]) -> dict[str, Mapping[str, Any]]:
+    """By Pod, of those that have answered."""
+    return {each["pod"]: each["details"] for each in samples if not each["error"]}
+
+
+def find_unsafe(samples: Sequence[MemberSample]) -> list[str]:
+    """Why the members, as they run now, could lose commits."""
+    return [
         f"commits can be lost, because {pod} runs with another {' and '.join(each['unsafe'])}. "
         "Take back any ALTER SYSTEM or ALTER ROLE for it, and run site"
-        for pod, each in details.items()
+        for pod, each in _get_details(samples).items()
         if each["unsafe"]
     ]
+
+
+def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
+    """Why they could lose commits, or elect nobody."""
+    details = _get_details(samples)
     # The primary is replaced by two members that reach each other.
     replicas = [each["pod"] for each in samples if each["linearizable"] and not each["details"]["is_primary"]]
-    return lines + [
+    return find_unsafe(samples) + [
         f"no failover is possible, because the guard of {pod} does not reach {other}. Check its port {GUARD_PORT}"
         for pod, other in permutations(replicas, 2)
         if other not in details[pod]["heard"]
@@ -274,12 +283,12 @@ def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
 
 def find_read_only(samples: Sequence[MemberSample]) -> list[str]:
     """A line if the primary was started with its reserve used."""
-    details = [each["details"] for each in samples if not each["error"]]
+    details = _get_details(samples).values()
     return [_READ_ONLY] if any(each["is_read_only"] and each["is_primary"] for each in details) else []
 
 
 def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
-    details = {each["pod"]: each["details"] for each in samples if not each["error"]}
+    details = _get_details(samples)
     lines = [
         f"{pod} needs a restart for {', '.join(each['pending'])}. Run site"
         for pod, each in details.items()
