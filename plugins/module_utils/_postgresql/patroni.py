@@ -31,6 +31,7 @@ SELECT concat('server ', jsonb_build_object(
     WHERE error IS NOT NULL AND coalesce(name, '') NOT IN (SELECT name FROM pg_settings WHERE pending_restart)),
   'lsn', CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0',
   'is_read_only', strpos(pg_read_file('postmaster.opts'), '--default_transaction_read_only=on') > 0,
+  'cannot_archive', (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver),
   'has_lost_slot', EXISTS (SELECT FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_type = 'physical')))
 """  # noqa: S608 - constants
 _SIZE_QUERY = "SELECT 'size ' || sum(pg_database_size(oid)) FROM pg_database"

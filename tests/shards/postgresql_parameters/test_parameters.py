@@ -9,6 +9,9 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
+    find_member_warnings,
+)
 from helpers.local_changes import apply_parameters, try_parameters
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_until
@@ -104,6 +107,18 @@ def test_parameter_that_was_changed_in_patroni(tuned: LocalPostgreSQL) -> None:
     tuned.clusters[0].run("patronictl", "edit-config", "--force", "--quiet", "-p", "work_mem=9MB")
     wait_until(lambda: show(tuned, "work_mem") == {"9MB"}, "the reload")
     assert apply_parameters(tuned, {"work_mem": "6MB"}) == [] and show(tuned, "work_mem") == {"6MB"}
+
+
+def test_archive_command_that_fails(tuned: LocalPostgreSQL) -> None:
+    def is_warned() -> bool:
+        return any("archive_command fails" in line for line in find_member_warnings(tuned.read_samples()))
+
+    apply_parameters(tuned, {"archive_command": "absent %p"})
+    tuned.await_healthy()[0].query("SELECT pg_switch_wal()")
+    wait_until(is_warned, "the warning")
+    apply_parameters(tuned, {})
+    tuned.await_healthy()[0].query("SELECT pg_switch_wal()")
+    wait_until(lambda: not is_warned(), "the end of the warning")
 
 
 def test_wal_does_not_fill_the_smallest_volume(database: LocalPostgreSQL) -> None:

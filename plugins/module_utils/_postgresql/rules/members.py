@@ -64,6 +64,7 @@ class Report:
     is_held: bool = False
     is_read_only: bool = False
     has_lost_slot: bool = False
+    cannot_archive: bool = False
 
     @property
     def is_working(self) -> bool:
@@ -141,8 +142,13 @@ def _add_server(report: Report, answer: Mapping[str, Any]) -> Report:
     safe = {**SAFE_VALUES, "synchronous_standby_names": (make_standby_names(report.pod),)}
     unsafe = [name for name, values in safe.items() if answer["settings"][name] not in values]
     report = replace(report, unsafe=unsafe, errors=[_clean(each) for each in answer["errors"] or []])
-    is_read_only, has_lost_slot = bool(answer.get("is_read_only")), bool(answer.get("has_lost_slot"))
-    return replace(report, lsn=int(answer.get("lsn") or 0), is_read_only=is_read_only, has_lost_slot=has_lost_slot)
+    return replace(
+        report,
+        lsn=int(answer.get("lsn") or 0),
+        is_read_only=bool(answer.get("is_read_only")),
+        has_lost_slot=bool(answer.get("has_lost_slot")),
+        cannot_archive=bool(answer.get("cannot_archive")),
+    )
 
 
 def _clean(text: str) -> str:
@@ -171,6 +177,7 @@ def make_state(report: Report) -> MemberState:
         "errors",
         "definition",
         "is_read_only",
+        "cannot_archive",
     )
     commits_alone = {"synchronous_commit", "synchronous_standby_names"} & {*(report.unsafe or ())}
     return {
@@ -304,6 +311,16 @@ def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
         f"{each['pod']} did not say in time with which parameters it runs, so they were not checked"
         for each in samples
         if each["linearizable"] and each["details"]["unsafe"] is None
+    ]
+    lines += [
+        f"{pod} would be a read-only primary, because its volume was full. Run repair"
+        for pod, each in details.items()
+        if each["is_read_only"] and not find_read_only(samples)
+    ]
+    lines += [
+        f"archive_command fails in {pod}, so the WAL fills its volume. Check its log, and postgresql_parameters"
+        for pod, each in details.items()
+        if each["cannot_archive"]
     ]
     if any(each["is_paused"] for each in details.values()):
         lines.append("Patroni is paused, so nobody replaces a lost primary. Run patronictl resume in a member")

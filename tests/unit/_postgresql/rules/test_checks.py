@@ -120,6 +120,7 @@ INVALID_PARAMETERS: list[tuple[dict[Any, Any], str]] = [
     ({"maintenance_work_mem": "2 GB"}, "maintenance_work_mem is 2.0 GiB"),
     ({"max_wal_size": "1GB"}, "allow 1.2 GiB of WAL, but a volume has 1.0 GiB"),
     ({"wal_keep_size": 1024}, "allow 1.2 GiB of WAL, but a volume has 1.0 GiB"),
+    ({"archive_command": ""}, "the WAL would be kept"),
     ({"max_slot_wal_keep_size": -1}, "has no limit"),
 ]
 

@@ -155,3 +155,9 @@ def test_answers_of_a_hostile_member(more: str) -> None:
     own = "patroni " + json.dumps({"state": "a\n$(b)", "role": "replica", "patroni": {"scope": "db-1"}})
     assert parse_report("db-0", own) == Report("db-0", "db-1", state="a???b?", pending=[], confirming=[])
     assert parse_report("db-0", f"{own}\n{more}") is None
+
+
+@pytest.mark.parametrize("is_read_only", [False, True])
+def test_read_only_replica_is_named_unless_the_primary_is_too(is_read_only: bool) -> None:
+    samples = make_samples(replace(PRIMARY, is_read_only=is_read_only), replace(REPLICA, is_read_only=True))
+    assert any("db-1 would be a read-only primary" in line for line in find_member_warnings(samples)) != is_read_only
