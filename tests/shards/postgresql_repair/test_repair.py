@@ -51,6 +51,15 @@ def test_replica_was_away_too_long(database: LocalPostgreSQL) -> None:
     assert repair(database) == []
 
 
+def test_replica_does_not_replay(database: LocalPostgreSQL) -> None:
+    primary, paused, _other = database.await_healthy()
+    paused.query("SELECT pg_wal_replay_pause()")
+    write_wal(primary, 3)
+    wait_until(lambda: not database.read_samples(paused)[0]["linearizable"], "its lag")
+    assert repair(database) == [f"give {paused.member.name} a new Pod: it does not replay the WAL that it has"]
+    database.check_rows()
+
+
 def test_former_primary_lacks_the_wal_after_its_rewind(database: LocalPostgreSQL) -> None:
     old = database.await_healthy()[0]
     old.query("CHECKPOINT")  # pg_rewind needs the WAL from there on

@@ -48,6 +48,8 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
         return NEW_VOLUME, "it does not work"
     if not any(each.role for each in states):
         return (NEW_POD, "it does not run") if now.uid and _is_dead(pod, history) else ("", "")
+    if _has_stopped_replaying(states, history[-1]):
+        return NEW_POD, "it does not replay the WAL that it has"
     reason = _find_data_problem(states, history[-1])
     return (NEW_COPY, reason) if reason else ("", "")
 
@@ -58,6 +60,14 @@ def _is_dead(pod: str, history: Sequence[Members]) -> bool:
         return False
     signs = [pod in (*each.guard.heard, *each.confirming) for each in history[-1].reports.values() if each.guard]
     return not any(signs) and (bool(signs) or not history[-1].by_pod[pod].has_container)
+
+
+def _has_stopped_replaying(states: Sequence[Member], members: Members) -> bool:
+    """As after pg_wal_replay_pause(). It confirms commits, so the third member must do that too."""
+    primary, reports = members.primary, [each.report for each in states]
+    is_spare = bool(primary and primary.report and len(primary.report.confirming) == 2)
+    positions = {each.lsn if each and each.is_streaming else 0 for each in reports}
+    return is_spare and len(states) > 1 and len(positions) == 1 and 0 not in positions
 
 
 def _is_short_alone(member: Member, members: Members) -> bool:
