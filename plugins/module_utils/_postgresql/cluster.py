@@ -33,6 +33,7 @@ from .rules.proxy import make_proxy
 from .rules.settings import ETCD_PORT, POSTGRESQL
 from .rules.setup import OPTIONS, Setup, get_setup
 from .trial import try_in_new_pod
+from .volumes import check_claims
 
 Steps = list[tuple[Client, Change]]
 
@@ -66,6 +67,7 @@ def plan_new_cluster(module: Module, etcd: Mapping[str, Any] | None, state: Quor
     findings = check_options(database.name, setup) + check_placement_names(placement, contexts.data, marked, POSTGRESQL)
     findings += check_domains(placement, contexts.failure_domains) + check_etcd(setup.etcd, etcd, state, placement)
     refuse(module, findings, "create")
+    refuse(module, check_claims(contexts.clients(), database, setup), "create")
     if used := [name for name, client in connect_unmarked(module).items() if has_members(client, database)]:
         cure = "If its control plane was lost, run replace_control_plane. Otherwise choose another name"
         message = f"an earlier database has left Pods or volumes in {', '.join(used)}"

@@ -6,10 +6,12 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
+from http import HTTPStatus
 from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
+from .._kube.objects import collection_path
 from .._kube.probe_pod import ProbeError, ProbePod, run_probe
 from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import save_copies
@@ -28,6 +30,8 @@ from .rules.setup import ANNOTATION, Setup
 from .trial import make_probe_settings
 
 _STORAGE_CLASSES = "/apis/storage.k8s.io/v1/storageclasses"
+_VOLUMES = "/api/v1/persistentvolumes"
+_LIMITS = "Check the ResourceQuota and the LimitRange there, or lower postgresql_storage"
 _STOP_SECONDS, _CATCH_UP_SECONDS = 120.0, 30.0
 
 
@@ -130,8 +134,21 @@ def check_growth(clients: Mapping[str, Client], database: Database, pods: Collec
             clients[database.get_context(pod)].patch(get_claim_path(database, pod), _make_request(size), dry_run=True)
         except ApiError as problem:
             message = f"{database.get_context(pod)} does not let its volume grow to {size}: {problem.reason}"
-            cure = "Check the ResourceQuota and the LimitRange there, or lower postgresql_storage"
-            findings.append(FatalFinding("postgresql.growth", pod, message, "the volumes would differ", cure))
+            findings.append(FatalFinding("postgresql.volume", pod, message, "the volumes would differ", _LIMITS))
+    return findings
+
+
+def check_claims(clients: Mapping[str, Client], database: Database, setup: Setup) -> list[Finding]:
+    """Whether its clusters would accept the claims of a new database, whose size cannot be lowered afterwards."""
+    findings, path = list[Finding](), collection_path("v1", "PersistentVolumeClaim", database.namespace)
+    claim = {"metadata": {"generateName": "data-"}, "spec": make_claim(setup.storage, setup.storage_class)["spec"]}
+    for context in database.placement:
+        try:
+            clients[context].create(path, claim, dry_run=True)
+        except ApiError as problem:
+            if problem.status == HTTPStatus.FORBIDDEN and "cannot create resource" not in problem.reason:
+                message = f"it refuses a volume of {setup.storage}: {problem.reason}"
+                findings.append(FatalFinding("postgresql.volume", context, message, "it would not start", _LIMITS))
     return findings
 
 

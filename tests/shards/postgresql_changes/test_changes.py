@@ -119,7 +119,8 @@ def test_growth_that_clusters_refuse_changes_nothing(lab: Lab) -> None:
     wait_until(lambda: get_object(lab, "resourcequotas", "small", NAMESPACE, "k8s-3")["status"].get("used"))
     audit, refused = AuditLog(lab), apply_postgresql(lab, storage="3Gi")["msg"]
     assert re.findall(r"(\S+) does not let its volume grow to 3Gi", refused) == ["k8s-2", "k8s-3"], refused
-    assert not any(audit.writes().values())
+    new = apply_postgresql(lab, name="other", storage="3Gi")["msg"]
+    assert new.count("it refuses a volume of 3Gi") == 2 and not any(audit.writes().values()), new
 
 
 def test_volumes_grow_in_place(lab: Lab) -> None:

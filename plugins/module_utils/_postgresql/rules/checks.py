@@ -28,7 +28,10 @@ _RESOURCE = re.compile(r"cpu|memory|ephemeral-storage|hugepages-.+|.+/.+")
 # Above, Patroni's leader key ends first. Below, a few lost packets would be a failover.
 _FAILOVER_SECONDS = range(2, 16)
 _LEAST_MEMORY = 2**28
-_MOVE = "Set it back. Or create a second PostgreSQL, and copy the data with pg_dump"
+_MOVE = (
+    "Set it back. Or create a second PostgreSQL, and copy the data with pg_dump. If it has never worked since it was "
+    "created, uninstall this database, and run site again"
+)
 
 
 def check_options(name: str, setup: Setup) -> list[Finding]:
