@@ -85,7 +85,7 @@ WITHOUT_SIDECAR = {
     "labels": {"sidecar.istio.io/inject": "false", "kuma.io/sidecar-injection": "disabled"},
     "annotations": {"linkerd.io/inject": "disabled", "consul.hashicorp.com/connect-inject": "false"},
 }
-PROBE_CONTAINER = "probe"
+PROBE_CONTAINER, PROBE_PREFIX = "probe", "kubeblocks-multicluster-probe-"
 _DEFAULT_DEADLINE = 40  # deadline of the Pod, unless the caller waits longer
 _IMAGE_ERRORS = ("ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull", "RegistryUnavailable")
 
@@ -142,7 +142,7 @@ def running_pod(client: Client, probe: ProbePod, seconds: float, patience: float
 
 @contextmanager
 def _probe_job(client: Client, probe: ProbePod, seconds: int) -> Iterator[str]:
-    name = f"kubeblocks-multicluster-probe-{uuid.uuid4().hex[:8]}"
+    name = f"{PROBE_PREFIX}{uuid.uuid4().hex[:8]}"
     jobs = f"/apis/batch/v1/namespaces/{probe.namespace}/jobs"
     client.create(jobs, _make_job(probe, name, seconds))
     try:

@@ -12,7 +12,7 @@ from typing import Any
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import collection_path
-from .._kube.probe_pod import ProbeError, ProbePod, run_probe
+from .._kube.probe_pod import PROBE_PREFIX, ProbeError, ProbePod, run_probe
 from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import save_copies
 from .._kubeblocks.clusters import cluster_path
@@ -153,7 +153,7 @@ def check_claims(clients: Mapping[str, Client], database: Database, setup: Setup
 
 
 def require_claim(module: Module, client: Client, database: Database, setup: Setup) -> None:
-    """Raises ModuleError unless a Pod in this cluster gets a volume of this size. It is deleted with that Pod."""
+    """Raises ModuleError unless a Pod in this cluster gets a volume of this size. It is given back at once."""
     template = {"spec": make_claim(setup.storage, setup.storage_class)["spec"]}
     volumes = {"volumes": [{"name": "tmp", "ephemeral": {"volumeClaimTemplate": template}}]}
     probe = ProbePod(database.namespace, setup.image, ["true"], {}, make_probe_settings(setup) | volumes)
@@ -165,6 +165,22 @@ def require_claim(module: Module, client: Client, database: Database, setup: Set
             f"{client.context}: cannot get a volume of {setup.storage}: the Pod that asks for one does not start "
             f"({problem}). The old volume was kept. Check the quota and the events in {database.namespace}."
         ) from problem
+    await_volume(module, database.key, lambda: _free_tried_volumes(client, database.namespace))
+
+
+def _free_tried_volumes(client: Client, namespace: str) -> list[str]:
+    """One that is retained would stay unused for ever, and may be the only one of its size. Returns a line for each
+    that is not free yet."""
+    missing = []
+    for volume in client.list(_VOLUMES):
+        name, claim = volume["metadata"]["name"], volume["spec"].get("claimRef") or {}
+        is_tried = claim.get("namespace") == namespace and claim.get("name", "").startswith(PROBE_PREFIX)
+        if is_tried and volume["spec"].get("persistentVolumeReclaimPolicy") == "Retain":
+            missing.append(f"the volume {name} is not free again")
+            if volume["status"].get("phase") == "Released":
+                version = {"resourceVersion": volume["metadata"]["resourceVersion"]}
+                client.patch(f"{_VOLUMES}/{name}", {"metadata": version, "spec": {"claimRef": None}})
+    return missing
 
 
 class GrowthRoll(MemberRoll):
