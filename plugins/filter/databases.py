@@ -47,10 +47,11 @@ def _check_entries(engine: str, entries: object) -> list[str]:
 
 
 def _list_entries(engine: str, declared: Mapping[str, Any]) -> list[Entry]:
-    """The short form first, unless an entry has its name."""
+    """The short form first, unless an entry is the same database."""
     entries = [{"namespace": declared["namespace"], **each} for each in declared["clusters"]]
-    if declared["name"] and declared["name"] not in [each["name"] for each in entries]:
-        entries.insert(0, {"namespace": declared["namespace"], "name": declared["name"]})
+    short = {"namespace": declared["namespace"], "name": declared["name"]}
+    if declared["name"] and not any(short.items() <= each.items() for each in entries):
+        entries.insert(0, short)
     return [{**each, "engine": engine, "key": f"{each['namespace']}/{each['name']}"} for each in entries]
 
 

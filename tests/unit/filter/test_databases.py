@@ -49,6 +49,7 @@ def test_short_form_and_list() -> None:
         "c/b",
     ]
     assert declare(name="db", clusters=[{"name": "db", "storage": "2Gi"}])[1]["storage"] == "2Gi"
+    assert list_keys(declare(name="db", clusters=[{"name": "db", "namespace": "test"}]))[1:] == ["pg/db", "test/db"]
 
 
 def test_etcd_of_a_postgresql() -> None:
