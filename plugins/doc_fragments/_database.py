@@ -30,6 +30,7 @@ options:
     description:
       - Secret with C(username) and C(password), if etcd has authentication enabled.
       - The user needs the role C(root).
+      - To delete the keys of a PostgreSQL, the Secret of this name in the namespace of its etcd is used.
     type: dict
     suboptions:
       kubeconfig:

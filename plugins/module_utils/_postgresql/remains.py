@@ -76,7 +76,9 @@ def _delete(
     others = read_setups(control, namespace)
     setup = others.pop(f"{database.namespace}/{database.name}")
     if store := open_store(setup.etcd):
-        store.delete_user(read_credentials(module.params["credentials_secret"]), setup.scope, setup.prefix)
+        secret = module.params["credentials_secret"]
+        of_its_etcd = secret and {**secret, "namespace": setup.etcd.partition("/")[0]}
+        store.delete_user(read_credentials(of_its_etcd), setup.scope, setup.prefix)
     for client in clients:
         accounts = collection_path("v1", "ServiceAccount", database.namespace)
         for path in _list_named(client, accounts, f"kb-{setup.definitions}"):
