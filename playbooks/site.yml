@@ -131,6 +131,7 @@
   strategy: ansible.builtin.linear
   vars:
     ansible_become: false # another user has another kubeconfig
+    __site_reports_failures: true
   roles:
     - role: kubeblocks.multicluster.endpoints
 

@@ -12,4 +12,6 @@
   loop: "{{ __common_chosen_etcds | rejectattr('key', 'in', __common_failed_etcds) }}"
   loop_control:
     label: "{{ item.key }}"
+  register: __endpoints_opened
+  ignore_errors: "{{ __common_goes_on }}"
   tags: [endpoints]

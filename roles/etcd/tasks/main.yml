@@ -18,6 +18,8 @@
   loop: "{{ __common_chosen_etcds }}"
   loop_control:
     label: "{{ item.key }}"
+  register: __etcd_cleaned
+  ignore_errors: "{{ __common_goes_on }}"
   tags: [etcd]
 
 - name: Create or update each etcd, and wait until it works
@@ -41,7 +43,7 @@
     retention: "{{ item.retention | default(etcd_retention) }}"
     peer_annotations: >-
       {{ item.peer_annotations | default(etcd_peer_annotations if item.peer_exposure | default(etcd_peer_exposure) == etcd_peer_exposure else omit) }}
-  loop: "{{ __common_chosen_etcds }}"
+  loop: "{{ __common_chosen_etcds | rejectattr('key', 'in', __common_failed_etcds) }}"
   loop_control:
     label: "{{ item.key }}"
   register: etcd_result

@@ -84,6 +84,23 @@ def test_one_is_chosen(lab: Lab, tmp_path: Path) -> None:
     assert files == {"etcd.env", "other/second/etcd.env", "postgresql.env", "money/billing/postgresql.env"}
 
 
+def test_refused_database_does_not_keep_from_choosing_another(lab: Lab) -> None:
+    write_inventory(lab, ORDERS, BILLING | {"placement": ["k8s-3", "k8s-2", "k8s-1"]}, {"name": "a", "etcd": "no/such"})
+    refused = run(lab, SITE, "--check")
+    assert refused.code != 0 and "its etcd no/such is neither" in refused.joined_output, refused.output
+    assert "-e kubeblocks_database=NAME goes on with another" in refused.joined_output
+    succeed(lab, "site", kubeblocks_database="orders")
+
+
+def test_etcd_without_addresses_does_not_stop_postgresql(lab: Lab) -> None:
+    """This lab has no load balancers."""
+    write_inventory(lab, ORDERS | {"parameters": {"work_mem": "6MB", **LIBRARIES}, "client_exposure": "none"})
+    options = {"endpoints_client_exposure": "load_balancer", "kubeblocks_wait_timeout": 15}
+    failed = run(lab, SITE, "--tags", "endpoints,postgresql", **options)
+    assert failed.code != 0 and "site has not finished etcd/first, other/second." in failed.joined_output, failed.output
+    assert show_work_mem(lab, NAMESPACE, "orders") == "6MB"
+
+
 def test_removed_entry_is_kept_and_shown(lab: Lab) -> None:
     write_inventory(lab, ORDERS)
     for output in (succeed(lab, "site"), succeed(lab, "status")):
@@ -91,8 +108,11 @@ def test_removed_entry_is_kept_and_shown(lab: Lab) -> None:
         assert "money/billing" in re.findall(HEALTHY, output)
 
 
-def test_changed_name_is_warned_of(lab: Lab) -> None:
-    output = succeed(lab, "site", "--check", postgresql_clusters=[], postgresql_name="renamed")
+@pytest.mark.parametrize(
+    "variables", [{"postgresql_name": "renamed"}, {"postgresql_name": "orders", "postgresql_namespace": "money"}]
+)
+def test_changed_name_is_warned_of(lab: Lab, variables: dict[str, Any]) -> None:
+    output = succeed(lab, "site", "--check", postgresql_clusters=[], **variables)
     assert "postgresql/orders is not in the inventory, so site neither changes nor deletes it" in output
 
 
