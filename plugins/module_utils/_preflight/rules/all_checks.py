@@ -49,7 +49,7 @@ from .cluster import (
     check_tools,
 )
 from .context_facts import ContextFacts
-from .dependents import check_dependent, rename_variables
+from .dependents import check_coordinator, check_dependent, rename_variables
 from .expiry import check_cas, check_clocks, check_credentials
 from .failure_domains import assign_domains, check_subnets, check_ties, find_ties
 from .networks import (
@@ -410,6 +410,7 @@ def _check_placements(
         engine, existing = engines[database["engine"]], _get_existing(database, control)
         marked = [] if existing else control.get("marked", [])
         if database["etcd"]:
+            findings += check_coordinator(database, placements, control)
             default = placements.get(database["etcd"], list(domains))
             found = (
                 [] if database["etcd"] in impossible else check_dependent(database, engine, control, default, domains)

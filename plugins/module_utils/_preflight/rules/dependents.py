@@ -3,13 +3,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from ..._kubeblocks.rules.engine import EngineRules
 from ..._kubeblocks.rules.placement import check_placement_change, check_placement_names
-from ..._report import Finding
+from ..._report import FatalFinding, Finding
 from .context_facts import ContextFacts
 
 _MEMBERS = 3
@@ -31,6 +31,15 @@ def check_dependent(
     placement = database["placement"] or default[:_MEMBERS]
     impossible = check_placement_names(placement, list(domains), control.get("marked", []), engine.name)
     return impossible or engine.check_placement(_MEMBERS, placement, list(domains), domains)
+
+
+def check_coordinator(database: Mapping[str, Any], declared: Collection[str], control: ContextFacts) -> list[Finding]:
+    """``declared``: the databases of this run, as namespace/name."""
+    key = f"{database['namespace']}/{database['name']}"
+    if not control or {key, database["etcd"]} & {*control.get("placements", {})} or database["etcd"] in declared:
+        return []
+    message = f"its etcd {database['etcd']} is neither in the inventory nor in the control plane"
+    return [FatalFinding("postgresql.etcd", key, message, "it could elect no primary", "Correct its etcd, or add that")]
 
 
 def rename_variables(findings: Sequence[Finding], engine: str) -> list[Finding]:
