@@ -8,6 +8,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PROGRAMS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import read_programs
 from helpers.etcd_repairs import run, succeed
 from helpers.failover import get_object
 from helpers.labs import StartLab, make_lab
@@ -144,3 +147,12 @@ def test_new_member_does_not_start(lab: Lab) -> None:
         assert any("still need new Pods. Run site" in line for line in read_status(lab)["problems"])
         assert len(apply_postgresql(lab)["restarted"]) == 1
     assert effect.pooled == 0 and len(read_uids(lab).items() - pods.items()) == 1
+
+
+def test_newer_collection(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It has another program for the members."""
+    monkeypatch.setattr(objects, "read_programs", lambda: read_programs() | {"newer.py": ""})
+    with watching(lab) as effect:
+        assert len(change(lab)["restarted"]) == len(MEMBERS)
+    assert effect.pooled == 0
+    assert all("newer.py" in run_in_postgresql(lab, context, "ls", str(PROGRAMS)) for context in MEMBERS)
