@@ -21,7 +21,15 @@ from .._module import Module
 from .leader import Switchover
 from .members import read_members
 from .patroni import change_volume, release, send
-from .rules.changes import Member, Members, find_reason, get_definition, make_view, must_delay_parameters, predict_reason
+from .rules.changes import (
+    Member,
+    Members,
+    find_reason,
+    get_definition,
+    make_view,
+    must_delay_parameters,
+    predict_reason,
+)
 from .rules.settings import POSTGRESQL, make_patch
 from .rules.setup import get_setup
 

@@ -177,9 +177,7 @@ def _make_cluster(database: Database, setup: Setup, definition: Mapping[str, Any
 
 def _format_quantities(quantities: Mapping[str, Any]) -> dict[str, Any]:
     """A Cluster takes whole numbers and texts, but not 0.5."""
-    return {
-        name: f"{round(1000 * each)}m" if isinstance(each, float) else each for name, each in quantities.items()
-    }
+    return {name: f"{round(1000 * each)}m" if isinstance(each, float) else each for name, each in quantities.items()}
 
 
 def make_files(database: Database, purpose: str, files: Mapping[str, str]) -> dict[str, Any]:

@@ -48,9 +48,13 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
         return NEW_VOLUME, "it does not work"
     if not any(each.role for each in states):
         return (NEW_POD, "it does not run") if now.uid and _is_dead(pod, history) else ("", "")
-    if _has_stopped_replaying(states, history[-1]):
+    return _choose_for_standby(states, history[-1])
+
+
+def _choose_for_standby(states: Sequence[Member], members: Members) -> tuple[str, str]:
+    if _has_stopped_replaying(states, members):
         return NEW_POD, "it does not replay the WAL that it has"
-    reason = _find_data_problem(states, history[-1])
+    reason = _find_data_problem(states, members)
     return (NEW_COPY, reason) if reason else ("", "")
 
 

@@ -36,7 +36,11 @@ def check_dependent(
 def check_coordinator(database: Mapping[str, Any], declared: Collection[str], control: ContextFacts) -> list[Finding]:
     """``declared``: the databases of this run, as namespace/name."""
     key = f"{database['namespace']}/{database['name']}"
-    if not control or {key, database["etcd"]} & {*control.get("placements", {})} or database["etcd"] in declared:
+    if (
+        "placements" not in control
+        or key in control["placements"]
+        or database["etcd"] in {*declared, *control["placements"]}
+    ):
         return []
     message = f"its etcd {database['etcd']} is neither in the inventory nor in the control plane"
     return [FatalFinding("postgresql.etcd", key, message, "it could elect no primary", "Correct its etcd, or add that")]
