@@ -1,4 +1,8 @@
-"""Measures a site that changes nothing, and status, with one PostgreSQL and with five. Run: make bench-several"""
+"""Measures a site that changes nothing, and status, with one PostgreSQL and with five. Run: make bench-several
+
+All members share the processors with Ansible here, unlike in real clusters. So five are compared with two things: with
+the lab that had only one, and with a run that chooses one of the five.
+"""
 
 from __future__ import annotations
 
@@ -17,16 +21,16 @@ from lab.settings import Lab
 PLAYBOOKS = ("site", "status")
 
 
-def run(lab: Lab, playbook: str, *, may_change: bool = False) -> float:
+def run(lab: Lab, playbook: str, *words: str, may_change: bool = False) -> float:
     began = time.monotonic()
-    result = run_playbook(lab, f"playbooks/{playbook}.yml")
+    result = run_playbook(lab, f"playbooks/{playbook}.yml", *words)
     if result.code or (any(result.changed.values()) and not may_change):
         sys.exit(f"bench: {playbook} failed, or changed something:\n{result.output}")
     return time.monotonic() - began
 
 
 def measure_busy_cores(seconds: float = 10) -> float:
-    """While no playbook runs. All members share the processors with Ansible here, unlike in real clusters."""
+    """While no playbook runs."""
 
     def read_idle_seconds() -> float:
         return float(Path("/proc/uptime").read_text().split()[1])
@@ -36,26 +40,33 @@ def measure_busy_cores(seconds: float = 10) -> float:
     return (os.cpu_count() or 1) - (read_idle_seconds() - before) / seconds
 
 
-def measure(lab: Lab, count: int) -> dict[str, float]:
-    """The median seconds of each playbook."""
+def install(lab: Lab, count: int) -> None:
     entries = [{"name": f"db{number}"} for number in range(count)]
     variables = {"postgresql_clusters": entries, "postgresql_storage": "1Gi", "etcd_heartbeat_interval": 100}
     (lab.inventory / "group_vars/all/postgresql.yml").write_text(json.dumps(variables))
     for _first in range(2):
         run(lab, "site", may_change=True)
     print(f"the idle lab with {count} takes {measure_busy_cores():.2f} cores", flush=True)
-    seconds = {playbook: [run(lab, playbook) for _run in range(RUNS)] for playbook in PLAYBOOKS}
+
+
+def measure(lab: Lab, name: str, *words: str) -> dict[str, float]:
+    """The median seconds of each playbook."""
+    seconds = {playbook: [run(lab, playbook, *words) for _run in range(RUNS)] for playbook in PLAYBOOKS}
     for playbook, each in seconds.items():
-        print(format_median(f"{playbook} with {count}", each, f" ({machine()})"), flush=True)
+        print(format_median(f"{playbook} with {name}", each, f" ({machine()})"), flush=True)
     return {playbook: statistics.median(each) for playbook, each in seconds.items()}
 
 
 def main() -> None:
     warn_if_busy()
     with running(make_lab()) as lab:
-        one, five = measure(lab, 1), measure(lab, 5)
+        install(lab, 1)
+        one = measure(lab, "one")
+        install(lab, 5)
+        five, chosen = measure(lab, "five"), measure(lab, "one of five", "-e", "kubeblocks_database=db0")
     for playbook in PLAYBOOKS:
-        print(f"{playbook}: five take {five[playbook] / one[playbook]:.2f} times as long as one")
+        alone, beside = (five[playbook] / each[playbook] for each in (one, chosen))
+        print(f"{playbook}: five take {alone:.2f} times as long as one alone, and {beside:.2f} as one of the five")
 
 
 if __name__ == "__main__":
