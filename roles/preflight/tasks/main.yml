@@ -34,8 +34,9 @@
 - name: Stop if a check failed
   ansible.builtin.fail:
     msg: >-
-      Nothing was written. Fix the findings above, then run again.
-      {{- ' If they are about one database, -e kubeblocks_database=NAME goes on with another.' if __common_chosen | length > 2 else '' }}
+      Nothing was written. Fix the findings above, then run again.{{ __preflight_others if __common_chosen | length > 2 else '' }}
+  vars:
+    __preflight_others: " If they are about one database, -e kubeblocks_database=NAME goes on with another."
   when: preflight_result.preflight_report.verdict == "fail"
   run_once: true
   tags: [preflight, always]
