@@ -55,7 +55,7 @@ def test_refusals(lab: Lab) -> None:
     assert together.count("pg_dump") == 2 and "shared_buffers is 4.0 GiB, but a member has 2.0 GiB" in together
     assert "Conflicting" in apply_postgresql(lab, parameters={"datestyle": "iso, dmy, mdy"}, check=True)["msg"]
     both = apply_postgresql(lab, image=IMAGES[0].reference, parameters={"session_preload_libraries": "new"})["msg"]
-    assert f"members that still have {OLDER_IMAGE.reference} would get this too" in both, both
+    assert f"Members that still have {OLDER_IMAGE.reference} would get this too" in both, both
     assert not any(audit.writes().values())
     assert "Conflicting" in apply_postgresql(lab, parameters={"datestyle": "iso, dmy, mdy"})["msg"]
     assert re.search("cannot start a Pod with .*pull", apply_postgresql(lab, image="lab.invalid/absent:1")["msg"])
