@@ -17,7 +17,8 @@ from lab.cluster import machine
 from lab.settings import Lab, Node
 from lab.system import run
 
-GROWING, FIXED = "growing", "fixed"  # StorageClasses
+GROWING, FIXED, RETAINED = "growing", "fixed", "retained"  # StorageClasses
+_POLICIES = {GROWING: "Delete", FIXED: "Delete", RETAINED: "Retain"}
 _DRIVER = "lab.invalid/sized"
 _VOLUMES = "/api/v1/persistentvolumes"
 
@@ -25,7 +26,7 @@ _VOLUMES = "/api/v1/persistentvolumes"
 class _Driver:
     def __init__(self, lab: Lab, node: Node) -> None:
         self._node, self._client = node, make_client(lab, node.name)
-        for name in (GROWING, FIXED):
+        for name in _POLICIES:
             body = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": name}}
             body_with_driver = {**body, "provisioner": _DRIVER, "allowVolumeExpansion": name == GROWING}
             self._client.apply(f"/apis/storage.k8s.io/v1/storageclasses/{name}", body_with_driver)
@@ -41,15 +42,16 @@ class _Driver:
         volumes = {each["metadata"]["name"]: each for each in self._client.list(_VOLUMES)}
         for claim in self._client.list("/api/v1/persistentvolumeclaims"):
             name, size = f"sized-{claim['metadata']['uid']}", get_storage(claim["spec"])
-            if claim["spec"].get("storageClassName") not in (GROWING, FIXED):
+            if claim["spec"].get("storageClassName") not in _POLICIES:
                 continue
+            name = claim["spec"].get("volumeName", name)  # a free one may have been bound to it
             if name not in volumes:
                 self._create(name, claim, size)
             elif claim["status"].get("capacity", {}).get("storage", size) != size:
                 self._enlarge(name, claim, size)
         for name, volume in volumes.items():
             is_released = volume["status"].get("phase") == "Released" and "deletionTimestamp" not in volume["metadata"]
-            if name.startswith("sized-") and is_released:
+            if is_released and _POLICIES.get(volume["spec"].get("storageClassName")) == "Delete":
                 self._client.delete(f"{_VOLUMES}/{name}")
                 self._run(name, "umount", "--lazy")
 
@@ -60,7 +62,9 @@ class _Driver:
         spec["claimRef"] = {key: claim["metadata"][key] for key in ("namespace", "name", "uid")}
         anywhere = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}
         spec["nodeAffinity"] = {"required": {"nodeSelectorTerms": [anywhere]}}
-        self._client.create(_VOLUMES, {"metadata": {"name": name}, "spec": spec})
+        spec["persistentVolumeReclaimPolicy"] = _POLICIES[spec["storageClassName"]]
+        metadata = {"name": name, "annotations": {"pv.kubernetes.io/provisioned-by": _DRIVER}}
+        self._client.create(_VOLUMES, {"metadata": metadata, "spec": spec})
 
     def _enlarge(self, name: str, claim: dict[str, Any], size: str) -> None:
         self._run(name, "mount", "-o", f"remount,size={parse_size(size)}")

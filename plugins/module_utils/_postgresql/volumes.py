@@ -178,9 +178,18 @@ def _free_tried_volumes(client: Client, namespace: str) -> list[str]:
         if is_tried and volume["spec"].get("persistentVolumeReclaimPolicy") == "Retain":
             missing.append(f"the volume {name} is not free again")
             if volume["status"].get("phase") == "Released":
-                version = {"resourceVersion": volume["metadata"]["resourceVersion"]}
-                client.patch(f"{_VOLUMES}/{name}", {"metadata": version, "spec": {"claimRef": None}})
+                _free_volume(client, volume["metadata"])
     return missing
+
+
+def _free_volume(client: Client, metadata: Mapping[str, Any]) -> None:
+    """Unless it has changed or gone since it was read."""
+    patch = {"metadata": {"resourceVersion": metadata["resourceVersion"]}, "spec": {"claimRef": None}}
+    try:
+        client.patch(f"{_VOLUMES}/{metadata['name']}", patch)
+    except ApiError as problem:
+        if problem.status not in (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT):
+            raise
 
 
 class GrowthRoll(MemberRoll):

@@ -36,7 +36,7 @@ from helpers.postgresql_changes import (
     read_uids,
     watching,
 )
-from helpers.sized_volumes import FIXED
+from helpers.sized_volumes import RETAINED
 from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
 
@@ -45,7 +45,7 @@ from lab.settings import Lab
 def lab(start_lab: StartLab) -> Iterator[Lab]:
     """These volumes are in memory, and count towards the limit of their Pods."""
     options: dict[str, Any] = {"resources": make_resources("5Gi"), "parameters": {"shared_buffers": "128MB"}}
-    with installed(start_lab(make_lab()), storage_class=FIXED, **options) as new_lab:
+    with installed(start_lab(make_lab()), storage_class=RETAINED, **options) as new_lab:
         yield new_lab
 
 
@@ -69,6 +69,15 @@ def test_larger_volumes_with_a_killed_run(lab: Lab) -> None:
         kill_site(lab, "give a new volume", "db-postgresql", accept=accept("2Gi"))
         change(lab, accept("2Gi"))
     assert effect.pooled == 0 and read_sizes(lab) == {2}
+
+
+def test_old_volumes_are_retained_and_tried_ones_are_not(lab: Lab) -> None:
+    for context, pod in MEMBERS.items():
+        volumes = make_client(lab, context).list("/api/v1/persistentvolumes")
+        released = [volume["spec"] for volume in volumes if volume["status"]["phase"] == "Released"]
+        assert [spec["claimRef"]["name"] for spec in released if spec["storageClassName"] == RETAINED] == [
+            f"data-{pod}"
+        ]
 
 
 def test_member_runs_again_if_a_killed_run_has_only_deleted_its_claim(lab: Lab) -> None:
