@@ -248,7 +248,7 @@ def explain_older_image(findings: Sequence[Finding], image: str) -> list[Finding
     impact = f"members that still have {image} would get this too"
     cure = "Correct it. If only the new image can use it, change the image first, and this in a second run"
     return [
-        FatalFinding(each.id, "postgresql_parameters", each.message, impact, cure)
+        FatalFinding("postgresql.option", "postgresql_parameters", each.message, impact, cure)
         for each in findings
         if each.id == "postgresql.option"
     ]
