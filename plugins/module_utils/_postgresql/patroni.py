@@ -22,7 +22,8 @@ from .rules.programs import make_command
 from .rules.settings import POSTGRESQL, make_guard_request
 
 _READ_SECONDS, _WRITE_SECONDS = 4.0, 60.0
-# A parameter that waits for a restart counts as an error in pg_file_settings.
+# A parameter that waits for a restart counts as an error in pg_file_settings. pg_stat_archiver does not count an
+# archive_command that hangs, is killed, or is not found.
 _SERVER_QUERY = f"""
 SELECT concat('server ', jsonb_build_object(
   'settings', (SELECT jsonb_object_agg(name, setting) FROM pg_settings
@@ -31,7 +32,8 @@ SELECT concat('server ', jsonb_build_object(
     WHERE error IS NOT NULL AND coalesce(name, '') NOT IN (SELECT name FROM pg_settings WHERE pending_restart)),
   'lsn', CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0',
   'is_read_only', strpos(pg_read_file('postmaster.opts'), '--default_transaction_read_only=on') > 0,
-  'cannot_archive', (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver),
+  'cannot_archive', NOT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_ls_archive_statusdir()
+    WHERE name LIKE '%.ready' AND modification < now() - interval '1 min'),
   'has_lost_slot', EXISTS (SELECT FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_type = 'physical')))
 """  # noqa: S608 - constants
 _SIZE_QUERY = "SELECT 'size ' || sum(pg_database_size(oid)) FROM pg_database"

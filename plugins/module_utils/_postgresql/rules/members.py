@@ -318,7 +318,7 @@ def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
         if each["is_read_only"] and not find_read_only(samples)
     ]
     lines += [
-        f"archive_command fails in {pod}, so the WAL fills its volume. Check its log, and postgresql_parameters"
+        f"archive_command fails or lags in {pod}, so the WAL fills its volume. Check its log, and postgresql_parameters"
         for pod, each in details.items()
         if each["cannot_archive"]
     ]
