@@ -3,18 +3,24 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from pathlib import Path
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    FILES,
     RESERVE,
     VOLUME,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import find_read_only
 from helpers.local_changes import repair
 from helpers.local_faults import restart, stopped
-from helpers.local_postgresql import LocalPostgreSQL
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 
 WRITING = ("-c", "SET default_transaction_read_only = off")
+
+
+def fill(cluster: LocalCluster, folder: Path = VOLUME / "pgroot") -> None:
+    cluster.run("sh", "-c", f"cat /dev/zero >>{folder}/filling 2>/dev/null; true")
 
 
 def test_three_full_volumes_and_back(unstarted: LocalPostgreSQL) -> None:
@@ -26,7 +32,7 @@ def test_three_full_volumes_and_back(unstarted: LocalPostgreSQL) -> None:
         for _step in range(200):
             primary.query("INSERT INTO big SELECT repeat('x', 1000) FROM generate_series(1, 10000)")
     for each in database.clusters:  # what the next commits would do
-        each.run("sh", "-c", f"cat /dev/zero >>{VOLUME}/pgroot/filling 2>/dev/null; true")
+        fill(each)
         restart(each.member)
         each.await_role("primary", "standby", "starting", "stopped")
     assert "use the reserves of" in repair(database)[0]
@@ -41,13 +47,28 @@ def test_three_full_volumes_and_back(unstarted: LocalPostgreSQL) -> None:
     assert all(each.run("stat", "-c%s", str(RESERVE)) == str(2**26) for each in database.clusters)
 
 
+def test_replica_was_full_first(unstarted: LocalPostgreSQL) -> None:
+    """It lacks more than its reserve holds."""
+    database = unstarted
+    database.start()
+    primary, first, _other = database.await_healthy()
+    fill(first, FILES)
+    primary.query("CREATE TABLE big AS SELECT repeat('x', 1000) FROM generate_series(1, 100000)")
+    for each in database.clusters:
+        fill(each, FILES if each is first else VOLUME / "pgroot")
+    steps = repair(database)
+    assert "use the reserves of" in steps[0] and f"give {first.member.name} a new copy" in steps[1]
+    database.await_healthy()
+    database.check_rows()
+
+
 def test_full_volumes_while_a_cluster_is_marked(unstarted: LocalPostgreSQL) -> None:
     database = unstarted
     database.start()
     *left, lost = database.await_healthy()
     with stopped(lost.member):
         for each in left:
-            each.run("sh", "-c", f"cat /dev/zero >>{VOLUME}/pgroot/filling 2>/dev/null; true")
+            fill(each)
         assert "use the reserves of" in repair(database, marked=lost)[0]
         for each in left:
             each.run("rm", f"{VOLUME}/pgroot/filling")

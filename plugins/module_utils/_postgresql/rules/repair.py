@@ -67,7 +67,7 @@ def _is_dead(pod: str, history: Sequence[Members]) -> bool:
 
 
 def _has_stopped_replaying(states: Sequence[Member], members: Members) -> bool:
-    """As after pg_wal_replay_pause(). It confirms commits, so the third member must do that too."""
+    """As when its startup process hangs. It confirms commits, so the third member must do that too."""
     primary, reports = members.primary, [each.report for each in states]
     is_spare = bool(primary and primary.report and len(primary.report.confirming) == 2)
     positions = {each.lsn if each and each.is_streaming else 0 for each in reports}
@@ -104,6 +104,8 @@ def _find_data_problem(states: Sequence[Member], members: Members) -> str:
         return ""
     if report.guard.number is None:
         return "its data has an unknown age"
+    if all(map(_is_full, states)):  # it ends in each recovery, and may never be seen stopped
+        return "its volume has no room for the WAL that it lacks"
     # After one stop, it may be in a long recovery.
     if STOPPED in {each.role for each in states[len(states) // 2 :]} and STANDBY not in roles:
         return "PostgreSQL does not start"

@@ -159,6 +159,13 @@ def test_member_that_does_not_answer_may_well_run(state: str, primary: Report | 
     assert choose_cure("s", [Members(members)], is_named=False)[0] == cure
 
 
+@pytest.mark.parametrize(("free", "cure"), [([0, 0], NEW_COPY), ([60, 0], ""), ([0, 60], ""), ([60, 60], "")])
+def test_member_that_is_always_seen_starting(free: list[int], cure: str) -> None:
+    starting = Report("s", guard=GuardReport("starting", 5, heard={"p": True}))
+    history = [make_members((PRIMARY, 60), (REPLICA, 60), (starting, each)) for each in free]
+    assert choose_cure("s", history, is_named=False)[0] == cure
+
+
 def test_new_pods_come_first_and_members_with_a_vote_last() -> None:
     voter, other = Member("s", report=STOPPED), Member("r", report=Report("r", guard=GuardReport("standby", None)))
     assert rank_cure(voter, NEW_POD) < rank_cure(other, NEW_COPY) < rank_cure(voter, NEW_COPY)
