@@ -111,7 +111,7 @@ def test_parameter_that_was_changed_in_patroni(tuned: LocalPostgreSQL) -> None:
 
 def test_archive_command_that_fails(tuned: LocalPostgreSQL) -> None:
     def is_warned() -> bool:
-        return any("archive_command fails" in line for line in find_member_warnings(tuned.read_samples()))
+        return any("archive_command fails or lags" in line for line in find_member_warnings(tuned.read_samples()))
 
     apply_parameters(tuned, {"archive_command": "absent %p"})
     tuned.await_healthy()[0].query("SELECT pg_switch_wal()")
