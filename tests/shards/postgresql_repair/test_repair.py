@@ -13,7 +13,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     VOTE,
 )
 from helpers.local_changes import repair
-from helpers.local_faults import cut_off, restart, stopped
+from helpers.local_faults import cut_off, frozen_child, restart, stopped
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
@@ -52,11 +52,22 @@ def test_replica_was_away_too_long(database: LocalPostgreSQL) -> None:
 
 
 def test_replica_does_not_replay(database: LocalPostgreSQL) -> None:
-    primary, paused, _other = database.await_healthy()
-    paused.query("SELECT pg_wal_replay_pause()")
-    write_wal(primary, 3)
-    wait_until(lambda: not database.read_samples(paused)[0]["linearizable"], "its lag")
-    assert repair(database) == [f"give {paused.member.name} a new Pod: it does not replay the WAL that it has"]
+    """Patroni itself ends a pause of pg_wal_replay_pause()."""
+    primary, hung, _other = database.await_healthy()
+    with frozen_child(hung.member, "startup"):
+        write_wal(primary, 3)
+        wait_until(lambda: not database.read_samples(hung)[0]["linearizable"], "its lag")
+        assert repair(database) == [f"give {hung.member.name} a new Pod: it does not replay the WAL that it has"]
+    database.check_rows()
+
+
+def test_shutdown_that_hangs(database: LocalPostgreSQL) -> None:
+    hung = database.await_healthy()[1]
+    with frozen_child(hung.member, "checkpointer"):
+        hold(database.clients[hung.context], NAMESPACE, hung.member.name)
+        wait_until(lambda: "have not stopped within" in hung.read_log(), "the end of its container")
+    wait_until(lambda: database.read_samples(hung)[0]["role"] == "stopped by a playbook", "its next container")
+    assert repair(database) == [f"start {hung.member.name}, which an earlier run has stopped"]
     database.check_rows()
 
 

@@ -1,7 +1,8 @@
 # Private to this collection.
 """The first process in the container of a member. It keeps the guard running, and ends when Patroni does.
 
-SIGUSR1 stops Patroni and PostgreSQL. The container then stays while the file ``STOP`` exists.
+SIGUSR1 stops Patroni and PostgreSQL. The container then stays while the file ``STOP`` exists. If they do not stop in
+time, the container ends, and they with it: PostgreSQL can hang in a shutdown that follows a crash.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from .places import COPY_PASSWORD, GUARDED
 from .volume import make_reserve
 
 _PAUSE = 0.5  # seconds until the guard is started again
+_STOP_SECONDS = 60
 
 
 def _start(module: str, variables: Mapping[str, str]) -> int:
@@ -29,15 +31,22 @@ def _start_patroni() -> int:
     return _start("start_patroni", {**variables, "PGPASSFILE": str(COPY_PASSWORD)})
 
 
+def _give_up(_number: int, _frame: object) -> None:
+    raise SystemExit(f"Patroni and PostgreSQL have not stopped within {_STOP_SECONDS} s, and are killed")
+
+
 def main() -> int:
     make_reserve()
     patroni, guard, received = _start_patroni(), _start("guard", os.environ), set[int]()
 
     def pass_on(number: int, _frame: object) -> None:
         received.add(number)
+        if number != signal.SIGHUP and not signal.getitimer(signal.ITIMER_REAL)[0]:
+            signal.alarm(_STOP_SECONDS)
         with suppress(ProcessLookupError):
             os.kill(patroni, signal.SIGTERM if number == signal.SIGUSR1 else number)
 
+    signal.signal(signal.SIGALRM, _give_up)
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGUSR1):
         signal.signal(number, pass_on)
     while True:
@@ -47,6 +56,7 @@ def main() -> int:
                 return abs(os.waitstatus_to_exitcode(status))
             received.discard(signal.SIGUSR1)
             patroni = _start_patroni()
+            signal.alarm(0)
         elif pid == guard:
             sys.stderr.write(f"the guard has ended with {os.waitstatus_to_exitcode(status)}, and is started again\n")
             time.sleep(_PAUSE)
