@@ -50,7 +50,9 @@ def choose_step(view: RollView, stuck: Collection[str]) -> Step:
     outdated = sorted((each for each in view.members if each.reason and each.uid), key=lambda each: each.is_leader)
     broken = [each for each in view.members if not each.is_healthy]
     for member in outdated:
-        is_only_one = broken == [member] and not view.marked
+        # One that only does not answer may be the leader.
+        may_lead = len(view.members) > 1 and not any(each.is_leader for each in view.members if each != member)
+        is_only_one = broken == [member] and not view.marked and not may_lead
         if member.pod in stuck and not member.is_healthy and (member.is_down or is_only_one):
             return Step(REPLACE, member)
     if view.problems or broken:

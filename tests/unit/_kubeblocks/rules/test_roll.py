@@ -51,6 +51,7 @@ def test_member_that_runs_is_only_replaced_while_both_others_are_healthy() -> No
             assert member and member.reason and member.uid
             assert member.is_down or sum(each.is_healthy for each in view.members if each != member) == 2
             assert (kind == MOVE_LEADER) == member.is_leader
+            assert member.is_down or any(each.is_leader for each in view.members)
             assert not view.problems if member.is_healthy else member.pod in stuck
         if kind == MOVE_LEADER:
             assert [each for each in view.members if each.reason] == [member]
