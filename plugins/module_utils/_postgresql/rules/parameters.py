@@ -56,8 +56,11 @@ _RESERVED = re.compile(
     r"|(hba|ident|config|external_pid|promote_trigger)_file|include\w*|primary_\w+|kubeblocks\..*"
     r"|(restore|recovery_end|archive_cleanup)_command|recovery_(target\w*|min_apply_delay)"
 )
+_OFF = "0|no?|off?|f|fa|fal|false?"  # PostgreSQL accepts each prefix that is not ambiguous
 # Parameter → the values that the trial accepts, because it has no replica, and what they would do.
 _HARMFUL = {
+    "allow_alter_system": (_OFF, "the guard could not set synchronous_standby_names"),
+    "update_process_title": (_OFF, "repair could not see which WAL a starting member waits for"),
     "default_transaction_isolation": ("serializable", "replicas would answer no query, and elect no primary"),
     "wal_receiver_status_interval": (r"0+\s*[a-z]*", "replicas would not confirm commits in time"),
     "superuser_reserved_connections": ("0+", "clients could leave no connection for Patroni and the guard"),
