@@ -10,6 +10,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
     FILES,
+    VOLUME,
     VOTE,
 )
 from helpers.local_changes import repair
@@ -58,6 +59,20 @@ def test_replica_does_not_replay(database: LocalPostgreSQL) -> None:
         write_wal(primary, 3)
         wait_until(lambda: not database.read_samples(hung)[0]["linearizable"], "its lag")
         assert repair(database) == [f"give {hung.member.name} a new Pod: it does not replay the WAL that it has"]
+    database.check_rows()
+
+
+def test_new_copy_with_a_tablespace(database: LocalPostgreSQL) -> None:
+    primary, broken, _other = database.await_healthy()
+    for each in database.clusters:
+        each.run("mkdir", f"{VOLUME}/space")
+    primary.query(f"CREATE TABLESPACE space LOCATION '{VOLUME}/space'")
+    primary.query("CREATE TABLE placed TABLESPACE space AS SELECT 7")
+    wait_until(lambda: broken.query("SELECT to_regclass('placed')"), "the table")
+    break_data(database, broken, BROKEN_CONTROL)
+    assert any("new copy of the data" in step for step in repair(database))
+    assert broken.query("TABLE placed") == "7"
+    primary.run("psql", "-c", "DROP TABLE placed", "-c", "DROP TABLESPACE space")
     database.check_rows()
 
 

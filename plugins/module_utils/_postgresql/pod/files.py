@@ -45,6 +45,8 @@ def unlink_data() -> None:
 
 def delete_data() -> None:
     unlink_data()
+    for tablespace in FILES.glob("pg_tblspc/*/PG_*"):  # pg_basebackup needs their folders empty
+        shutil.rmtree(tablespace)
     if FILES.exists():
         shutil.rmtree(FILES)
 
