@@ -43,7 +43,9 @@ def make_writer(member: str, pause: float = 0.1) -> dict[str, Any]:
 
 
 def parse_rows(context: str, log: str) -> list[Row]:
-    return [Row(context, *json.loads(line)) for line in log.splitlines()]
+    """libpq itself prints what a server says while a connection is still being set up."""
+    lines = [line for line in log.splitlines() if not line.startswith(("FATAL: ", "WARNING: ", "DETAIL: ", "HINT: "))]
+    return [Row(context, *json.loads(line)) for line in lines]
 
 
 def have_written(rows: Sequence[Row], contexts: Collection[str], since: float) -> bool:
