@@ -80,8 +80,9 @@ def test_shutdown_that_hangs(database: LocalPostgreSQL) -> None:
     hung = database.await_healthy()[1]
     with frozen_child(hung.member, "checkpointer"):
         hold(database.clients[hung.context], NAMESPACE, hung.member.name)
-        wait_until(lambda: "have not stopped within" in hung.read_log(), "the end of its container")
-    wait_until(lambda: database.read_samples(hung)[0]["role"] == "stopped by a playbook", "its next container")
+        wait_until(lambda: not hung.member.network.list_processes("postgres"), "the end of PostgreSQL")
+    assert "have not stopped within" in hung.read_log()
+    hung.await_role("stopped")
     assert repair(database) == [f"start {hung.member.name}, which an earlier run has stopped"]
     database.check_rows()
 
