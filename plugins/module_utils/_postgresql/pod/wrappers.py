@@ -19,6 +19,7 @@ from .places import COPY_PASSWORD, DATA, FILES, STOP, USED_RESERVE
 
 # Otherwise they would wait for two hours if their source is lost.
 _TIMEOUTS = " connect_timeout=10 keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000"
+_READ_ONLY = ["--default_transaction_read_only=on", "--autovacuum=off"]  # its WAL would use the reserve up
 
 
 def _become(program: str, arguments: Sequence[str]) -> NoReturn:
@@ -36,7 +37,7 @@ def run_postgres(arguments: Sequence[str]) -> int:
         return 1
     with suppress(OSError):
         FILES.chmod(0o700)  # Kubernetes may have opened it to the group of the volume
-    read_only = ["--default_transaction_read_only=on"] if is_server and USED_RESERVE.exists() else []
+    read_only = _READ_ONLY if is_server and USED_RESERVE.exists() else []
     _become("postgres", [*arguments, *read_only])
 
 
