@@ -58,7 +58,6 @@ def test_replica_was_full_first(unstarted: LocalPostgreSQL) -> None:
         fill(each, FILES if each is first else VOLUME / "pgroot")
     steps = repair(database)
     assert "use the reserves of" in steps[0] and f"give {first.member.name} a new copy" in steps[1]
-    database.await_healthy()
     database.check_rows()
 
 

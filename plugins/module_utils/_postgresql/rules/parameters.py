@@ -149,7 +149,7 @@ def find_misfits(parameters: Mapping[str, str], volume: int, memory: int) -> Ite
     sizes = {name: _parse_bytes(parameters.get(name, ""), unit) for name, unit in _ON_VOLUME.items()}
     if sizes["max_slot_wal_keep_size"] < 0:
         yield "max_slot_wal_keep_size has no limit", "a member that is away would fill the other volumes", "Remove it"
-    is_archiving = parameters["archive_mode"].lower() not in ("off", "false", "no", "0")
+    is_archiving = not re.fullmatch(_OFF, parameters["archive_mode"].strip().lower())
     if is_archiving and not (parameters["archive_command"].strip() or parameters.get("archive_library")):
         yield "archive_command is empty", "the WAL would be kept until the volumes are full", "Remove it"
     largest = sorted(_ON_VOLUME, key=sizes.__getitem__)[-2:]

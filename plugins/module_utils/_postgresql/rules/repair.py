@@ -106,11 +106,10 @@ def _find_data_problem(states: Sequence[Member], members: Members) -> str:
         return "its data has an unknown age"
     if all(map(_is_full, states)):  # it ends in each recovery, and may never be seen stopped
         return "its volume has no room for the WAL that it lacks"
-    return _find_standstill(states)
+    return _find_standstill(states, roles)
 
 
-def _find_standstill(states: Sequence[Member]) -> str:
-    roles = {each.role for each in states}
+def _find_standstill(states: Sequence[Member], roles: set[str]) -> str:
     # After one stop, it may be in a long recovery.
     if STOPPED in {each.role for each in states[len(states) // 2 :]} and STANDBY not in roles:
         return "PostgreSQL does not start"
