@@ -23,6 +23,7 @@ from .rules.members import Report
 from .rules.setup import get_setup
 
 _SECONDS = 120.0
+_NOT_NEEDED = "has a primary and a second member, so nothing has to be restored. If writes wait, run repair"
 _NEXT = "Writes wait until it has a replica: run repair, with the two others in repair_new_volumes"
 
 
@@ -40,7 +41,7 @@ def restore(module: Module, database: Database) -> dict[str, Any]:
                 f"{database.key}: not restored, and nothing was changed: {' and '.join(remaining)} have their data. "
                 f"They elect a primary as soon as both run, and reach each other and {setup.etcd}. Run status."
             )
-        return _make_result("", f"{database.key} has a primary and a second member, so nothing has to be restored")
+        return _make_result("", f"{database.key} {_NOT_NEEDED}")
     last = next((each for each in reports.values() if each.guard and each.guard.is_alone), None)
     if last and last.is_primary:
         return _make_result("", f"{last.pod} goes on alone already. {_NEXT}")

@@ -83,7 +83,7 @@ def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], st
 
     if missing := wait_until(find_missing, _CATCH_UP_SECONDS, pause=0.5):
         risk = offer_one_copy(pod, roll.members.reports)
-        offer = f" If the third is broken too, save a pg_dump of the primary, and accept [{risk}]." if risk else ""
+        offer = f" If the third is broken or lost, save a pg_dump of the primary, and accept [{risk}]." if risk else ""
         raise ModuleError(
             f"{pod}: will not delete its data, because {missing[0]}. It may have the only copy of a commit. Run "
             f"status, and run again when both other members work.{offer}"

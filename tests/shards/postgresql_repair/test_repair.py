@@ -37,6 +37,12 @@ def break_data(database: LocalPostgreSQL, broken: LocalCluster, damage: str) -> 
     broken.await_role("stopped")
 
 
+def read_offers(database: LocalPostgreSQL, marked: LocalCluster | None = None) -> list[str]:
+    with pytest.raises(ModuleError, match="will not delete its data") as refusal:
+        repair(database, marked=marked)
+    return re.findall(r"\[(postgresql.one_copy=.*)\]", str(refusal.value))
+
+
 def test_nothing_to_do(database: LocalPostgreSQL) -> None:
     assert repair(database) == []
 
@@ -50,6 +56,17 @@ def test_replica_was_away_too_long(database: LocalPostgreSQL) -> None:
     assert any("new copy of the data: it cannot follow" in step for step in repair(database))
     database.check_rows()
     assert repair(database) == []
+
+
+def test_replica_was_away_too_long_and_the_other_is_lost(database: LocalPostgreSQL) -> None:
+    primary, away, lost = database.await_healthy()
+    with stopped(away.member):
+        write_wal(primary, 20)
+    with stopped(lost.member):
+        away.await_role("standby")
+        repair(database, *read_offers(database, marked=lost), marked=lost)
+        database.await_writes(primary, away)
+    database.check_rows()
 
 
 def test_replica_does_not_replay(database: LocalPostgreSQL) -> None:
@@ -138,9 +155,7 @@ def test_both_replicas_are_broken(database: LocalPostgreSQL, damage: str) -> Non
     _primary, first, last = database.await_healthy()
     break_data(database, first, BROKEN_CONTROL)
     break_data(database, last, damage)
-    with pytest.raises(ModuleError, match="will not delete its data") as refusal:
-        repair(database)
-    assert len(repair(database, *re.findall(r"\[(postgresql.one_copy=.*)\]", str(refusal.value)))) == 2
+    assert len(repair(database, *read_offers(database))) == 2
     database.check_rows()
 
 

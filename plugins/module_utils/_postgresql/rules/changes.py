@@ -228,16 +228,18 @@ def find_data_obstacle(
 
 
 def offer_one_copy(pod: str, reports: Mapping[str, Report]) -> str:
-    """The risk of deleting its data while the third member is broken too, and only the primary has all commits.
+    """The risk of deleting its data while the third member is broken or lost, and only the primary has all commits.
 
-    Empty unless the vote of that member shows that no later primary was elected, and it neither streams nor copies.
+    Empty if the third streams or copies, and unless a second vote shows that no later primary was elected: that of the
+    third member, or its own if the third does not respond.
     """
     primary = next((each for name, each in reports.items() if name != pod and each.is_primary), None)
     third = next((each for name, each in reports.items() if name != pod and each is not primary), None)
-    if not (primary and third and third.guard) or third.guard.number != primary.timeline:
+    witness = third or reports.get(pod)
+    if not (primary and witness and witness.guard) or witness.guard.number != primary.timeline or primary.confirming:
         return ""
-    is_broken = third.guard.role != EMPTY and third.pod not in primary.confirming and not third.is_held
-    return f"postgresql.one_copy={pod}.{primary.timeline}" if is_broken else ""
+    may_return = third is not None and (witness.guard.role == EMPTY or third.is_held)
+    return "" if may_return else f"postgresql.one_copy={pod}.{primary.timeline}"
 
 
 def _find_replica_obstacle(primary: Report, others: Sequence[Report], lsn: int) -> str:

@@ -103,6 +103,15 @@ def test_one_copy_can_only_be_accepted_beside_a_broken_member_that_knows_the_las
         assert find_data_obstacle("s", broken, broken | {"r": replace(REPLICA, guard=guard)}, ["", risk])
 
 
+def test_one_copy_can_only_be_accepted_beside_a_lost_member_if_its_own_vote_is_the_last() -> None:
+    left, risk = {"p": replace(PRIMARY, confirming=[]), "s": STOPPED}, "postgresql.one_copy=s.5"
+    assert find_data_obstacle("s", left, left) and find_data_obstacle("s", left, left, [risk]) == ""
+    for guard in (None, *(GuardReport("stopped", number) for number in (None, 4, 6))):
+        assert find_data_obstacle("s", left, left | {"s": replace(STOPPED, guard=guard)}, ["", risk])
+    for confirming in ("r", "s"):
+        assert offer_one_copy("s", left | {"p": replace(PRIMARY, confirming=[confirming])}) == ""
+
+
 def test_data_of_the_primary_and_of_its_only_replica_stays() -> None:
     assert all(find_data_obstacle(pod, SAFE, SAFE) for pod in ("p", "r"))
     assert find_data_obstacle("s", {}, SAFE)
