@@ -24,8 +24,8 @@ def needs_reserve(members: Members) -> bool:
     """A single member whose volume is full gets a new copy or a new volume instead, while the others go on."""
     full = [each for each in members.by_pod.values() if _is_full(each)]
     working = [each for each in members.by_pod.values() if each.report and each.report.is_working and each not in full]
-    is_begun = any(each.is_read_only for each in members.reports.values())
-    return bool(full) and (len(working) < 2 or is_begun)
+    done = [each for each in members.reports.values() if each.is_read_only]
+    return bool(full) and (len(working) < 2 or bool(done)) and len(done) < len(members.by_pod)
 
 
 def may_go_on(members: Members) -> bool:
@@ -44,7 +44,7 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
         return NEW_VOLUME, "only its volume has no room"
     if now.is_healthy and (len(states) == 1 or states[-2].is_healthy or not history[-1].find_problems()):
         return "", ""
-    if is_named and not (now.role == EMPTY and now.claim and not _is_full(now) and _is_waiting(states)):
+    if is_named and not (now.claim and not _is_full(now) and (_is_waiting(states) or _is_catching_up(states))):
         return NEW_VOLUME, "it does not work"
     if not any(each.role for each in states):
         return (NEW_POD, "it does not run") if now.uid and _is_dead(pod, history) else ("", "")
@@ -90,7 +90,16 @@ def _is_waiting(states: Sequence[Member]) -> bool:
     """Whether it has got a new volume already: it waits for the others, or copies their data."""
     sizes = {each.sample.get("free") for each in states if each.sample}
     guard = states[-1].report and states[-1].report.guard
-    return len(sizes) > 1 or bool(guard and guard.number is None and len(guard.heard) < 2)
+    is_voteless = bool(guard and guard.number is None and len(guard.heard) < 2)
+    return states[-1].role == EMPTY and (len(sizes) > 1 or is_voteless)
+
+
+def _is_catching_up(states: Sequence[Member]) -> bool:
+    """As after its copy. One that stops again and again replays the same WAL each time."""
+    late = states[len(states) // 2 :]
+    roles = {each.role for each in late}
+    positions = {(each.report.lsn, each.segment) for each in late if each.report} - {(0, "")}
+    return roles <= {EMPTY, STARTING, STANDBY} and (len(positions) > 1 or (EMPTY in roles and len(roles) > 1))
 
 
 def _find_data_problem(states: Sequence[Member], members: Members) -> str:

@@ -175,6 +175,28 @@ def test_member_that_is_always_seen_starting(free: list[int], cure: str) -> None
     assert choose_cure("s", history, is_named=False)[0] == cure
 
 
+@pytest.mark.parametrize(
+    ("states", "keeps_volume"),
+    [
+        ([("standby", 1), ("standby", 2)], True),
+        ([("empty", 0), ("starting", 0)], True),
+        ([("standby", 1), ("standby", 0), ("standby", 1)], False),
+        ([("standby", 1), ("stopped", 0), ("standby", 2)], False),
+        ([("empty", 0), ("empty", 0)], False),
+    ],
+)
+def test_named_member_that_catches_up(states: list[tuple[str, int]], keeps_volume: bool) -> None:
+    reports = [Report("s", lsn=lsn, guard=GuardReport(role, 5)) for role, lsn in states]
+    history = [Members({"s": Member("s", claim={"metadata": {}}, report=each)}) for each in 2 * reports]
+    assert choose_cure("s", history, is_named=True)[0] == ("" if keeps_volume else NEW_VOLUME)
+
+
+def test_reserves_are_used_once() -> None:
+    primary, replica = (replace(each, is_read_only=True) for each in (PRIMARY, REPLICA))
+    assert not needs_reserve(make_members((primary, 15), (replica, 31)))
+    assert needs_reserve(make_members((primary, 15), (REPLICA, 31)))
+
+
 def test_new_pods_come_first_and_members_with_a_vote_last() -> None:
     voter, other = Member("s", report=STOPPED), Member("r", report=Report("r", guard=GuardReport("standby", None)))
     assert rank_cure(voter, NEW_POD) < rank_cure(other, NEW_COPY) < rank_cure(voter, NEW_COPY)
