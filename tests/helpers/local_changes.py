@@ -44,7 +44,9 @@ def apply_parameters(database: LocalPostgreSQL, parameters: dict[str, Any]) -> l
     return database.call(apply, wait_timeout=TIMEOUT)
 
 
-def repair(database: LocalPostgreSQL, *accept: str, marked: LocalCluster | None = None) -> list[str]:
+def repair(
+    database: LocalPostgreSQL, *accept: str, marked: LocalCluster | None = None, timeout: float = TIMEOUT
+) -> list[str]:
     """Returns its steps."""
     clients = {context: each for context, each in database.clients.items() if not marked or context != marked.context}
 
@@ -54,4 +56,4 @@ def repair(database: LocalPostgreSQL, *accept: str, marked: LocalCluster | None 
         work.repair([])
         return work.steps
 
-    return database.call(run, wait_timeout=TIMEOUT, accept=accept)
+    return database.call(run, wait_timeout=timeout, accept=accept)

@@ -34,6 +34,7 @@ SELECT concat('server ', jsonb_build_object(
   'is_read_only', strpos(pg_read_file('postmaster.opts'), '--default_transaction_read_only=on') > 0,
   'cannot_archive', NOT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_ls_archive_statusdir()
     WHERE name LIKE '%.ready' AND modification < now() - interval '1 min'),
+  'has_bad_pages', EXISTS (SELECT FROM pg_stat_database WHERE checksum_failures > 0),
   'has_lost_slot', EXISTS (SELECT FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_type = 'physical')))
 """  # noqa: S608 - constants
 _SIZE_QUERY = "SELECT 'size ' || sum(pg_database_size(oid)) FROM pg_database"

@@ -14,7 +14,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     VOTE,
 )
 from helpers.local_changes import repair
-from helpers.local_faults import cut_off, frozen_child, restart, stopped
+from helpers.local_faults import cut_off, frozen_child, request_switchover, restart, stopped
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
@@ -90,6 +90,24 @@ def test_new_copy_with_a_tablespace(database: LocalPostgreSQL) -> None:
     assert any("new copy of the data" in step for step in repair(database))
     assert broken.query("TABLE placed") == "7"
     primary.run("psql", "-c", "DROP TABLE placed", "-c", "DROP TABLESPACE space")
+    database.check_rows()
+
+
+def test_primary_has_a_page_with_a_wrong_checksum(database: LocalPostgreSQL) -> None:
+    primary, broken, other = database.await_healthy()
+    primary.query("CREATE TABLE cold AS SELECT generate_series(1, 10000)")
+    primary.run("psql", "-c", "VACUUM FREEZE ANALYZE cold", "-c", "CHECKPOINT")
+    file = FILES / primary.query("SELECT pg_relation_filepath('cold')")
+    primary.run("dd", "if=/dev/urandom", f"of={file}", "bs=100", "seek=120", "count=1", "conv=notrunc")
+    break_data(database, broken, BROKEN_CONTROL)
+    with pytest.raises(ModuleError, match=r"wrong checksum, and cannot be copied\. Run switchover"):
+        repair(database, timeout=30)
+    request_switchover(primary, other)
+    repair(database)
+    assert broken.query("SELECT count(*) FROM cold") == "10000"
+    assert [each["pod"] for each in database.read_samples() if each["details"]["has_bad_pages"]] == [primary.member.name]
+    other.query("DROP TABLE cold")
+    primary.query("SELECT pg_stat_reset()")
     database.check_rows()
 
 

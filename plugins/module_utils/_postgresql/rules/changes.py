@@ -13,7 +13,7 @@ from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
 from ..._kubeblocks.rules.roll import RollMember, RollView
 from ..pod.election import EMPTY, MEMBERS, STOPPED
 from ..pod.places import DEFINITION_VARIABLE
-from .members import Report, find_dangers, find_member_problems, split_output
+from .members import BAD_SOURCE, Report, find_dangers, find_member_problems, split_output
 from .parameters import LOADED, Differences, Setting, compare, get_memory, select_too_large
 from .settings import POSTGRESQL
 from .setup import Setup
@@ -222,6 +222,8 @@ def find_data_obstacle(
     before = earlier.get(primary.pod)
     if max(votes) > primary.timeline or not (before and before.is_primary and before.timeline == primary.timeline):
         return "the primary has just changed"
+    if primary.has_bad_pages:
+        return BAD_SOURCE
     if primary.guard.is_alone or offer_one_copy(pod, now) in {*accepted} - {""}:
         return ""  # a person has given up the third member, too
     return _find_replica_obstacle(primary, others, before.lsn)

@@ -20,6 +20,7 @@ from .parameters import SAFE_VALUES
 
 MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
 _READ_ONLY = "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
+BAD_SOURCE = "the primary has found pages with a wrong checksum, and cannot be copied"
 _WAITING = "writes wait for a replica, because none confirms them. Run failover if a cluster is dead"
 
 
@@ -65,6 +66,7 @@ class Report:
     is_read_only: bool = False
     has_lost_slot: bool = False
     cannot_archive: bool = False
+    has_bad_pages: bool = False
 
     @property
     def is_working(self) -> bool:
@@ -148,6 +150,7 @@ def _add_server(report: Report, answer: Mapping[str, Any]) -> Report:
         is_read_only=bool(answer.get("is_read_only")),
         has_lost_slot=bool(answer.get("has_lost_slot")),
         cannot_archive=bool(answer.get("cannot_archive")),
+        has_bad_pages=bool(answer.get("has_bad_pages")),
     )
 
 
@@ -178,6 +181,7 @@ def make_state(report: Report) -> MemberState:
         "definition",
         "is_read_only",
         "cannot_archive",
+        "has_bad_pages",
     )
     commits_alone = {"synchronous_commit", "synchronous_standby_names"} & {*(report.unsafe or ())}
     return {
@@ -251,6 +255,8 @@ def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavail
             problems.append(f"{name}: its guard does not respond")
         elif primaries and is_safe and name not in primaries and each["pod"] not in confirming:
             problems.append(f"{name}: it does not confirm commits yet")
+    if problems and any(each["is_primary"] and each["has_bad_pages"] for each in details):
+        problems.append(f"{BAD_SOURCE}. Run switchover")
     values = {
         "scopes": {each["scope"] for each in details} - {""},
         "system identifiers": {each["cluster_id"] for each in answering.values()} - {""},
@@ -321,6 +327,11 @@ def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
         f"archive_command fails or lags in {pod}, so the WAL fills its volume. Check its log, and postgresql_parameters"
         for pod, each in details.items()
         if each["cannot_archive"]
+    ]
+    lines += [
+        f"{pod} has found pages with a wrong checksum. Check its log, and run repair with it in repair_new_volumes"
+        for pod, each in details.items()
+        if each["has_bad_pages"]
     ]
     if any(each["is_paused"] for each in details.values()):
         lines.append("Patroni is paused, so nobody replaces a lost primary. Run patronictl resume in a member")

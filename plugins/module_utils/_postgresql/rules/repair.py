@@ -42,6 +42,8 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
         return NEW_VOLUME, "the old one is being deleted"
     if is_named and _is_short_alone(now, history[-1]):
         return NEW_VOLUME, "only its volume has no room"
+    if is_named and now.report and now.report.has_bad_pages:
+        return NEW_VOLUME, "it has pages with a wrong checksum"
     if now.is_healthy and (len(states) == 1 or states[-2].is_healthy or not history[-1].find_problems()):
         return "", ""
     if is_named and not (now.claim and not _is_full(now) and (_is_waiting(states) or _is_catching_up(states))):

@@ -64,6 +64,7 @@ DOUBTS: list[tuple[str, dict[str, Any]]] = [
     ("p", {"guard": None}),
     ("p", {"guard": GuardReport("primary", 4)}),
     ("p", {"confirming": ["s"]}),
+    ("p", {"has_bad_pages": True}),
     ("r", {"is_streaming": False}),
     ("r", {"guard": None}),
     ("r", {"guard": GuardReport("standby", 4)}),
@@ -189,6 +190,11 @@ def test_named_member_that_catches_up(states: list[tuple[str, int]], keeps_volum
     reports = [Report("s", lsn=lsn, guard=GuardReport(role, 5)) for role, lsn in states]
     history = [Members({"s": Member("s", claim={"metadata": {}}, report=each)}) for each in 2 * reports]
     assert choose_cure("s", history, is_named=True)[0] == ("" if keeps_volume else NEW_VOLUME)
+
+
+def test_member_with_bad_pages_only_loses_its_volume_if_it_is_named() -> None:
+    history = [make_members((PRIMARY, 900), (replace(REPLICA, has_bad_pages=True), 900))]
+    assert [choose_cure("r", history, is_named=each)[0] for each in (False, True)] == ["", NEW_VOLUME]
 
 
 def test_reserves_are_used_once() -> None:

@@ -95,6 +95,7 @@ WARNINGS: dict[str, dict[str, Any]] = {
         "errors": ["datestyle"]
     },
     "db-1 did not say in time with which parameters it runs, so they were not checked": {"unsafe": None},
+    "db-1 has found pages with a wrong checksum": {"has_bad_pages": True},
 }
 
 
