@@ -36,6 +36,7 @@ options:
     description:
       - The lost members, by the names of their Pods. They must be exactly those that do not respond.
       - Only name them if they are switched off or disconnected for good. Otherwise they could continue as another etcd.
+      - For a PostgreSQL, the members that respond but cannot start with their data.
     type: list
     elements: str
     default: []

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
@@ -14,16 +15,16 @@ from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_for
 
 
-def go_on_alone(database: LocalPostgreSQL, *accept: str) -> dict[str, Any]:
-    return database.call(partial(restore, database=database.database), backup="", give_up=[], accept=accept)
+def go_on_alone(database: LocalPostgreSQL, *accept: str, give_up: Sequence[str] = ()) -> dict[str, Any]:
+    return database.call(partial(restore, database=database.database), backup="", give_up=give_up, accept=accept)
 
 
-def read_offer(database: LocalPostgreSQL, *accept: str) -> str:
+def read_offer(database: LocalPostgreSQL, *accept: str, give_up: Sequence[str] = ()) -> str:
     """The ID that a person has to accept."""
 
     def read() -> list[str]:
         with pytest.raises(ModuleError, match="nothing was changed") as refusal:
-            go_on_alone(database, *accept)
+            go_on_alone(database, *accept, give_up=give_up)
         return re.findall(r"\[(postgresql.alone=.*)\]", str(refusal.value))
 
     (offer,) = wait_for(read)

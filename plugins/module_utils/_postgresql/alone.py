@@ -18,28 +18,31 @@ from .._module import Module
 from .._run_lock import hold_lock
 from .patroni import read_reports, tell_guard
 from .pod.election import choose_lone_number
-from .rules.alone import USED_NUMBER, get_used_number, list_offers, list_remaining
+from .rules.alone import USED_NUMBER, get_used_number, list_offers, list_remaining, list_stopped
 from .rules.members import Report
 from .rules.setup import get_setup
 
 _SECONDS = 120.0
 _NOT_NEEDED = "has a primary and a second member, so nothing has to be restored. If writes wait, run repair"
-_NEXT = "Writes wait until it has a replica: run repair, with the two others in repair_new_volumes"
+_NEXT = "Writes wait until it has a replica: run repair, with those that have lost their volumes in repair_new_volumes"
 
 
 def restore(module: Module, database: Database) -> dict[str, Any]:
     """The result of the module database_restore. Raises ModuleError unless it has a primary in the end."""
-    if module.params["backup"] or module.params["give_up"]:
-        raise ModuleError(f"{database.key}: restore_backup and restore_give_up are only for etcd. Leave them out.")
+    if module.params["backup"]:
+        raise ModuleError(f"{database.key}: restore_backup is only for etcd. Leave it out.")
+    if unknown := [pod for pod in module.params["give_up"] if pod not in database.pods]:
+        raise ModuleError(f"{database.key}: it has no member {unknown[0]}. Correct restore_give_up.")
     control, clients = module.client(), Contexts(module.params).clients()
     cluster = control.get(cluster_path(database.namespace, database.name), missing_ok=False)
     setup, reports = get_setup(cluster), read_reports(clients, database)
-    remaining = list_remaining(reports)
+    remaining = list_remaining(reports, module.params["give_up"])
     if len(remaining) > 1:
         if not any(each.is_primary for each in reports.values()):
             raise ModuleError(
                 f"{database.key}: not restored, and nothing was changed: {' and '.join(remaining)} have their data. "
                 f"They elect a primary as soon as both run, and reach each other and {setup.etcd}. Run status."
+                f"{_suggest_giving_up(reports)}"
             )
         return _make_result("", f"{database.key} {_NOT_NEEDED}")
     last = next((each for each in reports.values() if each.guard and each.guard.is_alone), None)
@@ -55,8 +58,15 @@ def restore(module: Module, database: Database) -> dict[str, Any]:
     return _make_result(last.pod, f"{last.pod} {'would go' if module.check_mode else 'goes'} on alone. {_NEXT}")
 
 
+def _suggest_giving_up(reports: Mapping[str, Report]) -> str:
+    pods = list_stopped(reports)
+    if not pods or len(list_remaining(reports, pods)) != 1:
+        return ""
+    return f" If the logs say that PostgreSQL cannot start with the data of {' and '.join(pods)}, use restore_give_up."
+
+
 def _choose(module: Module, database: Database, reports: Mapping[str, Report], cluster: Mapping[str, Any]) -> Report:
-    offers = list_offers(reports, get_setup(cluster).scope, get_used_number(cluster))
+    offers = list_offers(reports, get_setup(cluster).scope, get_used_number(cluster), module.params["give_up"])
     accepted = [pod for pod, finding in offers.items() if finding.id in module.params["accept"]]
     if len(accepted) == 1:
         return reports[accepted[0]]

@@ -8,7 +8,7 @@ argument_specs:
     author: The kubeblocks.multicluster authors
     options:
       restore_give_up:
-        description: The lost members, by the names of their Pods, exactly. Writes that only they have are lost.
+        description: The lost members, by the names of their Pods, exactly. Writes that only they have are lost. For a PostgreSQL, those that cannot start.
         type: list
         elements: str
         default: []

@@ -10,9 +10,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
     FILES,
+    STOP,
     VOLUME,
     VOTE,
 )
+from helpers.last_member import go_on_alone, read_offer
 from helpers.local_changes import repair
 from helpers.local_faults import cut_off, frozen_child, request_switchover, restart, stopped
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
@@ -174,6 +176,21 @@ def test_both_replicas_are_broken(database: LocalPostgreSQL, damage: str) -> Non
     break_data(database, first, BROKEN_CONTROL)
     break_data(database, last, damage)
     assert len(repair(database, *read_offers(database))) == 2
+    database.check_rows()
+
+
+def test_both_replicas_are_broken_and_the_primary_restarts(database: LocalPostgreSQL) -> None:
+    last, *broken = database.await_healthy()
+    for each in broken:
+        break_data(database, each, BROKEN_CONTROL)
+        each.run("rm", str(STOP))
+    restart(last.member)
+    last.await_role("standby")
+    with pytest.raises(ModuleError, match="use restore_give_up"):
+        go_on_alone(database)
+    pods = [each.member.name for each in broken]
+    assert go_on_alone(database, read_offer(database, give_up=pods), give_up=pods)["source"] == last.member.name
+    repair(database, *read_offers(database))
     database.check_rows()
 
 

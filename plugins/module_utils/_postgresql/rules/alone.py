@@ -3,12 +3,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding
-from ..pod.election import EMPTY, PRIMARY, STANDBY
+from ..pod.election import EMPTY, PRIMARY, STANDBY, STARTING, STOPPED
 from .members import Report
 from .setup import ANNOTATION
 
@@ -21,23 +21,32 @@ def get_used_number(cluster: Mapping[str, Any]) -> int:
     return int(cluster["metadata"]["annotations"].get(USED_NUMBER, 0))
 
 
-def list_remaining(reports: Mapping[str, Report]) -> list[str]:
-    """The members that have their own data, also if only another guard reaches them. Two can elect by themselves."""
+def list_stopped(reports: Mapping[str, Report]) -> list[str]:
+    """The members whose servers may start, and do not run. Only a person knows whether they ever will."""
+    guards = {pod: report.guard for pod, report in reports.items() if report.guard and not report.is_held}
+    return sorted(pod for pod, guard in guards.items() if guard.role in (STOPPED, STARTING))
+
+
+def list_remaining(reports: Mapping[str, Report], given_up: Collection[str]) -> list[str]:
+    """The members that have their own data, also if only another guard reaches them. Two can elect by themselves.
+
+    ``given_up``: they are left out if they are stopped.
+    """
     guards = {pod: report.guard for pod, report in reports.items() if report.guard}
     own = {pod for pod, guard in guards.items() if guard.role != EMPTY and guard.number is not None}
     # Without a guard, a member cannot vote now. But it is not lost.
     unguarded = reports.keys() - guards.keys()
     heard = {pod for guard in guards.values() for pod, has_data in guard.heard.items() if has_data}
-    return sorted(own | unguarded | heard)
+    return sorted((own | unguarded | heard) - ({*given_up} & {*list_stopped(reports)}))
 
 
-def list_offers(reports: Mapping[str, Report], scope: str, used: int) -> dict[str, Finding]:
+def list_offers(reports: Mapping[str, Report], scope: str, used: int, given_up: Collection[str]) -> dict[str, Finding]:
     """By Pod. The ID of each changes with the vote of its member, so an acceptance counts once. For a member without
     a vote it changes with ``used``, from ``get_used_number``.
 
     A copy of a volume is only offered if no member has data of its own.
     """
-    remaining = list_remaining(reports)
+    remaining = list_remaining(reports, given_up)
     offers = {}
     for pod, report in reports.items():
         if (
@@ -50,7 +59,7 @@ def list_offers(reports: Mapping[str, Report], scope: str, used: int) -> dict[st
             offers[pod] = Finding(
                 f"{ALONE}={pod}.{make_id(f'{scope} {moment}')[:8]}",
                 pod,
-                "no other member with its data responds",
+                "no other member runs with its data",
                 "if it goes on alone, commits that only the others have are lost, also if they return",
                 "If both are lost for good, add this to restore_accept",
             )

@@ -68,8 +68,8 @@ def test_unsafe_parameters_of_the_running_server() -> None:
 
 
 def test_who_may_go_on_alone() -> None:
-    def offer(*reports: Report, used: int = 0) -> list[str]:
-        return [each.id for each in list_offers({each.pod: each for each in reports}, "db-1", used).values()]
+    def offer(*reports: Report, used: int = 0, given_up: tuple[str, ...] = ()) -> list[str]:
+        return [each.id for each in list_offers({each.pod: each for each in reports}, "db-1", used, given_up).values()]
 
     def make_other(guard: GuardReport | None) -> Report:
         return replace(REPLICA, pod="db-2", guard=guard)
@@ -83,6 +83,10 @@ def test_who_may_go_on_alone() -> None:
     for remaining in (GuardReport("stopped", 2), None):
         assert offer(REPLICA, make_other(remaining)) == []
     assert offer(replace(REPLICA, guard=GuardReport("standby", 2, heard={"db-0": True}))) == []
+    broken = make_other(GuardReport("stopped", 2))
+    assert offer(REPLICA, broken, given_up=("db-2",)) == [first] and not offer(REPLICA, broken, given_up=("db-0",))
+    for able in (replace(broken, is_held=True), make_other(GuardReport("standby", 2)), make_other(None)):
+        assert offer(REPLICA, able, given_up=("db-2",)) == []
     assert offer(replace(REPLICA, scope="db-2")) == []
     copy = replace(REPLICA, guard=GuardReport("standby", None))
     assert offer(copy) != offer(copy, used=101) and offer(REPLICA, used=101) == [first]
