@@ -34,6 +34,7 @@ from .rules.changes import Member, Members
 from .rules.checks import (
     check_change,
     check_etcd_version,
+    check_in_use,
     check_marks,
     check_new_volumes,
     check_options,
@@ -80,7 +81,9 @@ class Change:
             findings += check_marks(database, members.marked)
         refuse(module, findings, "change")
         refuse(module, self._check_older_image(setup, members), "change")
-        return (setup if setup.tried == setup.trial_id else self._try(setup, members)), growth
+        tried = setup if setup.tried == setup.trial_id else self._try(setup, members)
+        refuse(module, check_in_use(tried.values, members.reports), "change")
+        return tried, growth
 
     def _try(self, setup: Setup, members: Members) -> Setup:
         """Check mode makes no Pod, and uses that of a member if it has the image and the memory."""

@@ -35,6 +35,10 @@ SELECT concat('server ', jsonb_build_object(
   'cannot_archive', NOT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_ls_archive_statusdir()
     WHERE name LIKE '%.ready' AND modification < now() - interval '1 min'),
   'has_bad_pages', EXISTS (SELECT FROM pg_stat_database WHERE checksum_failures > 0),
+  'in_use', jsonb_build_object(
+    'max_prepared_transactions', (SELECT count(*) FROM pg_prepared_xacts),
+    'max_replication_slots', (SELECT count(*) FROM pg_replication_slots),
+    'wal_level', (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'logical')),
   'has_lost_slot', EXISTS (SELECT FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_type = 'physical')))
 """  # noqa: S608 - constants
 _SIZE_QUERY = "SELECT 'size ' || sum(pg_database_size(oid)) FROM pg_database"

@@ -109,8 +109,12 @@ def test_minor_version(lab: Lab) -> None:
 
 def test_parameter_with_a_restart(lab: Lab) -> None:
     with watching(lab) as effect:
-        change(lab, parameters={"max_connections": 150})
+        change(lab, parameters={"max_connections": 150, "max_prepared_transactions": 1})
     assert effect.pooled == 0 and show(lab, "SHOW max_connections") == {"150"}
+    primary = await_leader(lab)
+    query(lab, primary, "BEGIN; PREPARE TRANSACTION 'open'")
+    assert "the number of its prepared transactions is 1" in apply_postgresql(lab, parameters={})["msg"]
+    query(lab, primary, "ROLLBACK PREPARED 'open'")
     assert str(apply_postgresql(lab, parameters={}, check=True)).count("a restart for max_connections") == 3
 
 

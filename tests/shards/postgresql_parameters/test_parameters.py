@@ -9,6 +9,8 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_in_use
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
     find_member_warnings,
 )
@@ -84,6 +86,25 @@ def test_one_limit_is_raised_and_another_lowered(tuned: LocalPostgreSQL) -> None
     apply_parameters(tuned, {"max_connections": 50, "max_locks_per_transaction": 128})
     assert (show(tuned, "max_connections"), show(tuned, "max_locks_per_transaction")) == ({"50"}, {"128"})
     assert not any("insufficient parameter settings" in each.read_log() for each in tuned.clusters)
+
+
+def test_limits_are_too_low_for_what_exists(tuned: LocalPostgreSQL) -> None:
+    def check(parameters: dict[str, Any]) -> list[str]:
+        values, members = try_parameters(tuned, parameters)[0].values, read_members(tuned.clients, tuned.database)
+        return sorted(each.message.split()[0] for each in check_in_use(values, members.reports))
+
+    enough = {"max_prepared_transactions": 1, "wal_level": "logical"}
+    apply_parameters(tuned, enough)
+    primary = tuned.await_healthy()[0]
+    ignore = "ignore_slots=[{name: own}]"  # or Patroni drops it
+    primary.run("patronictl", "edit-config", "--force", "--quiet", "--set", ignore)
+    wait_until(lambda: "ignore_slots" in primary.run("curl", "-s", "127.0.0.1:8008/config"), "the setting")
+    primary.query("SELECT pg_create_logical_replication_slot('own', 'pgoutput')")
+    primary.run("psql", "-c", "BEGIN", "-c", "CREATE TABLE prepared ()", "-c", "PREPARE TRANSACTION 'open'")
+    assert check(enough) == [] and check({}) == ["max_prepared_transactions", "wal_level"]
+    primary.run("psql", "-c", "ROLLBACK PREPARED 'open'", "-c", "SELECT pg_drop_replication_slot('own')")
+    assert check({}) == []
+    apply_parameters(tuned, {})
 
 
 def test_libraries_are_loaded_and_removed(tuned: LocalPostgreSQL) -> None:

@@ -107,7 +107,9 @@ def test_primary_has_a_page_with_a_wrong_checksum(database: LocalPostgreSQL) -> 
     request_switchover(primary, other)
     repair(database)
     assert broken.query("SELECT count(*) FROM cold") == "10000"
-    assert [each["pod"] for each in database.read_samples() if each["details"]["has_bad_pages"]] == [primary.member.name]
+    assert [each["pod"] for each in database.read_samples() if each["details"]["has_bad_pages"]] == [
+        primary.member.name
+    ]
     other.query("DROP TABLE cold")
     primary.query("SELECT pg_stat_reset()")
     database.check_rows()

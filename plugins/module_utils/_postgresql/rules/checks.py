@@ -15,7 +15,8 @@ from ..._kubeblocks.rules.quorum import QuorumState, get_failure_domain
 from ..._report import FatalFinding, Finding, format_size
 from ..pod.election import MEMBERS
 from ..pod.patches import FITS
-from .parameters import Problem, find_misfits, find_refused, get_memory
+from .members import Report
+from .parameters import NEEDED_BY, Problem, find_misfits, find_refused, get_memory
 from .setup import Setup
 
 TESTED_PATRONI = ("4.1.0",)
@@ -106,6 +107,26 @@ def check_change(database: Database, existing: Setup, requested: Setup, placemen
         for name, (old, new, impact) in values.items()
         if old != new
     ]
+
+
+def check_in_use(values: Mapping[str, str], reports: Mapping[str, Report]) -> list[Finding]:
+    """Whether the members would start with their present data. ``values``: from the trial."""
+    return [
+        FatalFinding(
+            "postgresql.in_use",
+            pod,
+            f"{name} would be {values[name]}, but the number of its {NEEDED_BY[name]} is {count}",
+            "it would not start again",
+            "Remove these first, or keep the parameter",
+        )
+        for pod, report in reports.items()
+        for name, count in report.in_use.items()
+        if name in values and not _has_room_for(count, values[name])
+    ]
+
+
+def _has_room_for(count: int, value: str) -> bool:
+    return count <= int(value) if value.isdecimal() else count == 0 or value == "logical"
 
 
 def check_marks(database: Database, marked: Sequence[str]) -> list[Finding]:

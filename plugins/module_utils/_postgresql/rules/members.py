@@ -16,7 +16,7 @@ from ..._report import format_size
 from ..pod.election import EMPTY, STANDBY, is_winner
 from ..pod.peers import parse_state
 from ..pod.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
-from .parameters import SAFE_VALUES
+from .parameters import NEEDED_BY, SAFE_VALUES
 
 MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
 _READ_ONLY = "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
@@ -42,7 +42,8 @@ class Report:
     ``settings``: empty if it does not reach etcd. ``pending``: parameters that wait for a restart. ``unsafe``: those
     with which the running server can lose commits. None if it was not asked, or did not answer. ``errors``: in its
     configuration files. ``lsn``: what its server has written or replayed. ``definition``: of its Pod. ``is_held``: a
-    playbook keeps its server from starting. ``is_read_only``: it was started with its reserve used."""
+    playbook keeps its server from starting. ``is_read_only``: it was started with its reserve used.
+    ``in_use``: how many of each of ``NEEDED_BY`` it has."""
 
     pod: str
     scope: str = ""
@@ -67,6 +68,7 @@ class Report:
     has_lost_slot: bool = False
     cannot_archive: bool = False
     has_bad_pages: bool = False
+    in_use: Mapping[str, int] = field(default_factory=dict)
 
     @property
     def is_working(self) -> bool:
@@ -151,6 +153,7 @@ def _add_server(report: Report, answer: Mapping[str, Any]) -> Report:
         has_lost_slot=bool(answer.get("has_lost_slot")),
         cannot_archive=bool(answer.get("cannot_archive")),
         has_bad_pages=bool(answer.get("has_bad_pages")),
+        in_use={name: int(count) for name, count in answer.get("in_use", {}).items() if name in NEEDED_BY},
     )
 
 

@@ -22,6 +22,12 @@ SAFE_VALUES = {
     "wal_log_hints": ("on",),
     "synchronous_commit": ("on", "remote_apply"),
 }
+# Parameter → the objects with which a server does not start if that is too low. The trial has none of them.
+NEEDED_BY = {
+    "max_prepared_transactions": "prepared transactions",
+    "max_replication_slots": "replication slots",
+    "wal_level": "logical replication slots",
+}
 # A standby does not start with less than its primary runs with. The values are Patroni's defaults.
 _AT_LEAST_THE_PRIMARYS = {
     "max_connections": "100",
