@@ -38,12 +38,8 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
     person has asked for a new volume."""
     states = [each.by_pod[pod] for each in history]
     now = states[-1]
-    if now.claim and now.claim["metadata"].get("deletionTimestamp") and is_named:
-        return NEW_VOLUME, "the old one is being deleted"
-    if is_named and _is_short_alone(now, history[-1]):
-        return NEW_VOLUME, "only its volume has no room"
-    if is_named and now.report and now.report.has_bad_pages:
-        return NEW_VOLUME, "it has pages with a wrong checksum"
+    if is_named and (reason := _find_volume_problem(now, history[-1])):
+        return NEW_VOLUME, reason
     if now.is_healthy and (len(states) == 1 or states[-2].is_healthy or not history[-1].find_problems()):
         return "", ""
     if is_named and not (now.claim and not _is_full(now) and (_is_waiting(states) or _is_catching_up(states))):
@@ -51,6 +47,15 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
     if not any(each.role for each in states):
         return (NEW_POD, "it does not run") if now.uid and _is_dead(pod, history) else ("", "")
     return _choose_for_standby(states, history[-1])
+
+
+def _find_volume_problem(member: Member, members: Members) -> str:
+    """For which even a member that works may get a new volume."""
+    if member.claim and member.claim["metadata"].get("deletionTimestamp"):
+        return "the old one is being deleted"
+    if member.report and member.report.has_bad_pages:
+        return "it has pages with a wrong checksum"
+    return "only its volume has no room" if _is_short_alone(member, members) else ""
 
 
 def _choose_for_standby(states: Sequence[Member], members: Members) -> tuple[str, str]:
