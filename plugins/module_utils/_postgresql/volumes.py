@@ -177,7 +177,8 @@ def _free_tried_volumes(client: Client, namespace: str) -> list[str]:
         is_tried = claim.get("namespace") == namespace and claim.get("name", "").startswith(PROBE_PREFIX)
         if is_tried and volume["spec"].get("persistentVolumeReclaimPolicy") == "Retain":
             missing.append(f"the volume {name} is not free again")
-            if volume["status"].get("phase") == "Released":
+            # The second: it was made for a claim that has got another one meanwhile.
+            if volume["status"].get("phase") in ("Released", "Available"):
                 _free_volume(client, volume["metadata"])
     return missing
 
