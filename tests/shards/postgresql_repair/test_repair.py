@@ -14,6 +14,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     VOLUME,
     VOTE,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
+    find_member_problems,
+)
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_changes import repair
 from helpers.local_faults import cut_off, frozen_child, request_switchover, restart, stopped
@@ -81,14 +84,15 @@ def test_replica_does_not_replay(database: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
-def test_new_copy_with_a_tablespace(database: LocalPostgreSQL) -> None:
+@pytest.mark.parametrize("more", ["true", f"rm {FILES}/pg_tblspc/*"], ids=["linked", "as after half a copy"])
+def test_new_copy_with_a_tablespace(database: LocalPostgreSQL, more: str) -> None:
     primary, broken, _other = database.await_healthy()
     for each in database.clusters:
-        each.run("mkdir", f"{VOLUME}/space")
+        each.run("mkdir", "-p", f"{VOLUME}/space")
     primary.query(f"CREATE TABLESPACE space LOCATION '{VOLUME}/space'")
     primary.query("CREATE TABLE placed TABLESPACE space AS SELECT 7")
     wait_until(lambda: broken.query("SELECT to_regclass('placed')"), "the table")
-    break_data(database, broken, BROKEN_CONTROL)
+    break_data(database, broken, f"{BROKEN_CONTROL}; {more}")
     assert any("new copy of the data" in step for step in repair(database))
     assert broken.query("TABLE placed") == "7"
     primary.run("psql", "-c", "DROP TABLE placed", "-c", "DROP TABLESPACE space")
@@ -102,8 +106,10 @@ def test_primary_has_a_page_with_a_wrong_checksum(database: LocalPostgreSQL) -> 
     file = FILES / primary.query("SELECT pg_relation_filepath('cold')")
     primary.run("dd", "if=/dev/urandom", f"of={file}", "bs=100", "seek=120", "count=1", "conv=notrunc")
     break_data(database, broken, BROKEN_CONTROL)
-    with pytest.raises(ModuleError, match=r"wrong checksum, and cannot be copied\. Run switchover"):
+    with pytest.raises(ModuleError, match=r"its last copy has failed \(checksum error occurred\)"):
         repair(database, timeout=30)
+    primary.run("sh", "-c", "! psql -c 'TABLE cold'")  # a copy does not count a single page
+    wait_until(lambda: "Run switchover" in str(find_member_problems(database.read_samples(), 3, 0)), "the advice")
     request_switchover(primary, other)
     repair(database)
     assert broken.query("SELECT count(*) FROM cold") == "10000"

@@ -120,6 +120,8 @@ def _say_container() -> None:
     for match in filter(None, map(_STARTUP.match, _read_processes("cmdline"))):
         _say("segment", match[1])
     with suppress(OSError):
+        _say("copy_error", places.COPY_ERROR.read_text())
+    with suppress(OSError):
         space = shutil.disk_usage(VOLUME)
         _say(f"free {space.free}\ncapacity {space.used + space.free}")
 

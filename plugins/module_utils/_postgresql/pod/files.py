@@ -43,10 +43,16 @@ def unlink_data() -> None:
     sync_folder(DATA.parent)
 
 
+def delete_tablespace(folder: Path) -> None:
+    """pg_basebackup needs this folder empty."""
+    for content in folder.glob("PG_[0-9]*_[0-9]*"):
+        shutil.rmtree(content)
+
+
 def delete_data() -> None:
     unlink_data()
-    for tablespace in FILES.glob("pg_tblspc/*/PG_*"):  # pg_basebackup needs their folders empty
-        shutil.rmtree(tablespace)
+    for link in FILES.glob("pg_tblspc/*"):
+        delete_tablespace(link)
     if FILES.exists():
         shutil.rmtree(FILES)
 

@@ -22,6 +22,7 @@ CONFIGURATION = PROGRAMS / "patroni.json"
 BOOTSTRAP, RESERVE_BYTES = SETTINGS / "bootstrap.json", SETTINGS / "reserve-bytes"
 SHARED_MEMORY = Path("/dev/shm")  # noqa: S108 - a volume of the Pod
 STOP = SHARED_MEMORY / "stop"  # PostgreSQL does not start while it exists. It outlives the container, and not the Pod
+COPY_ERROR = TEMPORARY / "copy-error"  # why the last copy has failed
 HELD = "held"  # the name of the process that waits for that in place of Patroni
 PATRONI_FILE = TEMPORARY / "patroni.yml"
 GUARD_SOCKET = TEMPORARY / "guard.socket"

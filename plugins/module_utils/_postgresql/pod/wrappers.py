@@ -8,17 +8,20 @@ Data that is being copied or rewound has no link, so nobody starts it. To delete
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from pathlib import Path
 from typing import NoReturn
 
-from .files import delete_data, link_data, unlink_data
-from .places import COPY_PASSWORD, DATA, FILES, STOP, USED_RESERVE
+from .files import delete_data, delete_tablespace, link_data, unlink_data
+from .places import COPY_ERROR, COPY_PASSWORD, DATA, FILES, STOP, USED_RESERVE
 
 # Otherwise they would wait for two hours if their source is lost.
 _TIMEOUTS = " connect_timeout=10 keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000"
+_USED_FOLDER = re.compile(r'^pg_basebackup: error: directory "(.+)" exists but is not empty$', re.MULTILINE)
 _READ_ONLY = ["--default_transaction_read_only=on", "--autovacuum=off"]  # its WAL would use the reserve up
 
 
@@ -65,10 +68,18 @@ def run_copy(arguments: Sequence[str]) -> int:
     delete_data()
     others = [each for each in arguments if not each.startswith("--pgdata=")]
     others = [each + _TIMEOUTS if each.startswith("--dbname=") else each for each in others]
-    code = subprocess.run(["pg_basebackup", f"--pgdata={FILES}", "--no-password", *others], check=False).returncode
-    if code == 0:
+    command = ["pg_basebackup", f"--pgdata={FILES}", "--no-password", *others]
+    done = subprocess.run(command, stderr=subprocess.PIPE, text=True, errors="replace", check=False)
+    sys.stderr.write(done.stderr)
+    if done.returncode == 0:
         link_data()
-    return code
+        COPY_ERROR.unlink(missing_ok=True)
+    else:
+        COPY_ERROR.write_text(done.stderr.rpartition("error: ")[2].partition("\n")[0])
+    # An interrupted copy fills the folders of tablespaces before it has the links to them.
+    for folder in _USED_FOLDER.findall(done.stderr):
+        delete_tablespace(Path(folder))
+    return done.returncode
 
 
 WRAPPERS: dict[str, Callable[[Sequence[str]], int]] = {

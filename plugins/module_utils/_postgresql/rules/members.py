@@ -43,7 +43,7 @@ class Report:
     with which the running server can lose commits. None if it was not asked, or did not answer. ``errors``: in its
     configuration files. ``lsn``: what its server has written or replayed. ``definition``: of its Pod. ``is_held``: a
     playbook keeps its server from starting. ``is_read_only``: it was started with its reserve used.
-    ``in_use``: how many of each of ``NEEDED_BY`` it has."""
+    ``in_use``: how many of each of ``NEEDED_BY`` it has. ``copy_error``: why its last copy has failed."""
 
     pod: str
     scope: str = ""
@@ -68,6 +68,7 @@ class Report:
     has_lost_slot: bool = False
     cannot_archive: bool = False
     has_bad_pages: bool = False
+    copy_error: str = ""
     in_use: Mapping[str, int] = field(default_factory=dict)
 
     @property
@@ -102,6 +103,7 @@ def parse_report(pod: str, text: str) -> Report | None:
         else:
             report = Report(pod, state="Patroni does not respond")
         report = replace(report, definition=_clean(lines.get("definition", "")), is_held="held" in lines)
+        report = replace(report, copy_error=_clean(lines.get("copy_error", "")))
         report = _add_guard(report, guard) if guard else report
         return _add_server(report, server) if server else report
     except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
@@ -215,8 +217,8 @@ def _describe_role(report: Report) -> str:
         return "new volume, waits for both other members" if guard.role == EMPTY else "has data, but no vote of its own"
     if report.is_streaming:
         return f"{'lags by' if report.lag > MAX_LAG else 'streams, lag'} {format_size(report.lag)}"
-    if guard.role == EMPTY and not report.scope:
-        return "waits for a primary to copy"
+    if guard.role == EMPTY and (report.copy_error or not report.scope):
+        return f"its last copy has failed ({report.copy_error})" if report.copy_error else "waits for a primary to copy"
     return "does not stream" if report.state == "running" else report.state
 
 

@@ -96,9 +96,10 @@ def rank_cure(member: Member, cure: str) -> tuple[bool, int]:
 def _is_waiting(states: Sequence[Member]) -> bool:
     """Whether it has got a new volume already: it waits for the others, or copies their data."""
     sizes = {each.sample.get("free") for each in states if each.sample}
-    guard = states[-1].report and states[-1].report.guard
-    is_voteless = bool(guard and guard.number is None and len(guard.heard) < 2)
-    return states[-1].role == EMPTY and (len(sizes) > 1 or is_voteless)
+    report = states[-1].report
+    if not (report and report.guard and report.guard.role == EMPTY) or report.copy_error:
+        return False
+    return len(sizes) > 1 or (report.guard.number is None and len(report.guard.heard) < 2)
 
 
 def _is_catching_up(states: Sequence[Member]) -> bool:
