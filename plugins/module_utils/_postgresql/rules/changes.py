@@ -232,15 +232,14 @@ def find_data_obstacle(
 def offer_one_copy(pod: str, reports: Mapping[str, Report]) -> str:
     """The risk of deleting its data while the third member is broken or lost, and only the primary has all commits.
 
-    Empty if the third streams or copies, and unless a second vote shows that no later primary was elected: that of the
-    third member, or its own if the third does not respond.
+    Empty if the third streams or copies, and unless a second vote shows that no later primary was elected.
     """
     primary = next((each for name, each in reports.items() if name != pod and each.is_primary), None)
     third = next((each for name, each in reports.items() if name != pod and each is not primary), None)
-    witness = third or reports.get(pod)
-    if not (primary and witness and witness.guard) or witness.guard.number != primary.timeline or primary.confirming:
+    votes = [each.guard.number for each in reports.values() if each.guard and each is not primary]
+    if not primary or primary.timeline not in votes or primary.confirming or primary.has_bad_pages:
         return ""
-    may_return = third is not None and (witness.guard.role == EMPTY or third.is_held)
+    may_return = third is not None and (third.is_held or (third.guard is not None and third.guard.role == EMPTY))
     return "" if may_return else f"postgresql.one_copy={pod}.{primary.timeline}"
 
 

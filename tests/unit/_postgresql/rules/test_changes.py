@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import product
 from typing import Any
 
 import pytest
@@ -93,15 +94,18 @@ def test_data_stays_without_the_earlier_position_of_this_primary(change: dict[st
     assert find_data_obstacle("s", {"p": replace(PRIMARY, **change)}, SAFE)
 
 
-def test_one_copy_can_only_be_accepted_beside_a_broken_member_that_knows_the_last_vote() -> None:
+def test_one_copy_can_only_be_accepted_beside_a_broken_member_and_with_a_second_vote() -> None:
     broken, risk = SAFE | {"p": replace(PRIMARY, confirming=[])}, "postgresql.one_copy=s.5"
     assert (offer_one_copy("s", SAFE), offer_one_copy("s", broken)) == ("", risk)
     assert find_data_obstacle("s", broken, broken, [risk]) == ""
     assert find_data_obstacle("s", broken, broken, ["", "postgresql.one_copy=s.4", "postgresql.one_copy=r.5"])
     assert find_data_obstacle("s", broken, {"p": broken["p"]}, ["", risk])
     assert find_data_obstacle("s", broken, broken | {"r": replace(REPLICA, is_held=True)}, ["", risk])
-    for guard in (None, GuardReport("empty", 5), *(GuardReport("standby", number) for number in (None, 4, 6))):
-        assert find_data_obstacle("s", broken, broken | {"r": replace(REPLICA, guard=guard)}, ["", risk])
+    assert find_data_obstacle("s", broken, broken | {"r": replace(REPLICA, guard=GuardReport("empty", 5))}, ["", risk])
+    for votes in product((None, 4, 5, 6), repeat=2):
+        pairs = zip("rs", votes, strict=True)
+        now = broken | {pod: replace(broken[pod], guard=GuardReport("standby", vote)) for pod, vote in pairs}
+        assert (find_data_obstacle("s", broken, now, ["", risk]) == "") == (5 in votes and 6 not in votes)
 
 
 def test_one_copy_can_only_be_accepted_beside_a_lost_member_if_its_own_vote_is_the_last() -> None:
