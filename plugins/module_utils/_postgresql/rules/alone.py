@@ -22,9 +22,13 @@ def get_used_number(cluster: Mapping[str, Any]) -> int:
 
 
 def list_stopped(reports: Mapping[str, Report]) -> list[str]:
-    """The members whose servers may start, and do not run. Only a person knows whether they ever will."""
+    """The members whose servers may start, and do not run. Only a person knows whether they ever will.
+
+    They must hear those that run, and so take their next vote. Otherwise two of them could later elect each other.
+    """
     guards = {pod: report.guard for pod, report in reports.items() if report.guard and not report.is_held}
-    return sorted(pod for pod, guard in guards.items() if guard.role in (STOPPED, STARTING))
+    running = {pod for pod, guard in guards.items() if guard.role in (PRIMARY, STANDBY)}
+    return sorted(pod for pod, each in guards.items() if each.role in (STOPPED, STARTING) and running <= {*each.heard})
 
 
 def list_remaining(reports: Mapping[str, Report], given_up: Collection[str]) -> list[str]:

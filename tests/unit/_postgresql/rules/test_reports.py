@@ -83,7 +83,8 @@ def test_who_may_go_on_alone() -> None:
     for remaining in (GuardReport("stopped", 2), None):
         assert offer(REPLICA, make_other(remaining)) == []
     assert offer(replace(REPLICA, guard=GuardReport("standby", 2, heard={"db-0": True}))) == []
-    broken = make_other(GuardReport("stopped", 2))
+    broken = make_other(GuardReport("stopped", 2, heard={"db-1": True}))
+    assert offer(REPLICA, make_other(GuardReport("stopped", 2)), given_up=("db-2",)) == []
     assert offer(REPLICA, broken, given_up=("db-2",)) == [first] and not offer(REPLICA, broken, given_up=("db-0",))
     for able in (replace(broken, is_held=True), make_other(GuardReport("standby", 2)), make_other(None)):
         assert offer(REPLICA, able, given_up=("db-2",)) == []
