@@ -105,7 +105,7 @@ def send(
     output = client.execute(namespace, pod, POSTGRESQL, command, 2 * _WRITE_SECONDS + 10, f"{json.dumps(body)}\n")[1]
     text, _newline, status = output.rpartition("\n")
     if status not in ("200", "202"):
-        target, reason = f"Patroni in Pod {namespace}/{pod}", " ".join(text.split())[:200] or "it does not respond"
+        target, reason = f"Patroni in Pod {namespace}/{pod}", _shorten(text) or "it does not respond"
         raise ApiError(client.context, f"send {request} to", target, reason, hint="Check the log of this Pod.")
 
 
@@ -145,6 +145,11 @@ def may_copy(client: Client, namespace: str, pod: str, primary: str) -> bool:
 def _run(client: Client, namespace: str, pod: str, verb: str, command: Sequence[str], stdin: str = "") -> str:
     code, output = client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS, stdin)
     if code:
-        reason = " ".join(output.split())[:200] or f"exit code {code}"
+        reason = _shorten(output) or f"exit code {code}"
         raise ApiError(client.context, f"{verb} in", f"Pod {namespace}/{pod}", reason, hint="Check its log.")
     return output
+
+
+def _shorten(text: str) -> str:
+    """To a line without control characters."""
+    return "".join(filter(str.isprintable, " ".join(text.split())[:200]))

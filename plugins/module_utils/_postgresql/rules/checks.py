@@ -16,7 +16,7 @@ from ..._report import FatalFinding, Finding, format_size
 from ..pod.election import MEMBERS
 from ..pod.patches import FITS
 from .members import Report
-from .parameters import NEEDED_BY, Problem, find_misfits, find_refused, get_memory
+from .parameters import NEEDED_BY, Problem, find_misfits, find_refused, get_memory, is_less
 from .setup import Setup
 
 TESTED_PATRONI = ("4.1.0",)
@@ -121,12 +121,8 @@ def check_in_use(values: Mapping[str, str], reports: Mapping[str, Report]) -> li
         )
         for pod, report in reports.items()
         for name, count in report.in_use.items()
-        if name in values and not _has_room_for(count, values[name])
+        if name in values and count and (values[name] in ("minimal", "replica") or is_less(values[name], str(count)))
     ]
-
-
-def _has_room_for(count: int, value: str) -> bool:
-    return count <= int(value) if value.isdecimal() else count == 0 or value == "logical"
 
 
 def check_marks(database: Database, marked: Sequence[str]) -> list[Finding]:

@@ -140,7 +140,7 @@ def _add_guard(report: Report, answer: Mapping[str, Any]) -> Report:
     heard = {_clean(each.name): each.role != EMPTY and each.vote is not None for each in others}
     number, is_alone = (int(own.vote.number), bool(own.vote.is_alone)) if own.vote else (None, False)
     lags = [int(each.position.lsn) - int(own.position.lsn) for each in others if is_winner(each)]
-    lag = max([0, *lags]) if own.role == STANDBY else 0
+    lag = min(max([0, *lags]), 2**64) if own.role == STANDBY else 0
     return replace(report, guard=GuardReport(_clean(own.role), number, is_alone, heard), lag=lag)
 
 

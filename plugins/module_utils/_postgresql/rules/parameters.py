@@ -184,6 +184,11 @@ class Differences:
     overridden: dict[str, str] = field(default_factory=dict)
 
 
+def is_less(first: str, second: str) -> bool:
+    """False unless both are numbers, as PostgreSQL prints them."""
+    return all(re.fullmatch("[0-9]{1,18}", each) for each in (first, second)) and int(first) < int(second)
+
+
 def compare(values: Mapping[str, str], running: Mapping[str, Setting]) -> Differences:
     """``values``: from the trial. ``running``: of a server that has read these parameters."""
     found = Differences([name for name, each in running.items() if each.is_pending and name not in values])
@@ -197,7 +202,7 @@ def compare(values: Mapping[str, str], running: Mapping[str, Setting]) -> Differ
             found.overridden[name] = f"ALTER SYSTEM has set it. Run ALTER SYSTEM RESET {name} there"
         elif setting.context == "postmaster" or setting.source == "command line":
             found.restart.append(name)
-            if name in _AT_LEAST_THE_PRIMARYS and setting.value.isdecimal() and int(value) < int(setting.value):
+            if name in _AT_LEAST_THE_PRIMARYS and is_less(value, setting.value):
                 found.lowered.append(name)
         else:
             found.overridden[name] = "it has another value. Check the log of this Pod"

@@ -239,6 +239,11 @@ def test_check_mode_knows_that_a_removed_parameter_needs_a_restart() -> None:
     assert predict_reason(member, SETUP) == "a restart for shared_preload_libraries"
 
 
+def test_number_of_a_hostile_member() -> None:
+    running = {"max_connections": Setting("9" * 5000, "postmaster", "command line", "", False)}
+    assert compare({"max_connections": "100"}, running) == Differences(["max_connections"])
+
+
 def test_differences() -> None:
     running = {
         "same": Setting("1", "postmaster", "configuration file", "", False),
