@@ -18,7 +18,7 @@ from .._module import Module
 from .._run_lock import hold_lock
 from .patroni import read_reports, tell_guard
 from .pod.election import choose_lone_number
-from .rules.alone import USED_NUMBER, get_used_number, list_offers, list_remaining, list_stopped
+from .rules.alone import USED_NUMBER, get_used_number, list_offers, list_remaining, list_stopped, list_unaware
 from .rules.members import Report
 from .rules.setup import get_setup
 
@@ -44,9 +44,11 @@ def restore(module: Module, database: Database) -> dict[str, Any]:
                 f"They elect a primary as soon as both run, and reach each other and {setup.etcd}. Run status."
                 f"{_suggest_giving_up(reports)}"
             )
+        _await_given_up(module, clients, database)
         return _make_result("", f"{database.key} {_NOT_NEEDED}")
     last = next((each for each in reports.values() if each.guard and each.guard.is_alone), None)
     if last and last.is_primary:
+        _await_given_up(module, clients, database)
         return _make_result("", f"{last.pod} goes on alone already. {_NEXT}")
     is_begun = bool(last and last.guard and last.timeline < (last.guard.number or 0))
     last = last if last and is_begun else _choose(module, database, reports, cluster)
@@ -55,6 +57,7 @@ def restore(module: Module, database: Database) -> dict[str, Any]:
         if not is_begun:
             _begin(module, client, database, last)
         _await_promotion(module, client, database, last)
+        _await_given_up(module, clients, database)
     return _make_result(last.pod, f"{last.pod} {'would go' if module.check_mode else 'goes'} on alone. {_NEXT}")
 
 
@@ -97,6 +100,21 @@ def _await_promotion(module: Module, client: Client, database: Database, last: R
         raise ModuleError(
             f"{database.key}: {missing[0]} after {_SECONDS:g} s. It needs its etcd for that: if that has no quorum, "
             "restore it. Then run again."
+        )
+
+
+def _await_given_up(module: Module, clients: Mapping[str, Client], database: Database) -> None:
+    """Until they have the vote of the primary. Two with an older one could elect each other if they start."""
+    given_up = module.params["give_up"]
+
+    def find_missing() -> list[str]:
+        unaware = list_unaware(read_reports(clients, database), given_up)
+        return [f"{pod} has not heard of the new primary" for pod in unaware]
+
+    if given_up and (missing := wait_until(find_missing, _SECONDS, module.display, subject=database.key)):
+        raise ModuleError(
+            f"{database.key}: {'; '.join(missing)}. Do not let these start: they could elect a primary whose commits "
+            "are lost later. Check the network, and run again."
         )
 
 

@@ -197,6 +197,10 @@ def test_both_replicas_are_broken_and_the_primary_restarts(database: LocalPostgr
     with pytest.raises(ModuleError, match="use restore_give_up"):
         go_on_alone(database)
     pods = [each.member.name for each in broken]
+    with cut_off(database, last):  # the two would not learn of its vote, and elect each other if they ever start
+        wait_until(lambda: last.member.name not in str([each["details"]["heard"] for each in database.read_samples()]))
+        with pytest.raises(ModuleError, match="have their data"):
+            go_on_alone(database, give_up=pods)
     assert go_on_alone(database, read_offer(database, give_up=pods), give_up=pods)["source"] == last.member.name
     repair(database, *read_offers(database))
     database.check_rows()

@@ -44,6 +44,12 @@ def list_remaining(reports: Mapping[str, Report], given_up: Collection[str]) -> 
     return sorted((own | unguarded | heard) - ({*given_up} & {*list_stopped(reports)}))
 
 
+def list_unaware(reports: Mapping[str, Report], given_up: Collection[str]) -> list[str]:
+    """Those of these members that respond, and have an older vote than another member."""
+    votes = {pod: each.guard.number for pod, each in reports.items() if each.guard and each.guard.number is not None}
+    return [pod for pod in given_up if pod in votes and votes[pod] < max(votes.values())]
+
+
 def list_offers(reports: Mapping[str, Report], scope: str, used: int, given_up: Collection[str]) -> dict[str, Finding]:
     """By Pod. The ID of each changes with the vote of its member, so an acceptance counts once. For a member without
     a vote it changes with ``used``, from ``get_used_number``.

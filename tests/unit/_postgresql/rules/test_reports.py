@@ -8,7 +8,10 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.alone import list_offers
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.alone import (
+    list_offers,
+    list_unaware,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
     MAX_LAG,
     GuardReport,
@@ -91,6 +94,12 @@ def test_who_may_go_on_alone() -> None:
     assert offer(replace(REPLICA, scope="db-2")) == []
     copy = replace(REPLICA, guard=GuardReport("standby", None))
     assert offer(copy) != offer(copy, used=101) and offer(REPLICA, used=101) == [first]
+
+
+@pytest.mark.parametrize(("vote", "unaware"), [(2, ["db-2"]), (102, []), (None, [])])
+def test_who_has_not_heard_of_the_last_member(vote: int | None, unaware: list[str]) -> None:
+    guards = {"db-1": GuardReport("primary", 102), "db-2": GuardReport("stopped", vote)}
+    assert list_unaware({pod: Report(pod, guard=each) for pod, each in guards.items()}, ["db-0", "db-2"]) == unaware
 
 
 WARNINGS: dict[str, dict[str, Any]] = {
