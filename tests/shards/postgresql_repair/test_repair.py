@@ -14,9 +14,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     VOLUME,
     VOTE,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
-    find_member_problems,
-)
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_changes import repair
 from helpers.local_faults import cut_off, frozen_child, request_switchover, restart, stopped
@@ -108,11 +105,10 @@ def test_primary_has_a_page_with_a_wrong_checksum(database: LocalPostgreSQL) -> 
     break_data(database, broken, BROKEN_CONTROL)
     with pytest.raises(ModuleError, match=r"its last copy has failed \(checksum error occurred\)"):
         repair(database, timeout=30)
-    primary.run("sh", "-c", "! psql -c 'TABLE cold'")  # a copy does not count a single page
-    wait_until(lambda: "Run switchover" in str(find_member_problems(database.read_samples(), 3, 0)), "the advice")
     request_switchover(primary, other)
     repair(database)
     assert broken.query("SELECT count(*) FROM cold") == "10000"
+    primary.run("sh", "-c", "! psql -c 'TABLE cold'")  # a copy does not count a single page
     assert [each["pod"] for each in database.read_samples() if each["details"]["has_bad_pages"]] == [
         primary.member.name
     ]

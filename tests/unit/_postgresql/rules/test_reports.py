@@ -102,6 +102,14 @@ def test_who_has_not_heard_of_the_last_member(vote: int | None, unaware: list[st
     assert list_unaware({pod: Report(pod, guard=each) for pod, each in guards.items()}, ["db-0", "db-2"]) == unaware
 
 
+def test_primary_with_bad_pages_is_named_if_a_replica_needs_it() -> None:
+    primary = replace(PRIMARY, has_bad_pages=True)
+    assert find_member_problems(make_samples(primary, REPLICA), 2, 0) == []
+    assert (
+        "Run switchover" in find_member_problems(make_samples(primary, replace(REPLICA, is_streaming=False)), 2, 0)[-1]
+    )
+
+
 WARNINGS: dict[str, dict[str, Any]] = {
     "db-1 needs a restart for port": {"pending": ["port"]},
     "Patroni is paused, so nobody replaces a lost primary": {"settings": {"pause": True}},
