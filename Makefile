@@ -1,5 +1,5 @@
 #: make demo    start four clusters with a PostgreSQL, and cut off its primary; make down stops them
-#: make test    run the linters and the tests of each change; single stages: lint unit sanity api etcd postgresql life roles
+#: make test    run the linters and the tests of each change; single stages: lint unit sanity api etcd postgresql life faults
 #: make longer  run all other tests, which takes hours; SHARD=mesh runs one folder of tests/shards
 #: make docs    build the documentation as a site in build/site
 #: make release build the archive and the site, and check them; REPOSITORY=URL names the public repository
@@ -21,7 +21,7 @@ ROOT := $(CURDIR)
 VENV := $(ROOT)/.venv
 BIN := $(VENV)/bin
 PYTHON ?= python3
-STAGES := lint unit sanity api etcd postgresql life roles
+STAGES := lint unit sanity api etcd postgresql life faults
 SHARD ?= all
 export REPOSITORY ?=
 # Ansible only finds collections in ansible_collections/NAMESPACE/NAME.

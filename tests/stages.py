@@ -111,7 +111,7 @@ STAGES = {
     stage.name: stage
     for stage in (
         make_story("life", "e2e/life"),
-        make_story("roles", "e2e/roles"),
+        make_story("faults", "e2e/faults"),
         make_tests("etcd", "etcd", "--random-order", "--numprocesses=4", nice=MEMBERS_NICE),
         make_tests("api", "integration", "--random-order"),
         make_tests("postgresql", "postgresql", "--random-order", "--numprocesses=2", nice=MEMBERS_NICE),

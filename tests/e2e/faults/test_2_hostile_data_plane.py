@@ -11,14 +11,11 @@ from helpers.hostile import (
     attack,
     check_playbooks,
 )
-from helpers.playbooks import run_playbook
 from lab.settings import Lab
 
 
 def test_playbooks_beside_a_hostile_data_plane(lab: Lab, tmp_path: Path) -> None:
     """Those that hand on a password, data or objects. The shard control_plane has the others."""
-    site = run_playbook(lab, "playbooks/site.yml")  # the scenarios had other variables
-    assert site.code == 0, site.output
     attack(lab)
     check_playbooks(lab, ("endpoints", "backup", "repair", "switchover", "restore", "site"), tmp_path)
     rendered = "".join(path.read_text() for path in (tmp_path / "endpoints").iterdir())

@@ -6,14 +6,21 @@ import subprocess
 
 import pytest
 
+from helpers.labs import StartLab
 from helpers.playbooks import ROOT, make_environment
-from lab.settings import Lab
+from lab.settings import OLDEST_KUBERNETES, Lab
 
 # In this order, each role finds clusters on which it has not run yet. A new scenario comes last.
 FIRST = ("preflight", "data_plane", "data_plane_denied", "control_plane", "load_balancer", "etcd")
 SCENARIOS = [*FIRST, *sorted({path.parent.name for path in ROOT.glob("molecule/*/molecule.yml")} - {*FIRST})]
 # All that these would prepare is the lab, and the roles of the scenarios before them.
 PREPARED = ("preflight", "data_plane", "load_balancer", "etcd", "endpoints", "failover", "report")
+
+
+@pytest.fixture(scope="session")
+def lab(start_lab: StartLab) -> Lab:
+    """The lab of molecule/shared/create.yml."""
+    return start_lab(Lab("mol", range=5, kubernetes=OLDEST_KUBERNETES))
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS)
