@@ -17,7 +17,7 @@ _SECRET_PATTERN = re.compile(
 _MIN_SECRET = 6  # characters; shorter values are words such as "true"
 SECRETS: set[str] = set()  # see remember_secrets
 _MIN_TOKEN = 16  # characters; a shorter secret could also be a part of a name or a path
-_MAX_CELL = 60  # characters
+_MAX_CELL, _MAX_LINE = 60, 300  # characters
 FAIL, WARN, INFO = "fail", "warn", "info"
 DAY = 86400  # seconds
 
@@ -89,6 +89,12 @@ def shorten(cell: str) -> str:
     """An error for a cell of a table, which must not stretch it."""
     cell = " ".join(hide_secrets(cell, SECRETS).split())  # nobody would recognize half a secret later
     return cell if len(cell) <= _MAX_CELL else f"{cell[: _MAX_CELL - 1]}…"
+
+
+def make_line(text: str) -> str:
+    """What a program in a Pod has printed, for a message: a short line without control characters."""
+    line = " ".join(hide_secrets(text, SECRETS).split())
+    return "".join(filter(str.isprintable, line[:_MAX_LINE]))
 
 
 def remember_secrets(values: Iterable[str]) -> None:

@@ -12,6 +12,7 @@ from .._kube.errors import ApiError
 from .._kube.parallel import query_all
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberState, parse_sizes
+from .._report import make_line
 from .pod import commands, volume
 from .pod.places import STOP
 from .rules.accounts import READ_ROLES
@@ -105,7 +106,7 @@ def send(
     output = client.execute(namespace, pod, POSTGRESQL, command, 2 * _WRITE_SECONDS + 10, f"{json.dumps(body)}\n")[1]
     text, _newline, status = output.rpartition("\n")
     if status not in ("200", "202"):
-        target, reason = f"Patroni in Pod {namespace}/{pod}", _shorten(text) or "it does not respond"
+        target, reason = f"Patroni in Pod {namespace}/{pod}", make_line(text) or "it does not respond"
         raise ApiError(client.context, f"send {request} to", target, reason, hint="Check the log of this Pod.")
 
 
@@ -145,11 +146,6 @@ def may_copy(client: Client, namespace: str, pod: str, primary: str) -> bool:
 def _run(client: Client, namespace: str, pod: str, verb: str, command: Sequence[str], stdin: str = "") -> str:
     code, output = client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS, stdin)
     if code:
-        reason = _shorten(output) or f"exit code {code}"
+        reason = make_line(output) or f"exit code {code}"
         raise ApiError(client.context, f"{verb} in", f"Pod {namespace}/{pod}", reason, hint="Check its log.")
     return output
-
-
-def _shorten(text: str) -> str:
-    """To a line without control characters."""
-    return "".join(filter(str.isprintable, " ".join(text.split())[:200]))

@@ -29,6 +29,13 @@ def _become(program: str, arguments: Sequence[str]) -> NoReturn:
     os.execvp(program, [program, *arguments])  # noqa: S606 - Patroni must get its process
 
 
+def _run(command: Sequence[str]) -> subprocess.CompletedProcess[str]:
+    """Its messages also go to the log of the container."""
+    done = subprocess.run(command, stderr=subprocess.PIPE, text=True, errors="replace", check=False)
+    sys.stderr.write(done.stderr)
+    return done
+
+
 def run_postgres(arguments: Sequence[str]) -> int:
     if "--single" in arguments:
         # On a new copy, it would add WAL to the timeline of the primary, and that would look like the latest commits.
@@ -51,9 +58,7 @@ def run_rewind(arguments: Sequence[str]) -> int:
         return 1
     unlink_data()
     *options, source = (str(FILES) if each == str(DATA) else each for each in arguments)
-    command = ["pg_rewind", "--progress", *options, source + _TIMEOUTS]
-    done = subprocess.run(command, stderr=subprocess.PIPE, text=True, check=False)
-    sys.stderr.write(done.stderr)
+    done = _run(["pg_rewind", "--progress", *options, source + _TIMEOUTS])
     # It says this before it changes the first file. After that, the data has pages of two timelines.
     if done.returncode == 0 or (done.returncode > 0 and "need to copy" not in done.stderr):
         link_data()
@@ -68,9 +73,7 @@ def run_copy(arguments: Sequence[str]) -> int:
     delete_data()
     others = [each for each in arguments if not each.startswith("--pgdata=")]
     others = [each + _TIMEOUTS if each.startswith("--dbname=") else each for each in others]
-    command = ["pg_basebackup", f"--pgdata={FILES}", "--no-password", *others]
-    done = subprocess.run(command, stderr=subprocess.PIPE, text=True, errors="replace", check=False)
-    sys.stderr.write(done.stderr)
+    done = _run(["pg_basebackup", f"--pgdata={FILES}", "--no-password", *others])
     if done.returncode == 0:
         link_data()
         COPY_ERROR.unlink(missing_ok=True)

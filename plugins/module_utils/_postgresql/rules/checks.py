@@ -12,7 +12,7 @@ from typing import Any
 from ..._kubeblocks.rules.cluster_object import parse_database, parse_size
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.quorum import QuorumState, get_failure_domain
-from ..._report import FatalFinding, Finding, format_size
+from ..._report import FatalFinding, Finding, format_size, make_line
 from ..pod.election import MEMBERS
 from ..pod.patches import FITS
 from .members import Report
@@ -229,7 +229,7 @@ def parse_trial(output: str) -> Trial:
 
 
 def _clean(text: str) -> str:
-    return "".join(each if each.isprintable() else " " for each in text[:300]).strip().rstrip(".")
+    return make_line(text).rstrip(".")
 
 
 def check_trial(image: str, trial: Trial, output_of_patches: str) -> list[Finding]:
