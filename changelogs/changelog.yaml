@@ -8,7 +8,8 @@ releases:
         - PostgreSQL 14 and 18 with a member in each of three clusters. It fails over by itself when a cluster is lost. Each commit
           and each election needs two of the three members. Applications use one local address, also with PgBouncer.
         - A running PostgreSQL gets other parameters, resources, minor versions and larger volumes from ``site``. ``repair`` cures broken
-          members, wrong checksums, changed passwords and full volumes. ``site`` refuses parameters with which a member would not start.
+          members, changed passwords and full volumes. ``site`` first tries parameters on an empty PostgreSQL. ``restore`` goes on with
+          the last member if the others are lost, or cannot start (``restore_give_up``).
         - An inventory can have several databases, in ``postgresql_clusters`` and ``etcd_clusters``.
         - etcd 3.5 and 3.6 across clusters, with updates, larger volumes, ``repair``, ``backup`` and ``restore``.
         - "``site`` installs the operator, connects the clusters with Cilium Cluster Mesh or load balancers, and creates the databases.
