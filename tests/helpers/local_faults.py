@@ -23,6 +23,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.from_backup import restore_backup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import get_programs
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.containers import Pod
@@ -35,6 +37,7 @@ from lab.build.programs import program
 
 Pods = Collection[Pod | LocalPod]
 MEMBER_PROGRAMS = ("guard", "patroni", "postgres")
+BROKEN_CONTROL = f"head -c 8192 /dev/urandom >{FILES}/global/pg_control"
 
 
 @contextmanager
@@ -292,3 +295,12 @@ def restore_etcd(database: LocalPostgreSQL) -> None:
             assert "Run again to continue it" in str(problem), problem
             wait_until(lambda: all(pod.network.list_processes("etcd") for pod in etcd.pods), "etcd runs")
             restore_backup(target)
+
+
+def break_data(database: LocalPostgreSQL, broken: LocalCluster, damage: str) -> None:
+    hold(database.clients[broken.context], database.database.namespace, broken.member.name)
+    broken.await_role("stopped")
+    wait_until(lambda: not broken.member.network.list_processes("postgres"), "the end of PostgreSQL")
+    broken.run("sh", "-c", damage)
+    restart(broken.member)
+    broken.await_role("stopped")

@@ -16,6 +16,7 @@ from .._kubeblocks.context_record import read_record
 from .._kubeblocks.rules.database import Database
 from .._module import Module
 from .._run_lock import hold_lock
+from .members import require_members
 from .patroni import read_reports, tell_guard
 from .pod.election import choose_lone_number
 from .rules.alone import USED_NUMBER, get_used_number, list_offers, list_remaining, list_stopped, list_unaware
@@ -31,10 +32,16 @@ def restore(module: Module, database: Database) -> dict[str, Any]:
     """The result of the module database_restore. Raises ModuleError unless it has a primary in the end."""
     if module.params["backup"]:
         raise ModuleError(f"{database.key}: restore_backup is only for etcd. Leave it out.")
-    if unknown := [pod for pod in module.params["give_up"] if pod not in database.pods]:
-        raise ModuleError(f"{database.key}: it has no member {unknown[0]}. Correct restore_give_up.")
-    control, clients = module.client(), Contexts(module.params).clients()
-    cluster = control.get(cluster_path(database.namespace, database.name), missing_ok=False)
+    require_members(database, module.params["give_up"], "restore_give_up")
+    clients = Contexts(module.params).clients()
+    result = _go_on(module, clients, database)
+    if module.params["give_up"] and not module.check_mode:
+        _await_given_up(module, clients, database)
+    return result
+
+
+def _go_on(module: Module, clients: Mapping[str, Client], database: Database) -> dict[str, Any]:
+    cluster = module.client().get(cluster_path(database.namespace, database.name), missing_ok=False)
     setup, reports = get_setup(cluster), read_reports(clients, database)
     remaining = list_remaining(reports, module.params["give_up"])
     if len(remaining) > 1:
@@ -44,11 +51,9 @@ def restore(module: Module, database: Database) -> dict[str, Any]:
                 f"They elect a primary as soon as both run, and reach each other and {setup.etcd}. Run status."
                 f"{_suggest_giving_up(reports)}"
             )
-        _await_given_up(module, clients, database)
         return _make_result("", f"{database.key} {_NOT_NEEDED}")
     last = next((each for each in reports.values() if each.guard and each.guard.is_alone), None)
     if last and last.is_primary:
-        _await_given_up(module, clients, database)
         return _make_result("", f"{last.pod} goes on alone already. {_NEXT}")
     is_begun = bool(last and last.guard and last.timeline < (last.guard.number or 0))
     last = last if last and is_begun else _choose(module, database, reports, cluster)
@@ -57,7 +62,6 @@ def restore(module: Module, database: Database) -> dict[str, Any]:
         if not is_begun:
             _begin(module, client, database, last)
         _await_promotion(module, client, database, last)
-        _await_given_up(module, clients, database)
     return _make_result(last.pod, f"{last.pod} {'would go' if module.check_mode else 'goes'} on alone. {_NEXT}")
 
 
@@ -105,13 +109,12 @@ def _await_promotion(module: Module, client: Client, database: Database, last: R
 
 def _await_given_up(module: Module, clients: Mapping[str, Client], database: Database) -> None:
     """Until they have the vote of the primary. Two with an older one could elect each other if they start."""
-    given_up = module.params["give_up"]
 
     def find_missing() -> list[str]:
-        unaware = list_unaware(read_reports(clients, database), given_up)
+        unaware = list_unaware(read_reports(clients, database), module.params["give_up"])
         return [f"{pod} has not heard of the new primary" for pod in unaware]
 
-    if given_up and (missing := wait_until(find_missing, _SECONDS, module.display, subject=database.key)):
+    if missing := wait_until(find_missing, _SECONDS, module.display, subject=database.key):
         raise ModuleError(
             f"{database.key}: {'; '.join(missing)}. Do not let these start: they could elect a primary whose commits "
             "are lost later. Check the network, and run again."

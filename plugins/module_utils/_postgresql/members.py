@@ -3,11 +3,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from .._kube.client import Client
-from .._kube.errors import get_reason
+from .._kube.errors import ModuleError, get_reason
 from .._kube.parallel import query_all
 from .._kubeblocks.members import query_member
 from .._kubeblocks.roll import get_pod_path
@@ -47,3 +47,10 @@ def _read(client: Client, database: Database, pod: str) -> Member:
     lines = split_output(output)
     member = replace(member, is_kept_stopped="stopped" in lines, segment=lines.get("segment", ""))
     return replace(member, sample=sample, report=report, settings=parse_settings(output), roles=parse_roles(output))
+
+
+def require_members(database: Database, pods: Sequence[str], variable: str) -> None:
+    """Raises ModuleError if a person has named a Pod that is no member."""
+    if unknown := ", ".join(pod for pod in pods if pod not in database.pods):
+        members = ", ".join(database.pods)
+        raise ModuleError(f"{database.key}: it has no member {unknown}, but {members}. Correct {variable}.")

@@ -19,6 +19,7 @@ from .._kubeblocks.rules.roll import RollMember
 from .._module import Module
 from .._report import format_table
 from .._run_lock import make_lock
+from .members import require_members
 from .passwords import read_passwords, set_passwords
 from .patroni import change_volume, may_copy, run_sql
 from .roll import MemberRoll, is_doomed
@@ -199,9 +200,8 @@ def repair(module: Module, database: Database) -> dict[str, Any]:
 def _check_options(module: Module, database: Database, clients: Mapping[str, Client]) -> None:
     if used := [name for name in ("marked", "compact", "cluster_id") if module.params[name]]:
         raise ModuleError(f"{database.key}: repair_{used[0]} is only for etcd. Leave it out.")
+    require_members(database, module.params["new_volumes"], "repair_new_volumes")
     for pod in module.params["new_volumes"]:
-        if pod not in database.pods:
-            raise ModuleError(f"{database.key}: it has no member {pod}, but {', '.join(database.pods)}. Correct that.")
         if database.get_context(pod) not in clients:
             raise ModuleError(f"{pod}: cannot replace its volume, because its cluster is marked. Run failback first.")
 

@@ -3,40 +3,40 @@
 from __future__ import annotations
 
 import re
+from contextlib import ExitStack
+from typing import Any
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import alone
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
     FILES,
-    STOP,
     VOLUME,
     VOTE,
 )
-from helpers.last_member import go_on_alone, read_offer
+from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
 from helpers.local_changes import repair
-from helpers.local_faults import cut_off, frozen_child, request_switchover, restart, stopped
+from helpers.local_faults import (
+    BROKEN_CONTROL,
+    break_data,
+    cut,
+    cut_off,
+    frozen_child,
+    request_switchover,
+    restart,
+    stopped,
+)
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
-
-BROKEN_CONTROL = f"head -c 8192 /dev/urandom >{FILES}/global/pg_control"
 
 
 def write_wal(primary: LocalCluster, segments: int) -> None:
     for _segment in range(segments):
         primary.run("psql", "-c", "SELECT pg_logical_emit_message(false, 'a', 'b')", "-c", "SELECT pg_switch_wal()")
     primary.query("CHECKPOINT")
-
-
-def break_data(database: LocalPostgreSQL, broken: LocalCluster, damage: str) -> None:
-    hold(database.clients[broken.context], NAMESPACE, broken.member.name)
-    broken.await_role("stopped")
-    wait_until(lambda: not broken.member.network.list_processes("postgres"), "the end of PostgreSQL")
-    broken.run("sh", "-c", damage)
-    restart(broken.member)
-    broken.await_role("stopped")
 
 
 def read_offers(database: LocalPostgreSQL, marked: LocalCluster | None = None) -> list[str]:
@@ -183,21 +183,25 @@ def test_both_replicas_are_broken(database: LocalPostgreSQL, damage: str) -> Non
     database.check_rows()
 
 
-def test_both_replicas_are_broken_and_the_primary_restarts(database: LocalPostgreSQL) -> None:
-    last, *broken = database.await_healthy()
-    for each in broken:
-        break_data(database, each, BROKEN_CONTROL)
-        each.run("rm", str(STOP))
-    restart(last.member)
-    last.await_role("standby")
+def test_both_replicas_are_broken_and_the_primary_restarts(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The links to them break just when it begins to go on alone."""
+    last, broken = leave_one_that_starts(database)
+    pods, begin = [each.member.name for each in broken], alone._begin
     with pytest.raises(ModuleError, match="use restore_give_up"):
         go_on_alone(database)
-    pods = [each.member.name for each in broken]
-    with cut_off(database, last):  # the two would not learn of its vote, and elect each other if they ever start
-        wait_until(lambda: last.member.name not in str([each["details"]["heard"] for each in database.read_samples()]))
-        with pytest.raises(ModuleError, match="have their data"):
-            go_on_alone(database, give_up=pods)
-    assert go_on_alone(database, read_offer(database, give_up=pods), give_up=pods)["source"] == last.member.name
+    with ExitStack() as links, monkeypatch.context() as patch:
+
+        def cut_and_begin(*arguments: Any) -> None:
+            links.enter_context(cut([last.member], [each.member for each in broken]))
+            begin(*arguments)
+
+        patch.setattr(alone, "_begin", cut_and_begin)
+        patch.setattr(alone, "_SECONDS", 40.0)
+        with pytest.raises(ModuleError, match=r"has not heard of the new primary\. Do not let these start"):
+            go_on_alone(database, read_offer(database, give_up=pods), give_up=pods)
+    assert f"{last.member.name} goes on alone already" in go_on_alone(database, give_up=pods)["summary"]
     repair(database, *read_offers(database))
     database.check_rows()
 
