@@ -12,7 +12,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.alone import restore
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import STOP
-from helpers.local_faults import BROKEN_CONTROL, break_data, restart
+from helpers.local_faults import break_data, restart
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_for
 
@@ -33,11 +33,11 @@ def read_offer(database: LocalPostgreSQL, *accept: str, give_up: Sequence[str] =
     return offer
 
 
-def leave_one_that_starts(database: LocalPostgreSQL) -> tuple[LocalCluster, list[LocalCluster]]:
+def leave_one_that_starts(database: LocalPostgreSQL, damage: str) -> tuple[LocalCluster, list[LocalCluster]]:
     """Break the data of both replicas, and restart the primary. Returns it, and them."""
     last, *broken = database.await_healthy()
     for each in broken:
-        break_data(database, each, BROKEN_CONTROL)
+        break_data(database, each, damage)
         each.run("rm", str(STOP))
     restart(last.member)
     last.await_role("standby")

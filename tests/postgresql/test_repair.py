@@ -8,9 +8,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import change_volume
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
-from helpers.local_faults import cut_off, lagging
+from helpers.local_faults import BROKEN_CONTROL, cut_off, lagging
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
@@ -43,10 +44,15 @@ def test_data_is_kept_while_the_other_replica_lacks_commits(
 
 def test_members_that_do_not_hear_the_last_one_are_not_given_up(database: LocalPostgreSQL) -> None:
     """They would not learn of its vote, and elect each other if they ever start."""
-    last, broken = leave_one_that_starts(database)
+    control, kept = str(FILES / "global/pg_control"), str(VOLUME / "pg_control")
+    last, broken = leave_one_that_starts(database, f"cp {control} {kept} && {BROKEN_CONTROL}")
     pods = [each.member.name for each in broken]
     assert last.member.name in read_offer(database, give_up=pods)
     with cut_off(database, last):
         wait_until(lambda: last.member.name not in str([each["details"]["heard"] for each in database.read_samples()]))
         with pytest.raises(ModuleError, match="have their data"):
             go_on_alone(database, give_up=pods)
+        for each in broken:
+            each.run("mv", kept, control)
+        database.await_writes(*broken)
+    database.check_rows()

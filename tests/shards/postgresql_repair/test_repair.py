@@ -187,7 +187,7 @@ def test_both_replicas_are_broken_and_the_primary_restarts(
     database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The links to them break just when it begins to go on alone."""
-    last, broken = leave_one_that_starts(database)
+    last, broken = leave_one_that_starts(database, BROKEN_CONTROL)
     pods, begin = [each.member.name for each in broken], alone._begin
     with pytest.raises(ModuleError, match="use restore_give_up"):
         go_on_alone(database)
@@ -201,7 +201,7 @@ def test_both_replicas_are_broken_and_the_primary_restarts(
         patch.setattr(alone, "_SECONDS", 40.0)
         with pytest.raises(ModuleError, match=r"has not heard of the new primary\. Do not let these start"):
             go_on_alone(database, read_offer(database, give_up=pods), give_up=pods)
-    assert f"{last.member.name} goes on alone already" in go_on_alone(database, give_up=pods)["summary"]
+    wait_until(lambda: f"{last.member.name} goes on alone already" in go_on_alone(database, give_up=pods)["summary"])
     repair(database, *read_offers(database))
     database.check_rows()
 
