@@ -20,7 +20,7 @@ os.environ.setdefault("ANSIBLE_CONFIG", str(ROOT / "ansible.cfg"))
 from helpers.labs import StartLab, copy_logs, running, save_logs  # noqa: E402 - needs the paths above
 from lab.settings import cache_root  # noqa: E402
 
-pytest_plugins = ["helpers.api_fixtures", "helpers.postgresql_fixtures"]
+pytest_plugins = ["helpers.api_fixtures", "helpers.postgresql_fixtures", "helpers.tokens"]
 
 
 def _log(text: str) -> None:
