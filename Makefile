@@ -1,5 +1,6 @@
 #: make demo    start four clusters with a PostgreSQL, and cut off its primary; make down stops them
-#: make test    run the linters and the tests of each change; single stages: lint unit sanity api etcd postgresql life faults
+#: make test    run the linters and the tests of each change; single stages: lint unit api etcd postgresql life faults
+#: make sanity  run Ansible's sanity tests, as CI does
 #: make longer  run all other tests, which takes hours; SHARD=mesh runs one folder of tests/shards
 #: make docs    build the documentation as a site in build/site
 #: make release build the archive and the site, and check them; REPOSITORY=URL names the public repository

@@ -120,6 +120,7 @@ STAGES = {
         Stage("sanity", [Command(["bash", "tests/sanity.sh"])], BACKGROUND_NICE, in_background=True),
     )
 }
+OF_MAKE_TEST = [name for name in STAGES if name != "sanity"]  # CI runs that afterwards
 
 
 def run_stage(stage: Stage, address_range: int) -> Result:
@@ -232,7 +233,7 @@ def summarize(results: Sequence[Result], seconds: float) -> str:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     choice = parser.add_mutually_exclusive_group()
-    choice.add_argument("--stages", nargs="+", choices=[*STAGES], default=[*STAGES])
+    choice.add_argument("--stages", nargs="+", choices=[*STAGES], default=OF_MAKE_TEST)
     choice.add_argument("--shards", nargs="+", choices=[*SHARDS, "all", "next"], help="next: the one whose turn it is")
     parser.add_argument("--at-once", type=int, choices=range(1, len(RANGES) + 1), default=AT_ONCE)
     options, began = parser.parse_args(), time.monotonic()
