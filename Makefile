@@ -9,7 +9,7 @@
 #: make killed  kill site at each step, on a new lab each time;   make soak  start ten labs, create thirty databases
 #: make bench bench-preflight bench-endpoints bench-lab bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-changes bench-several bench-move    measure, on an idle machine
 #: make versions  run the playbooks with all supported versions, and update docs/reference/versions.md
-#: make faults  add missing rows to docs/explanation/test-results.md (MORE="--postgresql --only FAULT --rows N --minutes M --list")
+#: make fault-matrix  add missing rows to docs/explanation/test-results.md (MORE="--postgresql --only FAULT --rows N --minutes M --list")
 #: make chaos   add missing days of random steps to docs/explanation/test-results.md (MORE="--postgresql --minutes M --seed N --steps K")
 #: make random-faults  break a PostgreSQL of plain processes at random (MORE="--seed N --faults K")
 #: make recording  draw the picture of the demo in the README, after make demo
@@ -42,7 +42,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 
-.PHONY: help setup demo recording docs release test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-changes bench-several bench-move versions faults chaos random-faults down cold clean
+.PHONY: help setup demo recording docs release test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-changes bench-several bench-move versions fault-matrix chaos random-faults down cold clean
 
 help:
 	@sed -n 's/^#: //p' Makefile
@@ -126,7 +126,7 @@ bench-move: setup
 versions: setup
 	@$(RUN) -m versions
 
-faults: setup
+fault-matrix: setup
 	@$(RUN) -m fault_matrix $(MORE)
 
 chaos: setup

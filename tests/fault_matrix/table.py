@@ -12,8 +12,8 @@ from fault_matrix.kinds import DEFAULT, FALSE_VERDICTS, KINDS, POSTGRESQL_KINDS,
 from fault_matrix.rows import FAULT, POSTGRESQL, VERDICT, Row, get_percentile
 
 PAGE = ROOT / "docs" / "explanation" / "test-results.md"
-BEGIN, END = "<!-- rows: made by make faults -->", "<!-- end of rows -->"
-POSTGRESQL_BEGIN, POSTGRESQL_END = "<!-- PostgreSQL: made by make faults -->", "<!-- end of PostgreSQL -->"
+BEGIN, END = "<!-- rows: made by make fault-matrix -->", "<!-- end of rows -->"
+POSTGRESQL_BEGIN, POSTGRESQL_END = "<!-- PostgreSQL: made by make fault-matrix -->", "<!-- end of PostgreSQL -->"
 _NONE = "-"
 
 
