@@ -160,11 +160,19 @@ def test_member_restarts_during_its_copy(database: LocalPostgreSQL) -> None:
 
 @contextmanager
 def rewind_slowly(database: LocalPostgreSQL, primary: LocalCluster) -> Iterator[ExitStack]:
-    """It is replaced, and returns with a slow link. Closing the result makes the link fast again."""
+    """It is replaced, returns with a slow link, and is being rewound. Closing the result makes the link fast again."""
+
+    def is_rewinding() -> bool:
+        """Patroni also runs the program for a moment, to see whether it exists."""
+        earlier = primary.member.network.list_processes("pg_rewind")
+        time.sleep(1)
+        return bool(earlier & primary.member.network.list_processes("pg_rewind"))
+
     with ExitStack() as slow:
         with cut_off(database, primary):
             database.await_writes(*(each for each in database.clusters if each is not primary))
             slow.enter_context(slow_link(database, primary))
+        wait_until(is_rewinding, "the rewind")
         yield slow
 
 
@@ -172,7 +180,6 @@ def test_member_restarts_during_its_rewind(database: LocalPostgreSQL) -> None:
     """Its data has pages of two timelines. It must not vote with that, also if nobody else can."""
     old, *others = database.await_healthy()
     with rewind_slowly(database, old) as slow:
-        wait_until(lambda: old.member.network.list_processes("pg_rewind"), "the rewind")
         old.member.stop()
         with stopped(*(each.member for each in others)):
             old.member.start()
@@ -200,11 +207,8 @@ def test_replica_lags_through_two_failovers(database: LocalPostgreSQL) -> None:
 def test_source_of_a_rewind_is_lost_for_long(database: LocalPostgreSQL) -> None:
     """The rewind gives up by itself. The source has forgotten the connection when it is back."""
     old = database.await_healthy()[0]
-    with rewind_slowly(database, old):
-        wait_until(lambda: old.member.network.list_processes("pg_rewind"), "the rewind")
-        time.sleep(1)
-        with cut_off(database, old):
-            wait_until(lambda: not old.member.network.list_processes("pg_rewind"), "its end", timeout=90)
+    with rewind_slowly(database, old), cut_off(database, old):
+        wait_until(lambda: not old.member.network.list_processes("pg_rewind"), "its end", timeout=90)
     database.check_rows()
 
 
