@@ -45,7 +45,8 @@ def _read(client: Client, database: Database, pod: str) -> Member:
     sample, (output,) = query_member(client, member.body, POSTGRESQL, ask, _COMMAND_SECONDS), outputs
     report = None if sample["error"] else parse_report(pod, output)
     lines = split_output(output)
-    member = replace(member, is_kept_stopped="stopped" in lines, segment=lines.get("segment", ""))
+    member = replace(member, is_kept_stopped="stopped" in lines, is_refused="refused" in lines)
+    member = replace(member, segment=lines.get("segment", ""))
     return replace(member, sample=sample, report=report, settings=parse_settings(output), roles=parse_roles(output))
 
 

@@ -112,9 +112,11 @@ def _read_processes(file: str) -> Iterator[str]:
 def _say_container() -> None:
     _say("name", places.get_name())
     _say("definition", os.environ[places.DEFINITION_VARIABLE])
+    names = {*_read_processes("comm")}
+    if places.REFUSED in names:
+        _say("refused")
     if STOP.exists():
         _say("held")
-        names = {*_read_processes("comm")}
         if HELD in names and "postgres" not in names:
             _say("stopped")
     for match in filter(None, map(_STARTUP.match, _read_processes("cmdline"))):

@@ -23,7 +23,8 @@ BOOTSTRAP, RESERVE_BYTES = SETTINGS / "bootstrap.json", SETTINGS / "reserve-byte
 SHARED_MEMORY = Path("/dev/shm")  # noqa: S108 - a volume of the Pod
 STOP = SHARED_MEMORY / "stop"  # PostgreSQL does not start while it exists. It outlives the container, and not the Pod
 COPY_ERROR = TEMPORARY / "copy-error"  # why the last copy has failed
-HELD = "held"  # the name of the process that waits for that in place of Patroni
+# The names of the process that waits in place of Patroni: for the end of STOP, and after Patroni has refused the data.
+HELD, REFUSED = "held", "refused"
 PATRONI_FILE = TEMPORARY / "patroni.yml"
 GUARD_SOCKET = TEMPORARY / "guard.socket"
 # Passwords for the primary that this member has voted for: of the WAL receiver, and of pg_basebackup and pg_rewind.

@@ -30,10 +30,12 @@ from .places import (
     GUARD_SOCKET,
     HELD,
     PATRONI_FILE,
+    REFUSED,
     STOP,
     list_etcd_hosts,
 )
 
+_NAME = Path("/proc/self/comm")
 _PAUSE = 0.1
 _REFUSAL_SECONDS = 10.0  # between two attempts with data that Patroni refuses
 
@@ -110,16 +112,16 @@ def _run_patroni() -> None:
             raise
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
         sys.stderr.write("Patroni has exited, and is started again. If that goes on, run repair\n")
+        _NAME.write_text(REFUSED)
         time.sleep(_REFUSAL_SECONDS)
         os.execve(sys.executable, [sys.executable, "-m", f"{__package__}.start_patroni"], variables)  # noqa: S606
 
 
 def main() -> None:
-    name = Path("/proc/self/comm")
     while STOP.exists():
-        name.write_text(HELD)
+        _NAME.write_text(HELD)
         time.sleep(_PAUSE)
-    name.write_text("patroni")
+    _NAME.write_text("patroni")
     patches.fix_etcd_errors()
     patches.drop_token_after_errors()
     patches.return_to_etcd_member(next(iter(list_etcd_hosts())), lambda host: answers(host, "/health", 0.5))

@@ -45,7 +45,7 @@ class Member:
     """``body`` and ``claim``: its Pod and its PersistentVolumeClaim. ``sample``: None without a Pod. ``report``: None
     if it does not respond. ``settings`` and ``roles``: from pg_settings and pg_authid, empty unless its server runs.
     ``is_kept_stopped``: neither Patroni nor PostgreSQL runs or may start, which is known without its guard.
-    ``segment``: the file of the WAL that it replays or waits for."""
+    ``is_refused``: Patroni has just exited. ``segment``: the file of the WAL that it replays or waits for."""
 
     pod: str
     body: Mapping[str, Any] | None = None
@@ -55,6 +55,7 @@ class Member:
     settings: Mapping[str, Setting] = field(default_factory=dict)
     roles: Mapping[str, str] = field(default_factory=dict, repr=False)
     is_kept_stopped: bool = False
+    is_refused: bool = False
     segment: str = ""
 
     @property

@@ -127,8 +127,9 @@ def _find_data_problem(states: Sequence[Member], members: Members) -> str:
 
 
 def _find_standstill(states: Sequence[Member], roles: set[str]) -> str:
-    # After one stop, it may be in a long recovery.
-    if STOPPED in {each.role for each in states[len(states) // 2 :]} and STANDBY not in roles:
+    # On a busy node, Patroni may not have tried yet. And after one stop, it may be in a long recovery.
+    has_tried = bool(states[0].report and states[0].report.scope) or any(each.is_refused for each in states)
+    if has_tried and STOPPED in {each.role for each in states[len(states) // 2 :]} and STANDBY not in roles:
         return "PostgreSQL does not start"
     segments = {each.segment for each in states if each.role}
     if roles - {""} == {STARTING} and len(segments) == 1 and "" not in segments:

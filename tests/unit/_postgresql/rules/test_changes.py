@@ -196,6 +196,22 @@ def test_named_member_that_catches_up(states: list[tuple[str, int]], keeps_volum
     assert choose_cure("s", history, is_named=True)[0] == ("" if keeps_volume else NEW_VOLUME)
 
 
+@pytest.mark.parametrize(
+    ("scopes", "is_refused", "cure"),
+    [
+        (["", ""], False, ""),
+        (["", "scope"], False, ""),
+        (["scope", "scope"], False, NEW_COPY),
+        (["", ""], True, NEW_COPY),
+    ],
+)
+def test_slow_start_is_not_broken_data(scopes: list[str], is_refused: bool, cure: str) -> None:
+    reports = [Report("s", scope, guard=GuardReport("stopped", 5, heard={"p": True})) for scope in scopes]
+    primary = Member("p", report=PRIMARY)
+    history = [Members({"p": primary, "s": Member("s", report=each, is_refused=is_refused)}) for each in reports]
+    assert choose_cure("s", history, is_named=False)[0] == cure
+
+
 def test_member_with_bad_pages_only_loses_its_volume_if_it_is_named() -> None:
     history = [make_members((PRIMARY, 900), (replace(REPLICA, has_bad_pages=True), 900))]
     assert [choose_cure("r", history, is_named=each)[0] for each in (False, True)] == ["", NEW_VOLUME]
