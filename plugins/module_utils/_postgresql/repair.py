@@ -92,10 +92,15 @@ class Repair(MemberRoll):
         set_passwords(self.get_client(primary.pod), self.database, primary.pod, primary.roles, wrong)
         return True
 
-    def drop_lost_slots(self) -> None:
+    def adjust(self) -> None:
+        super().adjust()
+        self._drop_lost_slots()
+
+    def _drop_lost_slots(self) -> None:
         """PostgreSQL 18 does not let a member stream through one. Patroni creates them again."""
         for pod, report in self.members.reports.items():
-            if report.has_lost_slot and self.announce(f"drop the slots in {pod} whose WAL is gone"):
+            step = f"drop the slots in {pod} whose WAL is gone"
+            if report.has_lost_slot and (step in self.steps or self.announce(step)):
                 run_sql(self.get_client(pod), self.database.namespace, pod, [DROP_LOST_SLOTS])
 
     def _find_problems(self) -> list[str]:
@@ -131,12 +136,10 @@ class Repair(MemberRoll):
             self._require_source(member.pod)
             with without_own_commits(self, member.pod):
                 change_volume(client, self.database.namespace, member.pod, "delete-data")
-            self.drop_lost_slots()
         else:
             if not is_doomed(self.members.by_pod[member.pod]):
                 require_claim(self.module, client, self.database, self.setup)
             give_new_volume(self, member)
-            self.drop_lost_slots()
 
     def _require_source(self, pod: str) -> None:
         """Otherwise the network or a login is the cause, and no copy could be made either."""
@@ -149,8 +152,8 @@ class Repair(MemberRoll):
     def repair(self, named: Sequence[str]) -> None:
         """``named``: the members that may get new volumes. The members have been read."""
         self.use_reserves()
-        self.drop_lost_slots()
         if self.module.check_mode:
+            self._drop_lost_slots()
             self.choose_cures(named)
         else:
             self._cure_members(named)

@@ -48,7 +48,8 @@ def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
         running = [pod for pod in pods if not is_stopped(members, pod)]
         for pod in running:
             if members.by_pod[pod].has_container:
-                hold(roll.get_client(pod), namespace, pod)
+                with suppress(ApiError):  # its container may just be restarting
+                    hold(roll.get_client(pod), namespace, pod)
         return [*members.unreachable, *(f"{pod} has not stopped" for pod in running)]
 
     try:
