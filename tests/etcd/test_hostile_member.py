@@ -27,17 +27,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.local_control_plane import LocalControlPlane
-from helpers.local_pods import LocalPods
+from helpers.local_pods import LocalPods, run_etcd
 
 
 @pytest.fixture(scope="module")
 def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalPods]:
-    pods = LocalPods(tmp_path_factory.mktemp("hostile"), 3)
-    try:
-        pods.start()
+    with run_etcd(tmp_path_factory.mktemp("hostile"), 3) as pods:
         yield pods
-    finally:
-        pods.stop()
 
 
 def test_settings_of_one_data_plane_are_not_spread(etcd: LocalPods) -> None:

@@ -32,7 +32,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.interrupted_runs import REPAIR_CHANGES
 from helpers.local_control_plane import LocalControlPlane
-from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each
+from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each, run_etcd
 from helpers.waiting import TIMEOUT, wait_until
 
 Start = Callable[..., LocalPods]
@@ -45,10 +45,7 @@ def start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
     with ExitStack() as stack:
 
         def start_etcd(members: int, module: str = "etcd", **settings: str) -> LocalPods:
-            etcd = LocalPods(tmp_path, members, module, **settings)
-            stack.callback(etcd.stop)
-            etcd.start()
-            return etcd
+            return stack.enter_context(run_etcd(tmp_path, members, module, **settings))
 
         yield start_etcd
 

@@ -35,7 +35,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.interrupted_runs import RESTORE_CHANGES
 from helpers.local_control_plane import CLUSTER_UID, NAMESPACE, LocalControlPlane
-from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each, killed_after
+from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each, killed_after, run_etcd
 from helpers.waiting import TIMEOUT, wait_until
 
 Start = Callable[..., LocalPods]
@@ -65,10 +65,7 @@ def start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
 
         def start_etcd(members: int, module: str = "etcd", name: str = "first") -> LocalPods:
             (tmp_path / name).mkdir()
-            etcd = LocalPods(tmp_path / name, members, module)
-            stack.callback(etcd.stop)
-            etcd.start()
-            return etcd
+            return stack.enter_context(run_etcd(tmp_path / name, members, module))
 
         yield start_etcd
 

@@ -318,3 +318,13 @@ class LocalPods:
         for pod in self.pods:
             pod.stop()
         self.switch.close()
+
+
+@contextmanager
+def run_etcd(folder: Path, members: int, module: str = "etcd", **settings: str) -> Iterator[LocalPods]:
+    etcd = LocalPods(folder, members, module, **settings)
+    try:
+        etcd.start()
+        yield etcd
+    finally:
+        etcd.stop()

@@ -20,7 +20,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rule
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.local_control_plane import NAMESPACE, LocalControlPlane
-from helpers.local_pods import LocalPods
+from helpers.local_pods import LocalPods, run_etcd
 from helpers.waiting import TIMEOUT
 
 SOURCE = "/api/v1/namespaces/db/configmaps/one-etcd-configuration"
@@ -28,12 +28,8 @@ SOURCE = "/api/v1/namespaces/db/configmaps/one-etcd-configuration"
 
 @pytest.fixture
 def pods(tmp_path: Path) -> Iterator[LocalPods]:
-    etcd = LocalPods(tmp_path, 3)
-    try:
-        etcd.start()
+    with run_etcd(tmp_path, 3) as etcd:
         yield etcd
-    finally:
-        etcd.stop()
 
 
 def make_etcd(pods: LocalPods) -> ConfiguredEtcd:

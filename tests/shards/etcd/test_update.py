@@ -14,7 +14,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.upda
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.local_control_plane import LocalControlPlane
-from helpers.local_pods import LocalPods
+from helpers.local_pods import LocalPods, run_etcd
 from helpers.waiting import TIMEOUT, wait_until
 
 OLD, NEW = "etcd35", "etcd"
@@ -23,12 +23,8 @@ WORKLOAD = "/apis/workloads.kubeblocks.io/v1/namespaces/db/instancesets/one-etcd
 
 @pytest.fixture
 def pods(tmp_path: Path) -> Iterator[LocalPods]:
-    etcd = LocalPods(tmp_path, 3, OLD)
-    try:
-        etcd.start()
+    with run_etcd(tmp_path, 3, OLD) as etcd:
         yield etcd
-    finally:
-        etcd.stop()
 
 
 def make_update(pods: LocalPods, module: str) -> EtcdUpdate:
