@@ -31,7 +31,8 @@ def test_patroni_needs_a_password(database: LocalPostgreSQL) -> None:
     send(database.clients[first.context], NAMESPACE, first.member.name, "PATCH config", {"owner": 1})
     stored = json.loads(first.etcd.etcdctl("get", f"{database.setup.prefix}config", "--print-value-only"))
     assert stored.keys() & {"intruder", "owner"} == {"owner"}
-    assert first.run("patronictl", "list").count("streaming") == 2
+    # It shows what the members have last written to etcd, which can be older than what their servers do.
+    wait_until(lambda: first.run("patronictl", "list").count("streaming") == 2)
 
 
 def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:
