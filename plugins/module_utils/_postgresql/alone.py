@@ -19,7 +19,15 @@ from .._run_lock import hold_lock
 from .members import require_members
 from .patroni import read_reports, tell_guard
 from .pod.election import choose_lone_number
-from .rules.alone import USED_NUMBER, get_used_number, list_offers, list_remaining, list_stopped, list_unaware
+from .rules.alone import (
+    USED_NUMBER,
+    find_lone_member,
+    get_used_number,
+    list_offers,
+    list_remaining,
+    list_stopped,
+    list_unaware,
+)
 from .rules.members import Report
 from .rules.setup import get_setup
 
@@ -52,7 +60,7 @@ def _go_on(module: Module, clients: Mapping[str, Client], database: Database) ->
                 f"{_suggest_giving_up(reports)}"
             )
         return _make_result("", f"{database.key} {_NOT_NEEDED}")
-    last = next((each for each in reports.values() if each.guard and each.guard.is_alone), None)
+    last = find_lone_member(reports, module.params["give_up"])
     if last and last.is_primary:
         return _make_result("", f"{last.pod} goes on alone already. {_NEXT}")
     is_begun = bool(last and last.guard and last.timeline < (last.guard.number or 0))

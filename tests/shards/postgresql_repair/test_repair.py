@@ -201,7 +201,8 @@ def test_both_replicas_are_broken_and_the_primary_restarts(
         patch.setattr(alone, "_SECONDS", 40.0)
         with pytest.raises(ModuleError, match=r"has not heard of the new primary\. Do not let these start"):
             go_on_alone(database, read_offer(database, give_up=pods), give_up=pods)
-    wait_until(lambda: f"{last.member.name} goes on alone already" in go_on_alone(database, give_up=pods)["summary"])
+    wait_until(lambda: '"is_alone": false' in last.run("cat", str(VOTE)))
+    assert f"{last.member.name} goes on alone already" in go_on_alone(database, give_up=pods)["summary"]
     repair(database, *read_offers(database))
     database.check_rows()
 

@@ -44,6 +44,14 @@ def list_remaining(reports: Mapping[str, Report], given_up: Collection[str]) -> 
     return sorted((own | unguarded | heard) - ({*given_up} & {*list_stopped(reports)}))
 
 
+def find_lone_member(reports: Mapping[str, Report], given_up: Collection[str]) -> Report | None:
+    """The one that goes on alone already, or has begun to. Its vote only says so until another member has it too."""
+    guards = {pod: report.guard for pod, report in reports.items() if report.guard}
+    shared = {guards[pod].number for pod in given_up if pod in guards} - {None}
+    pods = [pod for pod, each in guards.items() if each.is_alone or (each.role == PRIMARY and each.number in shared)]
+    return reports[pods[0]] if pods else None
+
+
 def list_unaware(reports: Mapping[str, Report], given_up: Collection[str]) -> list[str]:
     """Those of these members that respond, and have an older vote than another member."""
     votes = {pod: each.guard.number for pod, each in reports.items() if each.guard and each.guard.number is not None}

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.alone import (
+    find_lone_member,
     list_offers,
     list_unaware,
 )
@@ -100,6 +101,21 @@ def test_who_may_go_on_alone() -> None:
 def test_who_has_not_heard_of_the_last_member(vote: int | None, unaware: list[str]) -> None:
     guards = {"db-1": GuardReport("primary", 102), "db-2": GuardReport("stopped", vote)}
     assert list_unaware({pod: Report(pod, guard=each) for pod, each in guards.items()}, ["db-0", "db-2"]) == unaware
+
+
+@pytest.mark.parametrize(
+    ("last", "vote", "is_found"),
+    [
+        (GuardReport("standby", 102, is_alone=True), 2, True),
+        (GuardReport("primary", 102), 102, True),
+        (GuardReport("primary", 102), 2, False),
+        (GuardReport("standby", 2), 2, False),
+        (GuardReport("primary", None), None, False),
+    ],
+)
+def test_who_goes_on_alone_already(last: GuardReport, vote: int | None, is_found: bool) -> None:
+    reports = {"db-1": Report("db-1", guard=last), "db-2": Report("db-2", guard=GuardReport("stopped", vote))}
+    assert find_lone_member(reports, ["db-0", "db-2"]) == (reports["db-1"] if is_found else None)
 
 
 def test_primary_with_bad_pages_is_named_if_a_replica_needs_it() -> None:
