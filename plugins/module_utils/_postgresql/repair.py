@@ -78,7 +78,7 @@ class Repair(MemberRoll):
             with stopped(self, pods):
                 for pod in pods:
                     change_volume(self.get_client(pod), self.database.namespace, pod, "use-reserve")
-            wait_until(self._find_problems, self.module.params["wait_timeout"] / 5, self.module.display)
+            wait_until(self._find_missing_writes, self.module.params["wait_timeout"] / 5, self.module.display)
 
     def reset_passwords(self) -> bool:
         """Whether it has changed one."""
@@ -103,8 +103,10 @@ class Repair(MemberRoll):
             if report.has_lost_slot and (step in self.steps or self.announce(step)):
                 run_sql(self.get_client(pod), self.database.namespace, pod, [DROP_LOST_SLOTS])
 
-    def _find_problems(self) -> list[str]:
-        return self.read().find_problems()
+    def _find_missing_writes(self) -> list[str]:
+        """Not the third member: it may lack WAL that the others had no room for, and then needs a cure."""
+        primary = self.read().primary
+        return [] if primary and primary.report and primary.report.confirming else self.members.find_problems()
 
     def choose_cures(self, named: Sequence[str]) -> None:
         """Watch the members that do not work for a while."""
