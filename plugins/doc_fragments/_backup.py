@@ -38,6 +38,9 @@ options:
       profile:
         description: Profile in the files of the AWS CLI.
         type: str
+      secret:
+        description: Only for PostgreSQL. See M(kubeblocks.multicluster.postgresql_cluster).
+        type: str
       ca_cert:
         description: PEM file with the CA of the store, if the system does not have it.
         type: path

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import resource
-import subprocess
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -28,10 +26,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.ru
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from helpers.local_etcd import find_free_ports
-from helpers.waiting import wait_until
-from lab.build.programs import S3, build
+from helpers.s3_store import CREDENTIALS, S3Store
 
-SECRET, BUCKET, DATABASE, TIME = "only for this test", "backups", "db_one_etcd", "20260102T030405Z"
+DATABASE, TIME = "db_one_etcd", "20260102T030405Z"
 SIZE = 20 * 1024 * 1024  # boto3 uploads files of this size in several parts
 pytestmark = pytest.mark.timeout(1500)  # on a new machine, the first one compiles the store
 
@@ -39,34 +36,11 @@ pytestmark = pytest.mark.timeout(1500)  # on a new machine, the first one compil
 @pytest.fixture
 def options(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, Any]]:
     """A store with one bucket, and credentials for it in the environment."""
-    (port,) = find_free_ports(1)
-    (tmp_path / "store" / BUCKET).mkdir(parents=True)
-    for name, value in {
-        "AWS_ACCESS_KEY_ID": "tester",
-        "AWS_SECRET_ACCESS_KEY": SECRET,
-        "NO_PROXY": "127.0.0.1",
-    }.items():
+    store = S3Store(tmp_path / "store", "127.0.0.1", *find_free_ports(1))
+    for name, value in {**CREDENTIALS, "NO_PROXY": "127.0.0.1"}.items():
         monkeypatch.setenv(name, value)
-    environment = {**os.environ, "ROOT_ACCESS_KEY": "tester", "ROOT_SECRET_KEY": SECRET}
-    command = [str(build(S3, print) / "versitygw"), "--port", f"127.0.0.1:{port}", "posix", str(tmp_path / "store")]
-    s3 = {"bucket": BUCKET, "prefix": "etcd/", "endpoint_url": f"http://127.0.0.1:{port}", "region": "us-east-1"}
-    options = {
-        "folder": str(tmp_path / "folder"),
-        "s3": {**s3, "profile": None, "ca_cert": None, "addressing_style": None},
-    }
-    with subprocess.Popen(command, env=environment) as process:
-        try:
-            wait_until(lambda: responds(options), "the store responds")
-            yield options
-        finally:
-            process.kill()
-
-
-def responds(options: dict[str, Any]) -> bool:
-    try:
-        return open_store(options).list_sizes() == {}
-    except ModuleError:
-        return False
+    with store.serving():
+        yield {"folder": str(tmp_path / "folder"), "s3": {**store.options, "prefix": "etcd/", "profile": None}}
 
 
 def save(store: Store, digit: str) -> Backup:

@@ -29,6 +29,7 @@ BUCKET_OPTION: dict[str, Any] = {
         "endpoint_url": {"type": "str"},
         "region": {"type": "str"},
         "profile": {"type": "str"},
+        "secret": {"type": "str", "no_log": False},
         "ca_cert": {"type": "path"},
         "addressing_style": {"type": "str", "choices": ["path", "virtual"]},
     },
