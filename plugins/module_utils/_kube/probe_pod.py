@@ -93,7 +93,8 @@ _IMAGE_ERRORS = ("ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrIma
 @dataclass(frozen=True)
 class ProbePod:
     """The command, image and environment of the Pod, in an existing namespace. ``settings``: more fields of its spec,
-    such as imagePullSecrets and tolerations. ``memory``: its limit."""
+    such as imagePullSecrets and tolerations. ``memory``: its limit. ``folders``: path → one more
+    volume."""
 
     namespace: str
     image: str
@@ -101,6 +102,7 @@ class ProbePod:
     environment: Mapping[str, str]
     settings: Mapping[str, Any] = field(default_factory=dict)
     memory: str = "256Mi"
+    folders: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
 
 
 AnswerReader = Callable[
@@ -167,8 +169,12 @@ def _wait_for_answer(client: Client, probe: ProbePod, name: str, seconds: float,
                 answers.append(answer)
                 return []
             waiting = state.get("waiting", {})
-            if waiting.get("reason") in _IMAGE_ERRORS:
-                raise ProbeError("image", _first_line(waiting.get("message") or waiting["reason"]))
+            first = [
+                each.get("state", {}).get("waiting", {}) for each in pod["status"].get("initContainerStatuses", [])
+            ]
+            for each in (*first, waiting):
+                if each.get("reason") in _IMAGE_ERRORS:
+                    raise ProbeError("image", _first_line(each.get("message") or each["reason"]))
             state_text = f"it is {waiting.get('reason') or pod['status'].get('phase', 'without phase')}"
         return [state_text]
 
@@ -198,6 +204,7 @@ def _first_line(text: str) -> str:
 
 def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
     labels = {PROBE_LABEL: name}
+    folders = {"/tmp": {"name": "tmp", "emptyDir": {}}, **probe.folders}  # noqa: S108 - the container's own
     container = {
         "name": PROBE_CONTAINER,
         "image": probe.image,
@@ -206,7 +213,7 @@ def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
         "env": [{"name": key, "value": value} for key, value in probe.environment.items()],
         "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"cpu": "1", "memory": probe.memory}},
         "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
-        "volumeMounts": [{"name": "tmp", "mountPath": "/tmp"}],  # noqa: S108 - the container's own
+        "volumeMounts": [{"name": volume["name"], "mountPath": path} for path, volume in folders.items()],
     }
     pod = {
         "restartPolicy": "Never",
@@ -215,7 +222,7 @@ def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
         "terminationGracePeriodSeconds": 0,
         "securityContext": {"runAsNonRoot": True, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
         "containers": [container],
-        "volumes": [{"name": "tmp", "emptyDir": {}}],
+        "volumes": [*folders.values()],
         **probe.settings,
     }
     return {

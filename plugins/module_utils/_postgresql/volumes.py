@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
@@ -32,6 +33,7 @@ from .trial import make_probe_settings
 _STORAGE_CLASSES = "/apis/storage.k8s.io/v1/storageclasses"
 _VOLUMES = "/api/v1/persistentvolumes"
 _LIMITS = "Check the ResourceQuota and the LimitRange there, or lower postgresql_storage"
+_TRIED_CLAIM = re.compile(f"{PROBE_PREFIX}.*-tmp")  # that of a restore test of a backup has had data
 _STOP_SECONDS, _CATCH_UP_SECONDS = 120.0, 30.0
 
 
@@ -175,7 +177,7 @@ def _free_tried_volumes(client: Client, namespace: str) -> list[str]:
     missing = []
     for volume in client.list(_VOLUMES):
         name, claim = volume["metadata"]["name"], volume["spec"].get("claimRef") or {}
-        is_tried = claim.get("namespace") == namespace and claim.get("name", "").startswith(PROBE_PREFIX)
+        is_tried = claim.get("namespace") == namespace and _TRIED_CLAIM.fullmatch(claim.get("name", ""))
         if is_tried and volume["spec"].get("persistentVolumeReclaimPolicy") == "Retain":
             missing.append(f"the volume {name} is not free again")
             # The second: it was made for a claim that has got another one meanwhile.
