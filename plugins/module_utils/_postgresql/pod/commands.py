@@ -168,10 +168,30 @@ def try_ports(seconds: str) -> None:
     _say("open", *(port for port, answer in _ask_all(questions, float(seconds)).items() if answer))
 
 
+def _describe_archiving() -> dict[str, Any]:
+    """``ages``: seconds by the clock of this Pod."""
+    times, notes = dict[str, float](), dict[str, Any]()
+    with suppress(OSError):
+        survey = json.loads(places.SURVEY.read_text())
+        times = {name: seconds for name, seconds in survey["times"].items() if seconds}
+        times["survey"], notes["has_hole"] = places.SURVEY.stat().st_mtime, survey["has_hole"]
+    with suppress(OSError):
+        times["wal"] = max(times.get("wal", 0), places.ARCHIVED.stat().st_mtime)
+    for path in places.ARCHIVE_STATUS.glob("*.ready"):
+        with suppress(OSError):  # it has just been archived
+            times["waiting"] = min(times.get("waiting", time.time()), path.stat().st_mtime)
+    for path in (places.ARCHIVE_ERROR, places.BACKUP_ERROR, places.DROPPED):
+        with suppress(OSError):
+            notes[path.name] = path.read_text()
+    return {**notes, "ages": {name: time.time() - seconds for name, seconds in times.items()}}
+
+
 def inspect(seconds: str, *queries: str) -> None:
     """All that status needs. Starting a command takes longer than any of this."""
     report(seconds, *queries)
     try_ports(str(_REACH_SECONDS))
+    if places.MEMBER_VARIABLE in os.environ:
+        _say("archiving", json.dumps(_describe_archiving()))
 
 
 def probe(*apis: str) -> None:

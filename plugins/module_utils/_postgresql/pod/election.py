@@ -73,9 +73,10 @@ def may_create(own: State) -> bool:
 
 
 def make_creators_vote(own: State, others: Sequence[State]) -> Vote | None:
-    """For the primary after initdb. It waits until the others know that they are new, and so can vote without data."""
+    """For the primary after initdb or a restore. It waits until the others know that they are new, and so can vote
+    without data."""
     if may_create(own) and [each.vote for each in others] == [Vote(is_new=True)] * (MEMBERS - 1):
-        return Vote(1, own.name)
+        return Vote(own.position.timeline, own.name)
     return None
 
 

@@ -1,5 +1,6 @@
 # Private to this collection.
-"""The first process in the container of a member. It keeps the guard running, and ends when Patroni does.
+"""The first process in the container of a member. It keeps the guard and the schedule of backups running, and ends
+when Patroni does.
 
 SIGUSR1 stops Patroni and PostgreSQL. The container then stays while the file ``STOP`` exists. If they do not stop in
 time, the container ends, and they with it: PostgreSQL can hang in a shutdown that follows a crash.
@@ -11,24 +12,20 @@ import os
 import signal
 import sys
 import time
-from collections.abc import Mapping
 from contextlib import suppress
 
-from .places import COPY_PASSWORD, GUARDED
+from .places import COPY_PASSWORD, GUARDED, MEMBER_VARIABLE
 from .volume import make_reserve
 
-_PAUSE = 0.5  # seconds until the guard is started again
+_PAUSE = 0.5  # seconds until one of those is started again
 _STOP_SECONDS = 60
 
 
-def _start(module: str, variables: Mapping[str, str]) -> int:
+def _start(module: str) -> int:
+    """Only the guard has passwords for members. Patroni finds those that the guard allows in a file."""
+    unguarded = {name: value for name, value in os.environ.items() if name not in GUARDED.values()}
+    variables = dict(os.environ) if module == "guard" else {**unguarded, "PGPASSFILE": str(COPY_PASSWORD)}
     return os.posix_spawn(sys.executable, [sys.executable, "-m", f"{__package__}.{module}"], variables)
-
-
-def _start_patroni() -> int:
-    """It has no password for any member. It finds those that the guard allows in a file."""
-    variables = {name: value for name, value in os.environ.items() if name not in GUARDED.values()}
-    return _start("start_patroni", {**variables, "PGPASSFILE": str(COPY_PASSWORD)})
 
 
 def _give_up(_number: int, _frame: object) -> None:
@@ -37,7 +34,8 @@ def _give_up(_number: int, _frame: object) -> None:
 
 def main() -> int:
     make_reserve()
-    patroni, guard, received = _start_patroni(), _start("guard", os.environ), set[int]()
+    patroni, received = _start("start_patroni"), set[int]()
+    others = {_start(name): name for name in (["guard", "backups"] if MEMBER_VARIABLE in os.environ else ["guard"])}
 
     def pass_on(number: int, _frame: object) -> None:
         received.add(number)
@@ -55,12 +53,12 @@ def main() -> int:
             if received - {signal.SIGHUP} != {signal.SIGUSR1}:
                 return abs(os.waitstatus_to_exitcode(status))
             received.discard(signal.SIGUSR1)
-            patroni = _start_patroni()
+            patroni = _start("start_patroni")
             signal.alarm(0)
-        elif pid == guard:
-            sys.stderr.write(f"the guard has ended with {os.waitstatus_to_exitcode(status)}, and is started again\n")
+        elif name := others.pop(pid, ""):
+            sys.stderr.write(f"{name} has ended with {os.waitstatus_to_exitcode(status)}, and is started again\n")
             time.sleep(_PAUSE)
-            guard = _start("guard", os.environ)
+            others[_start(name)] = name
 
 
 if __name__ == "__main__":

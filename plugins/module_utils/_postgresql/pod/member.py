@@ -121,7 +121,8 @@ class Member:
             server.stop_as_standby()
         elif vote.is_new:
             first = election.make_creators_vote(own, others) if vote.number == 0 else vote._replace(is_new=False)
-            if first and self._server.prepare_database():
+            # Until Patroni leads, it may still restart the server or give the data up.
+            if first and patroni_api.is_leader() and self._server.prepare_database():
                 self._cast(first)
         elif vote.is_alone and any(each.number == vote.number for each in others):
             self._cast(vote._replace(is_alone=False))  # it is no longer the only one that knows the last vote

@@ -41,6 +41,10 @@ def is_alive() -> bool:
     return answers(_API, "/liveness", 2.0)
 
 
+def is_leader() -> bool:
+    return answers(_API, "/leader", 2.0)
+
+
 def reinitialize() -> None:
     """Patroni replaces the data by a new copy. Raises OSError."""
     account = f"{os.environ['PATRONI_RESTAPI_USERNAME']}:{os.environ['PATRONI_RESTAPI_PASSWORD']}"

@@ -20,7 +20,7 @@ from http.client import HTTPConnection, HTTPException
 from typing import Any
 
 from .election import Position, State, Vote
-from .places import GUARD_PORT, GUARDED, get_host, get_name, list_siblings
+from .places import GUARD_PORT, GUARD_SOCKET, GUARDED, get_host, get_name, list_siblings
 
 PROBE_SECONDS = 0.25  # between two questions to each other guard
 SIGNATURE = "Signature"
@@ -63,6 +63,21 @@ def ask(member: str, question: str, **values: Any) -> Any:
             _addresses[member] = address
             return json.loads(answer)
     return None
+
+
+def ask_own_guard() -> tuple[State | None, list[State]]:
+    """For other programs in its container: its state, or None without an answer, and those of the others that it
+    hears."""
+    try:
+        with closing(HTTPConnection("guard")) as connection:
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.settimeout(2.0)
+            connection.sock.connect(str(GUARD_SOCKET))
+            connection.request("GET", "/state")
+            answer = json.load(connection.getresponse())
+    except (OSError, HTTPException):
+        return None, []
+    return parse_state(answer), [parse_state(each) for each in answer["others"]]
 
 
 def ask_for_votes(voters: Sequence[str], number: int) -> Iterator[tuple[str, Position]]:

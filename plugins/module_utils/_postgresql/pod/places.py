@@ -23,6 +23,17 @@ BOOTSTRAP, RESERVE_BYTES = SETTINGS / "bootstrap.json", SETTINGS / "reserve-byte
 SHARED_MEMORY = Path("/dev/shm")  # noqa: S108 - a volume of the Pod
 STOP = SHARED_MEMORY / "stop"  # PostgreSQL does not start while it exists. It outlives the container, and not the Pod
 COPY_ERROR = TEMPORARY / "copy-error"  # why the last copy has failed
+# With backups. The second can change while the Pod runs.
+RCLONE, STORE_SETTINGS = Path("/opt/kubeblocks/tools/rclone"), Path("/opt/kubeblocks/store/settings.json")
+MEMBER_VARIABLE = "ARCHIVING_MEMBER"  # its name, if it has backups. Patroni hides its own variables from PostgreSQL
+ARCHIVE_STATUS = FILES / "pg_wal/archive_status"
+# Notes for status, which a full volume cannot prevent: when a file was last archived, why the last attempts have
+# failed, which file was last given up, and what the store had when it was last listed.
+ARCHIVED, ARCHIVE_ERROR, BACKUP_ERROR, DROPPED, SURVEY = (
+    SHARED_MEMORY / name for name in ("archived", "archive-error", "backup-error", "dropped", "survey")
+)
+# The first exists until a restore is finished.
+RESTORE_SOURCE, RESTORE_RESULT = SETTINGS / "restore.json", VOLUME / "restored.json"
 # The names of the process that waits in place of Patroni: for the end of STOP, and after Patroni has refused the data.
 HELD, REFUSED = "held", "refused"
 PATRONI_FILE = TEMPORARY / "patroni.yml"
@@ -68,3 +79,16 @@ def list_etcd_hosts() -> dict[str, str]:
     hosts, members = os.environ["PATRONI_ETCD3_HOSTS"].split(","), list_siblings(get_name())
     neighbours = dict.fromkeys(hosts, "") | dict(zip(hosts, members, strict=False))
     return dict(sorted(neighbours.items(), key=lambda pair: pair[1] != get_name()))
+
+
+def read_pid_file() -> list[str]:
+    """The lines of postmaster.pid. None of them if PostgreSQL does not run."""
+    try:
+        return [line.strip() for line in (FILES / "postmaster.pid").read_text().splitlines()]
+    except FileNotFoundError:
+        return []
+
+
+def read_server_status() -> str:
+    """starting, ready, standby, stopping, or empty."""
+    return "".join(read_pid_file()[7:8])

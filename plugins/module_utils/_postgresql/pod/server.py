@@ -14,12 +14,23 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from .archive import SEGMENT_BYTES, parse_forks
 from .election import EMPTY, PRIMARY, STANDBY, STARTING, STOPPED, Position
 from .files import write_file
-from .places import DATA, GUARDED, PORT, REWINDER, TEMPORARY, get_name, make_standby_names
+from .places import (
+    DATA,
+    GUARDED,
+    PORT,
+    REWINDER,
+    TEMPORARY,
+    get_name,
+    make_standby_names,
+    read_pid_file,
+    read_server_status,
+)
 
 _WAL = DATA / "pg_wal"
-_SEGMENT_BYTES, _HEADER_BYTES = 2**24, 40
+_HEADER_BYTES = 40
 _END_OF_WAL = "could not find (a valid record|file)|error in WAL record"  # as pg_waldump says it
 _UNUSED = "# No member has written this timeline, as far as this one knows.\n"
 # Planning it takes longer than running it. A receiver that the primary turns away is also streaming for a moment.
@@ -99,13 +110,17 @@ class Server:
             self._connection = None
             raise ServerError(str(problem).strip()) from problem
 
+    def close(self) -> None:
+        if self._connection is not None:
+            self._connection.close()
+
     def observe(self) -> Observation:
         if not (DATA / "global/pg_control").exists():
             return Observation(EMPTY)
         # Each attempt to connect too early would be an error in its log.
-        status = _read_pid_file()[7:8]
-        if status != ["ready"]:
-            return Observation(STARTING if status == ["starting"] else STOPPED)
+        status = read_server_status()
+        if status != "ready":
+            return Observation(STARTING if status == "starting" else STOPPED)
         try:
             ((is_standby, streams, quiet, lsn, timeline, may_log_in),) = self.query("EXECUTE observe")
         except ServerError:
@@ -141,7 +156,7 @@ class Server:
         if not rows or rows[0][0] not in _WAITS_FOR_WAL:
             return None
         _wait, received, replayed = rows[0]
-        position = Position(_read_replayed_timeline(), parse_lsn(replayed))
+        position = Position(read_replayed_timeline(), parse_lsn(replayed))
         # More than was replayed can be half a record. After a restart, it does not know what it has received.
         if not 0 < parse_lsn(received) <= position.lsn and has_record_after(position):
             return None
@@ -180,7 +195,7 @@ class Server:
 def stop_as_standby() -> None:
     """Patroni starts it again. Without the file, or after an immediate shutdown, that would be as a primary."""
     write_file(DATA / "standby.signal", "")
-    os.kill(int(_read_pid_file()[0]), signal.SIGINT)
+    os.kill(int(read_pid_file()[0]), signal.SIGINT)
 
 
 def read_minimum_position() -> Position:
@@ -207,7 +222,7 @@ def remove_unused_histories() -> None:
 def has_record_after(position: Position) -> bool:
     """In the files of this timeline, or of a later one that it was about to enter. Raises ServerError if in doubt."""
     high, low = divmod(position.lsn, 2**32)
-    for first in _WAL.glob(f"????????{high:08X}{low // _SEGMENT_BYTES:08X}"):
+    for first in _WAL.glob(f"????????{high:08X}{low // SEGMENT_BYTES:08X}"):
         if int(first.name[:8], 16) < position.timeline or _is_unwritten(first):
             continue
         # Without these names, it takes the size of a segment from any file, and gives up if that is still unwritten.
@@ -225,23 +240,15 @@ def _is_unwritten(segment: Path) -> bool:
         return not any(file.read(_HEADER_BYTES))
 
 
-def _read_pid_file() -> list[str]:
-    try:
-        return [line.strip() for line in (DATA / "postmaster.pid").read_text().splitlines()]
-    except FileNotFoundError:
-        return []
-
-
 def _get_history(timeline: int) -> Path:
     return _WAL / f"{timeline:08X}.history"
 
 
 def _read_forks(timeline: int) -> tuple[Position, ...]:
-    text = _get_history(timeline).read_text() if timeline > 1 else ""
-    return tuple(Position(int(number), parse_lsn(lsn)) for number, lsn in re.findall(r"(?m)^(\d+)\t(\S+)", text))
+    return parse_forks(_get_history(timeline).read_text() if timeline > 1 else "")
 
 
-def _read_replayed_timeline() -> int:
+def read_replayed_timeline() -> int:
     """No function of SQL has it."""
     import psycopg2
 

@@ -6,13 +6,10 @@ from __future__ import annotations
 import json
 import os
 import signal
-import socket
 import sys
 import threading
 import time
 from collections.abc import Mapping
-from contextlib import closing
-from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from typing import Any
 
@@ -21,16 +18,16 @@ from .election import EMPTY, State
 from .files import delete_data, link_data, write_file
 from .keys import Etcd
 from .patroni_api import answers
-from .peers import Peers, parse_state
+from .peers import Peers, ask_own_guard
 from .places import (
     BOOTSTRAP,
     CONFIGURATION,
     COPY_PASSWORD,
     FILES,
-    GUARD_SOCKET,
     HELD,
     PATRONI_FILE,
     REFUSED,
+    RESTORE_SOURCE,
     STOP,
     list_etcd_hosts,
 )
@@ -47,20 +44,8 @@ def order_etcd_hosts() -> None:
     os.environ["PATRONI_ETCD3_HOSTS"] = ",".join(dict.fromkeys([first, *hosts]))
 
 
-def _ask_guard() -> State | None:
-    try:
-        with closing(HTTPConnection("guard")) as connection:
-            connection.sock = socket.socket(socket.AF_UNIX)
-            connection.sock.settimeout(2.0)
-            connection.sock.connect(str(GUARD_SOCKET))
-            connection.request("GET", "/state")
-            return parse_state(json.load(connection.getresponse()))
-    except (OSError, HTTPException):
-        return None
-
-
 def _hears_a_member() -> bool:
-    own = _ask_guard()
+    own = ask_own_guard()[0]
     return own is not None and election.is_winner(own) and len(own.unreachable) < election.MEMBERS - 1
 
 
@@ -68,7 +53,7 @@ def _await_data_or_source() -> State:
     """With an empty volume and an empty etcd, Patroni would create a second database."""
     sys.stderr.write("Patroni starts when this volume has data, or when both other guards have answered\n")
     while True:
-        own = _ask_guard()
+        own = ask_own_guard()[0]
         if own and (own.role != EMPTY or election.may_create(own) or COPY_PASSWORD.exists()):
             return own
         time.sleep(_PAUSE)
@@ -77,12 +62,13 @@ def _await_data_or_source() -> State:
 def _prepare_creation() -> None:
     """An interrupted one has left data that nobody has copied, and a key with which Patroni does not begin again.
 
-    Without such data the key stays: if all three volumes are lost, no empty database must take their place.
+    Without such data the key stays: if all three volumes are lost, no empty database must take their place. A
+    restore also has none for a while.
     """
-    while any(FILES.glob("*")):
+    while any(FILES.glob("*")) or RESTORE_SOURCE.exists():
         try:
             Etcd(Peers()).delete("initialize")
-            delete_data()
+            break
         except OSError as problem:
             sys.stderr.write(f"{problem}\n")
             time.sleep(1)
@@ -92,7 +78,7 @@ def _prepare_creation() -> None:
 
 
 def _end_creation(configuration: Mapping[str, Any]) -> None:
-    while not ((own := _ask_guard()) and own.number):
+    while not ((own := ask_own_guard()[0]) and own.number):
         time.sleep(_PAUSE)
     write_file(PATRONI_FILE, json.dumps(configuration))
     os.kill(os.getpid(), signal.SIGHUP)

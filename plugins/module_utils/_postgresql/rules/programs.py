@@ -10,6 +10,9 @@ from pathlib import Path
 from types import ModuleType
 
 from ..pod import (
+    archive,
+    backup_commands,
+    backups,
     candidacy,
     commands,
     election,
@@ -23,11 +26,14 @@ from ..pod import (
     peers,
     places,
     pooler,
+    recovery,
     server,
     start_patroni,
     start_patronictl,
+    store,
     trial,
     volume,
+    wal,
     wrappers,
 )
 
@@ -35,6 +41,7 @@ from ..pod import (
 _MODULES = (
     *(candidacy, election, files, guard, keys, member, patroni_api, peers, places, server),
     *(commands, launcher, patches, start_patroni, start_patronictl, volume, wrappers),
+    *(archive, backup_commands, backups, recovery, store, wal),
 )
 # For Patroni's setting bin_name.
 WRAPPERS = {name: str(places.PROGRAMS / f"guarded-{name}") for name in wrappers.WRAPPERS}

@@ -1,0 +1,109 @@
+# Private to this collection.
+"""What the playbooks do with the store: the first two commands in a member, the others in a temporary Pod.
+
+Each reads a line with its arguments in JSON. Its last line is its result, or an ``error``, in JSON.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import secrets
+import sys
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import suppress
+from typing import Any
+
+from . import backups
+from .archive import TESTED, Archive, UnreachableError, choose_source, list_bases
+from .files import delete_data
+from .recovery import RecoveryError, check_data, recover
+from .server import ServerError
+from .store import Store, StoreError
+
+_QUIET_SECONDS = 20  # load balancers before an API server end connections that are idle for longer
+
+
+def take() -> dict[str, Any]:
+    base, expired = backups.take(Store())
+    return {"name": base.tar, "expired": expired}
+
+
+def survey() -> dict[str, Any]:
+    return {"is_whole": backups.survey(Store()).is_whole}
+
+
+def prove(version: int) -> dict[str, Any]:
+    """Restore the archive of this database to its end, and check all tables and indexes."""
+    store = Store()
+    try:
+        last_commit = recover(choose_source({store.folder: store.read_archive()}, None, version), check_data)
+    finally:
+        delete_data()  # the volume may be retained
+    store.write(TESTED, b"")
+    return {"last_commit": last_commit}
+
+
+def _check_key(store: Store, paths: Sequence[str]) -> None:
+    for base in list_bases(paths)[-1:]:
+        b"".join(store.download(base.mark))
+
+
+def try_store() -> dict[str, Any]:
+    """Whether a member could use it, and with the key that its archive has."""
+    store, path, content = Store(seconds=30), f"trial-{secrets.token_hex(8)}", secrets.token_bytes(16)
+    _check_key(store, [*store.read_archive().objects])
+    store.write(path, content)
+    is_same = b"".join(store.download(path)) == content
+    store.delete([path])
+    if not is_same:
+        raise StoreError("it does not return what was written")
+    return {}
+
+
+def list_archives(folder: str) -> dict[str, Any]:
+    """Those in this folder that have a base backup."""
+    archives = [Store(each, 30) for each in Store(folder, 30).list_folders()]
+    return {"archives": [each.folder for each in archives if list_bases([*each.list_objects("done/")])]}
+
+
+def _describe(archive: Archive) -> dict[str, Any]:
+    return {"spans": archive.list_spans(), "is_whole": archive.is_whole, "last": max(archive.segments, default=-1)}
+
+
+def plan(folder: str, scope: str, target: float | None, version: int) -> dict[str, Any]:
+    """What the archives in this folder reach, or only that of ``scope``. And the ``source``, or a ``refusal``."""
+    names = [f"{folder}/{scope}"] if scope else Store(folder, 30).list_folders()
+    archives = {name: Store(name).read_archive() for name in names}
+    found = {"archives": {name: _describe(each) for name, each in archives.items() if each.latest}}
+    try:
+        source = choose_source(archives, target, version)
+    except UnreachableError as problem:
+        return {**found, "refusal": str(problem)}
+    _check_key(Store(source.archive), [source.mark])
+    return {**found, "source": source}
+
+
+COMMANDS: list[Callable[..., dict[str, Any]]] = [take, survey, prove, try_store, list_archives, plan]
+
+
+def _answer(name: str) -> dict[str, Any]:
+    try:
+        return {each.__name__: each for each in COMMANDS}[name](*json.loads(sys.stdin.readline()))
+    except (RecoveryError, ServerError, StoreError, UnreachableError, OSError) as problem:
+        return {"error": str(problem)}
+
+
+def main(name: str) -> None:
+    os.nice(backups.NICE)
+    with ThreadPoolExecutor() as pool:
+        answer = pool.submit(_answer, name)
+        while not wait([answer], _QUIET_SECONDS).done:
+            with suppress(OSError):  # nobody listens any more
+                os.write(sys.stdout.fileno(), b"\n")
+    sys.stdout.write(json.dumps(answer.result()) + "\n")
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

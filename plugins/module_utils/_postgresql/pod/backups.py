@@ -1,0 +1,185 @@
+# Private to this collection.
+"""Takes base backups, and deletes those that have expired.
+
+This program runs beside the guard in each member. They agree by the store alone, and if two take a backup at once,
+that only costs room.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import logging
+import math
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import IO
+
+from . import election, server, wal
+from .archive import SEGMENT_BYTES, TESTED, Archive, Base, get_number, make_tar_path
+from .election import PRIMARY, STANDBY, Position, State
+from .files import write_file
+from .peers import ask_own_guard
+from .places import BACKUP_ERROR, DROPPED, FILES, SURVEY, TEMPORARY, VOLUME, get_name
+from .server import Server, ServerError
+from .store import CHUNK, Store, StoreError, read_settings
+
+NICE = 10  # the guard and PostgreSQL come first
+_LOCK = TEMPORARY / "backup-lock"
+_RUNNING = "running/"
+_STEP_SECONDS = 2
+_SURVEY_SECONDS, _DUE_SECONDS = 900, 15  # between two listings of the archive: while all is well, and otherwise
+_TURN_SECONDS = 60  # for each member that comes before this one, and between two signs that it is at work
+_RETRY_SECONDS = 300
+_logger = logging.getLogger(__name__)
+
+
+def survey(store: Store) -> Archive:
+    """Also note for status what it has. Raises StoreError."""
+    archive = store.read_archive()
+    base = archive.bases[-1].ended if archive.bases else None
+    times = {"base": base, "wal": archive.latest or None, "tested": archive.objects.get(TESTED)}
+    own = SURVEY.with_suffix(f".{os.getpid()}")
+    write_file(own, json.dumps({"times": times, "has_hole": bool(archive.bases) and not archive.is_whole}))
+    own.replace(SURVEY)
+    with suppress(FileNotFoundError):  # a hole only shows when the store has something after it
+        name = DROPPED.read_text()
+        if len(name) != 24 or get_number(name) <= max(archive.segments, default=-1):
+            DROPPED.unlink()
+    return archive
+
+
+def _read_copy(store: Store, messages: IO[bytes]) -> Iterator[bytes]:
+    """The output of pg_basebackup. Raises ServerError at its end unless it is whole."""
+    options = ["--verbose", "--checkpoint=fast", "--format=tar", "--pgdata=-", "--wal-method=fetch", "--compress=1"]
+    command, signed = ["pg_basebackup", "--username=postgres", *options], time.monotonic()
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=messages, env={**os.environ, "LC_ALL": "C"}) as copy:
+        while copy.stdout and (chunk := copy.stdout.read(CHUNK)):
+            yield chunk
+            if time.monotonic() - signed > _TURN_SECONDS:
+                signed = time.monotonic()
+                store.write(_RUNNING + get_name(), b"")
+    if copy.returncode:
+        messages.seek(0)
+        errors = re.findall(r"error: (.*)", messages.read().decode(errors="replace"))
+        raise ServerError(f"pg_basebackup: {errors[0] if errors else 'it was killed'}")
+
+
+def _upload_base(store: Store) -> Base:
+    began = int(time.time())
+    with closing(Server()) as own, tempfile.TemporaryFile() as messages:
+        # Or the backup of a quiet standby could end long before the WAL that it has, and before a hole.
+        own.query("CHECKPOINT")
+        own.query("SELECT pg_create_physical_replication_slot('backup', true, true)")  # for this session
+        ((version,),) = own.query("SELECT current_setting('server_version_num')::int / 10000")
+        store.upload(make_tar_path(began, get_name()), _read_copy(store, messages), shutil.disk_usage(VOLUME).total)
+        messages.seek(0)
+        start, end = map(server.parse_lsn, re.findall(r"log (?:start|end) point: (\S+)", messages.read().decode()))
+    position = Position(server.read_replayed_timeline(), end)
+    return Base(math.ceil(time.time()), began, get_name(), version, start // SEGMENT_BYTES, position)
+
+
+def take(store: Store) -> tuple[Base, int]:
+    """The new backup, and how many have expired. Raises StoreError and ServerError."""
+    with _LOCK.open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        store.write(_RUNNING + get_name(), b"")
+        try:
+            base = _upload_base(store)
+            for history in FILES.glob("pg_wal/*.history"):  # they may be older than the archive, or were given up
+                wal.upload(store, history)
+            store.write(base.mark, base.mark.encode())
+        finally:
+            with suppress(StoreError):
+                store.delete([_RUNNING + get_name()])
+    BACKUP_ERROR.unlink(missing_ok=True)
+    archive = survey(store)
+    now = min(time.time(), archive.objects.get(base.mark, 0))  # one wrong clock must not make all backups look old
+    marks, files = archive.select_expired(now, store.settings["keep_days"])
+    store.delete(marks)
+    store.delete(files)
+    return base, len(marks)
+
+
+def find_turn(own: State, others: Sequence[State]) -> int | None:
+    """How many members come before this one. None if it may not have the latest WAL."""
+    primary = next((each for each in [own, *others] if election.is_winner(each)), None)
+    if primary is None:
+        return None
+    standbys = sorted(each.name for each in [own, *others] if each.role == STANDBY and each.number == primary.number)
+    if own is primary:
+        return election.MEMBERS - 1  # also while the standbys are only starting
+    return standbys.index(own.name) if own.name in standbys else None
+
+
+class Schedule:
+    def __init__(self) -> None:
+        self._timeline = 0
+        self._next = 0.0  # when to list the archive
+        self._due: float | None = None  # since when a backup is, and nobody takes it
+        self._seen: tuple[object, ...] = ()
+
+    def step(self) -> None:
+        """Raises StoreError and ServerError."""
+        own, others = ask_own_guard()
+        if own is None or (turn := find_turn(own, others)) is None:
+            return
+        if own.role == PRIMARY and own.number != self._timeline:
+            # The archive ends before the segment with the failover, and archive_timeout has just begun again.
+            with closing(Server()) as primary:
+                primary.query("SELECT pg_switch_wal()")
+            self._timeline = own.number
+        settings = read_settings()
+        seen = (settings, (time.time() // 3600 - settings["hour"]) // 24, DROPPED.exists())
+        if seen != self._seen or time.monotonic() >= self._next:
+            self._seen, self._next = seen, time.monotonic() + _DUE_SECONDS
+            self._take_if_due(Store(), turn)
+
+    def _take_if_due(self, store: Store, turn: int) -> None:
+        archive = survey(store)
+        if not archive.is_due(time.time(), store.settings["hour"]):
+            BACKUP_ERROR.unlink(missing_ok=True)
+            self._due, self._next = None, self._next if DROPPED.exists() else time.monotonic() + _SURVEY_SECONDS
+            return
+        signs = [stored for path, stored in archive.objects.items() if path.startswith(_RUNNING)]
+        if any(abs(time.time() - stored) < 3 * _TURN_SECONDS for stored in signs):
+            self._due, self._next = None, time.monotonic() + _TURN_SECONDS
+            return
+        self._due = self._due or time.monotonic()
+        if time.monotonic() - self._due >= turn * _TURN_SECONDS:
+            self._take(store)
+
+    def _take(self, store: Store) -> None:
+        _logger.info("taking a base backup")
+        try:
+            _logger.info("%s is complete, and %d have expired", *take(store))
+        except (StoreError, ServerError) as problem:
+            BACKUP_ERROR.write_text(str(problem))
+            self._next = time.monotonic() + _RETRY_SECONDS  # meanwhile the others have their turn
+            raise
+        self._due, self._next = None, time.monotonic() + _DUE_SECONDS
+
+
+def main() -> None:
+    os.nice(NICE)
+    Path("/proc/self/comm").write_text("backups")
+    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s: backups: %(message)s")
+    schedule, said = Schedule(), ""
+    while True:
+        try:
+            schedule.step()
+        except (StoreError, ServerError, OSError) as problem:
+            if str(problem) != said:
+                _logger.warning("%s", said := str(problem))
+        time.sleep(_STEP_SECONDS)
+
+
+if __name__ == "__main__":
+    main()

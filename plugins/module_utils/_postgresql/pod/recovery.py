@@ -1,0 +1,180 @@
+# Private to this collection.
+"""Restores an archive into the volume, with a server that nobody else can reach and that never archives.
+
+As a program, it is Patroni's command for a new database.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any
+
+from .archive import Source, describe_time
+from .files import delete_data, link_data, write_file
+from .places import FILES, POOLER, RESTORE_RESULT, RESTORE_SOURCE, read_server_status
+from .store import Store, StoreError, decompress
+from .wal import PLAN, REACHED
+
+_PARAMETERS = {
+    "listen_addresses": "",
+    "archive_mode": "off",
+    "hot_standby": "off",
+    "recovery_target_action": "promote",
+    "max_wal_size": "128MB",
+    "max_logical_replication_workers": "0",  # a subscription would take changes away from the original
+    "autovacuum": "off",
+    # For all that the data may have.
+    "max_prepared_transactions": "1000",
+    "max_replication_slots": "100",
+}
+_OF_THE_ORIGINAL = ("standby.signal", "patroni.dynamic.json", "backup_manifest")
+_OWN_LINES = re.compile(r"(?im)^(synchronous_standby_names|archive_\w+|primary_\w+|restore_command|recovery_\w+) .*\n")
+_LAST_COMMIT = "SELECT extract(epoch FROM pg_last_xact_replay_timestamp())"
+
+
+class RecoveryError(Exception):
+    """The data in the volume must not be used."""
+
+
+def _run(*command: str | Path) -> str:
+    options = "-c default_transaction_read_only=off -c statement_timeout=0 -c search_path=pg_catalog"
+    variables = {**os.environ, "PGUSER": "postgres", "PGOPTIONS": options, "LC_ALL": "C"}
+    done = subprocess.run(command, env=variables, capture_output=True, text=True, errors="replace", check=False)
+    if done.returncode:
+        raise RecoveryError(f"{command[0]}: {' '.join((done.stdout + done.stderr).split())[:250]}")
+    return done.stdout.strip()
+
+
+def _query(socket: Path, statement: str) -> str:
+    return _run("psql", f"--host={socket}", "-XAtc", statement, "postgres")
+
+
+def _unpack(store: Store, path: str) -> None:
+    delete_data()
+    FILES.mkdir(0o700)
+    with suppress(BrokenPipeError), subprocess.Popen(["tar", "-x", "-C", FILES], stdin=subprocess.PIPE) as tar:
+        for chunk in decompress(store.download(path)):
+            if tar.stdin:
+                tar.stdin.write(chunk)
+    if tar.returncode:
+        raise RecoveryError("cannot unpack the base backup. The volume may be too small")
+    FILES.chmod(0o700)
+    _run("pg_verifybackup", FILES)
+    for name in _OF_THE_ORIGINAL:
+        (FILES / name).unlink(missing_ok=True)
+
+
+def _configure(folder: Path, timeline: int, target: float | None) -> None:
+    parameters = {
+        **_PARAMETERS,
+        "unix_socket_directories": str(folder),
+        "hba_file": str(folder / "hba"),
+        "restore_command": f"python3 -m {__package__}.wal fetch {folder} %f %p",
+        "recovery_target_timeline": str(timeline),
+    }
+    if target is not None:
+        parameters["recovery_target_time"] = datetime.fromtimestamp(target, timezone.utc).isoformat(" ")  # noqa: UP017 - Python 3.10
+    (folder / "conf").write_text("".join(f"{name} = '{value}'\n" for name, value in parameters.items()))
+    (folder / "hba").write_text("local all all trust\n")
+    (FILES / "recovery.signal").touch()
+
+
+def _explain(log: str) -> str:
+    if "recovery ended before configured recovery target" in log:
+        last = re.findall(r"last completed transaction was at log time (.*)", log)
+        hint = f". The last one is of {last[-1]}" if last else ""
+        return f"the archive has no commit after that time, so it is unknown whether it has all before it{hint}"
+    errors = re.findall(r"(?:ERROR|FATAL|PANIC):  (.*)", log)
+    return errors[0] if errors else "PostgreSQL has ended"
+
+
+@contextmanager
+def _run_server(folder: Path) -> Iterator[None]:
+    """The block begins when it has recovered. What ALTER SYSTEM has set does not count for it."""
+    automatic, log = FILES / "postgresql.auto.conf", folder / "log"
+    of_people = _OWN_LINES.sub("", automatic.read_text())
+    automatic.write_text("")
+    command = ["postgres", "-D", str(FILES), f"--config-file={folder / 'conf'}"]
+    with log.open("w") as output, subprocess.Popen(command, stdout=output, stderr=output) as server:
+        try:
+            while read_server_status() != "ready":
+                if server.poll() is not None:
+                    raise RecoveryError(_explain(log.read_text(errors="replace")))
+                time.sleep(0.05)
+            yield
+        finally:
+            server.send_signal(signal.SIGINT)
+    if server.returncode:
+        raise RecoveryError(_explain(log.read_text(errors="replace")))
+    write_file(automatic, of_people)
+
+
+def recover(source: Source, finish: Callable[[Path], object]) -> float | None:
+    """Returns the time of its last commit, None if that is in the base backup. ``finish``: gets the folder with the
+    socket of the server. Raises RecoveryError and StoreError."""
+    store = Store(source.archive)
+    archive = store.read_archive()
+    base = next((each for each in archive.bases if each.mark == source.mark), None)
+    if base is None or archive.find_last(base) < source.last:
+        raise RecoveryError("files of the archive have been deleted since it was listed")
+    _unpack(store, base.tar)
+    with tempfile.TemporaryDirectory() as name:
+        folder, files = Path(name), archive.list_files(base, source.last)
+        (folder / PLAN).write_text(json.dumps({"archive": source.archive, "files": files, "last": source.last}))
+        _configure(folder, archive.timeline, source.target)
+        with _run_server(folder):
+            last_commit = _query(folder, _LAST_COMMIT)
+            # PostgreSQL takes a record that it cannot read as the end of the WAL.
+            if source.target is None and not (folder / REACHED).exists():
+                raise RecoveryError(f"the WAL is damaged after {describe_time(float(last_commit or base.ended))}")
+            finish(folder)
+    return float(last_commit) if last_commit else None
+
+
+def check_data(socket: Path) -> None:
+    """All tables and indexes. Raises RecoveryError."""
+    _run("pg_amcheck", f"--host={socket}", "--all", "--install-missing", "--heapallindexed")
+
+
+def _remove_passwords(socket: Path) -> None:
+    """site sets those of the new Secret."""
+    for role in ("postgres", POOLER):
+        if _query(socket, f"SELECT to_regrole('{role}')"):
+            _query(socket, f"ALTER ROLE {role} PASSWORD NULL")
+
+
+def _has_failed(request: Mapping[str, Any]) -> bool:
+    with suppress(FileNotFoundError):
+        result = json.loads(RESTORE_RESULT.read_text())
+        return "error" in result and result["attempt"] == request["attempt"]
+    return False
+
+
+def main() -> int:
+    """After an error it waits for the next run of the playbook. Each attempt would download all again."""
+    while _has_failed(request := json.loads(RESTORE_SOURCE.read_text())):
+        time.sleep(1)
+    try:
+        result: dict[str, Any] = {"last_commit": recover(Source(*request["source"]), _remove_passwords)}
+        link_data()
+    except (RecoveryError, StoreError, OSError) as problem:
+        sys.stderr.write(f"cannot restore: {problem}\n")
+        result = {"error": str(problem)}
+        delete_data()
+    write_file(RESTORE_RESULT, json.dumps({**result, "attempt": request["attempt"]}))
+    return int("error" in result)
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())
