@@ -10,6 +10,8 @@ releases:
         - A running PostgreSQL gets other parameters, resources, minor versions and larger volumes from ``site``. ``repair`` cures broken
           members, changed passwords and full volumes. ``site`` first tries parameters on an empty PostgreSQL. ``restore`` goes on with
           the last member if the others are lost, or cannot start (``restore_give_up``).
+        - With ``backup_s3`` and ``postgresql_backup_key_file``, PostgreSQL archives its WAL and takes daily backups by itself, all encrypted.
+          ``restore`` makes a new database up to any second, also in new clusters, and ``backup`` takes and proves one.
         - An inventory can have several databases, in ``postgresql_clusters`` and ``etcd_clusters``.
         - etcd 3.5 and 3.6 across clusters, with updates, larger volumes, ``repair``, ``backup`` and ``restore``.
         - "``site`` installs the operator, connects the clusters with Cilium Cluster Mesh or load balancers, and creates the databases.
@@ -18,6 +20,6 @@ releases:
         - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` rehearses both.
           ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
       known_issues:
-        - PostgreSQL has no backups, needs Cilium Cluster Mesh, and cannot get another major version. Its default images were not tested.
+        - PostgreSQL needs Cilium Cluster Mesh, cannot get another major version, and only has full backups. Its default images were not tested.
         - There is no TLS, and every Pod that reaches the etcd of a PostgreSQL controls that PostgreSQL.
     release_date: "2026-12-27"

@@ -2,7 +2,7 @@
 - name: Check --limit
   ansible.builtin.import_playbook: common/require_hosts.yml
 
-- name: Back up etcd
+- name: Back up a database
   hosts: control_plane
   connection: local
   gather_facts: false

@@ -15,7 +15,9 @@ KEYS = {
     "etcd": _OF_ALL
     | {"replicas", "definition", "peer_exposure", "peer_clouds", "peer_scope", "peer_annotations"}
     | {"heartbeat_interval", "election_timeout", "quota", "retention"},
-    "postgresql": _OF_ALL | {"etcd", "parameters", "failover_seconds", "client_exposure", "image", "proxy_image"},
+    "postgresql": _OF_ALL
+    | {"etcd", "parameters", "failover_seconds", "client_exposure", "image", "proxy_image"}
+    | {"backup_s3", "backup_key_file", "backup_keep_days", "backup_hour", "backup_image"},
 }
 
 

@@ -63,10 +63,15 @@ def choose_database(cluster: Mapping[str, Any] | None, params: Mapping[str, Any]
 
 def read_database(client: Client, params: Mapping[str, Any]) -> Database:
     """The same from the control plane. Raises ModuleError if it has no members."""
+    return choose_database(read_cluster(client, params), params)
+
+
+def read_cluster(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
+    """Its Cluster. Raises ModuleError if it has no members."""
     cluster = client.get(cluster_path(params["namespace"], params["name"]))
     database = choose_database(cluster, params)
-    if database.replicas and database.placement:
-        return database
+    if cluster and database.replicas and database.placement:
+        return dict(cluster)
     name = f"{params['namespace']}/{params['name']}"
     reason = f"it has no component {database.component} with a placement" if cluster else "it does not exist"
     raise ModuleError(f"{client.context}: cannot find the members of Cluster {name}: {reason}. Check its name.")

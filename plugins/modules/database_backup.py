@@ -11,7 +11,9 @@ version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
-  - Finds the engine of the database from its Cluster. What follows describes etcd.
+  - Finds the engine of the database from its Cluster.
+  - For a PostgreSQL, a replica writes a base backup to the store that M(kubeblocks.multicluster.postgresql_cluster) has
+    given it. Only O(restore_test) and O(timeout) count then. What follows describes etcd.
   - Saves a snapshot in the Pod of one member, checks it there, and copies it to this host or to an S3 store. The Pod
     needs room for it in its volume.
   - Uses a member that has the latest writes, and not the leader if there is another.
@@ -45,7 +47,9 @@ options:
     type: float
     default: 0
   restore_test:
-    description: Whether to also restore each snapshot in the member's Pod, as a test. This needs twice the room.
+    description:
+      - Whether to also restore each snapshot in the member's Pod, as a test. This needs twice the room.
+      - A PostgreSQL is restored and checked in a temporary Pod with a volume of its size, in another cluster.
     type: bool
     default: false
   request_timeout:
@@ -79,7 +83,7 @@ EXAMPLES = r"""
 RETURN = r"""
 backup:
   description: The new backup. In check mode only C(context), C(member), C(cluster_id) and C(version) are known.
-  returned: success
+  returned: for etcd
   type: dict
   contains:
     name: {description: Name of its files without their endings C(.db) and C(.json)., type: str, returned: always}
@@ -99,16 +103,16 @@ backup:
     restored: {description: Whether it was restored as a test., type: bool, returned: always}
 location:
   description: Where the backups are.
-  returned: success
+  returned: for etcd
   type: str
 deleted:
   description: Names of the backups that were deleted, or would be in check mode.
-  returned: success
+  returned: for etcd
   type: list
   elements: str
 damaged:
   description: Names of backups whose snapshot is missing or has another size. They are not counted and not deleted.
-  returned: success
+  returned: for etcd
   type: list
   elements: str
 summary:
@@ -149,7 +153,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
     choose_database,
     get_engine,
-    read_database,
+    read_cluster,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import require_cluster_uid
@@ -180,13 +184,23 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Save a snapshot of a member that has the latest writes, and then delete old backups."""
+    """Raises ModuleError unless there is a new backup."""
+    cluster, marked, record = _read_control_plane(module, Contexts(module.params))
+    database = choose_database(cluster, module.params)
+    uids = {context: entry["uid"] for context, entry in record.items()}
+    if back_up := get_engine(database.definition).parts.back_up_itself:
+        return back_up(module, cluster, marked, uids)
+    return _save_snapshot(module, database, marked, uids)
+
+
+def _save_snapshot(
+    module: Module, database: Database, marked: Sequence[str], uids: Mapping[str, str]
+) -> dict[str, Any]:
+    """Of a member that has the latest writes, and then delete old backups."""
     params = module.params
     store = open_store(params)
-    database, marked, record = _read_control_plane(module, Contexts(params))
     key = make_database_key(database.namespace, database.name, database.component)
     earlier, sizes = list_backups(store, key)  # first, so that a missing permission is found before the snapshot
-    uids = {context: entry["uid"] for context, entry in record.items()}
     engine = get_engine(database.definition)
     source = engine.require(engine.parts.backup, database, "back up")(module, database, marked, uids)
     # By the clock of the cluster, because that of this host may be wrong, and backups are ordered and deleted by time.
@@ -254,26 +268,26 @@ def _describe(module: Module, store: Store, backup: Backup, deleted: int) -> str
 
 def _read_control_plane(
     module: Module, contexts: Contexts
-) -> tuple[Database, Sequence[str], Mapping[str, Mapping[str, str]]]:
-    """The database, marked contexts, and the recorded identities. If the control plane does not respond, a backup is
+) -> tuple[Mapping[str, Any], Sequence[str], Mapping[str, Mapping[str, str]]]:
+    """The Cluster, marked contexts, and the recorded identities. If the control plane does not respond, a backup is
     possible all the same: the data planes have copies of the Cluster."""
     namespace = module.params["operator_namespace"]
     try:
         if contexts.control:
             client = contexts.client(contexts.control)
             record = read_record(client, namespace) or {}
-            return read_database(client, module.params), read_unavailable_contexts(client, namespace), record
+            return read_cluster(client, module.params), read_unavailable_contexts(client, namespace), record
     except (ApiError, ModuleError) as problem:  # it may be a new one, after the old one was lost
         module.warn(f"The identity of the clusters is not verified: {problem}")
     params = module.params
     cluster = find_copied_cluster(contexts, params["namespace"], params["name"])
     if cluster is None:
         raise ModuleError(
-            f"{params['namespace']}/{params['name']}: cannot save a snapshot: the control plane does not know this "
+            f"{params['namespace']}/{params['name']}: cannot back it up: the control plane does not know this "
             "Cluster, and no two data planes have the same copy of it, so it is unknown which Pods are its members. "
             "Check its name, or run again when the control plane responds."
         )
-    return choose_database(cluster, params), [], {}
+    return cluster, [], {}
 
 
 def _save(module: Module, store: Store, source: BackupSource, backup: Backup) -> Backup:

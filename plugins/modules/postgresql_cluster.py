@@ -18,6 +18,7 @@ description:
   - Larger volumes grow in place. If their StorageClass cannot do that, they are replaced after V(postgresql.new_volumes=SIZE)
     is accepted.
   - Refuses another O(version), O(placement) or O(storage_class), and smaller volumes.
+  - With O(backup), it does not create an empty database while the bucket has backups of that name.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
   - kubeblocks.multicluster._contexts
@@ -48,6 +49,40 @@ options:
     type: str
     choices: [none, node_port, load_balancer, mesh]
   load_balancer_class: {description: Class of their load balancers., type: str, default: ""}
+  backup:
+    description: The members archive their WAL, and take a base backup each day.
+    type: dict
+    suboptions:
+      s3:
+        description: The store. Without it, or without both O(backup.s3.secret) and O(backup.key_file), there are no backups.
+        type: dict
+        suboptions:
+          bucket: {description: It must exist., type: str, required: true}
+          prefix: {description: Beginning of the names of all objects., type: str, default: ""}
+          secret:
+            description: A Secret in the control plane with C(AWS_ACCESS_KEY_ID) and C(AWS_SECRET_ACCESS_KEY), as name
+              or as namespace/name.
+            type: str
+          endpoint_url: {description: 'Address of the store as Pods reach it, unless it is that of AWS.', type: str}
+          region: {description: Region of the bucket., type: str}
+          profile: {description: Only for etcd., type: str}
+          ca_cert: {description: PEM file with the CA of the store., type: path}
+          addressing_style: {description: Where the name of the bucket is in an address., type: str, choices: [path, virtual]}
+      key_file: {description: 'It has the key with which all is encrypted, at least 20 characters.', type: path}
+      keep_days: {description: For how many days each second can be restored. V(0) keeps all., type: float, default: 0}
+      hour: {description: 'Of the daily base backup, in UTC.', type: int, default: 3}
+      image: {description: Image with rclone., type: str, required: true}
+  restore:
+    description:
+      - Create it from the backups of a database in the same namespace. One that exists is never overwritten.
+      - Check mode lists the times that can be reached, for which it starts a temporary Pod. Without
+        O(restore.backup) and O(restore.target_time), that is all it does.
+    type: dict
+    suboptions:
+      origin: {description: Name of that database. It need not exist., type: str, required: true}
+      backup: {description: 'V(latest), or one of the archives that check mode lists.', type: str, default: ""}
+      target_time: {description: With a zone. Empty for the end., type: str, default: ""}
+      timeout: {description: 'Seconds to restore the data, and to copy it to the replicas.', type: int, default: 3600}
   wait_timeout: {description: Seconds for each step., type: int, default: 300}
 """
 
@@ -67,6 +102,14 @@ results:
   returned: success
   type: list
   elements: dict
+summary:
+  description: Up to where it was restored.
+  returned: after a restore
+  type: str
+exists:
+  description: Whether the database exists.
+  returned: if it only lists times
+  type: bool
 restarted:
   description: The members that were restarted, in that order.
   returned: if it exists, or was created
@@ -79,6 +122,7 @@ from dataclasses import asdict
 from functools import partial
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.bucket import BUCKET_OPTION
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import open_store
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
@@ -107,13 +151,19 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.change import change, complete
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import (
+    check_request,
     create,
     make_setup,
     plan_new_cluster,
     refuse,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.from_backup import (
+    check_restore,
+    continue_restore,
+    finish_restore,
+    show_times,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_options
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import (
     LEASE_OPTIONS,
     hold_lock,
@@ -140,6 +190,25 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "termination_policy": {"type": "str", "default": "Delete", "choices": ["DoNotTerminate", "Delete", "WipeOut"]},
     "client_exposure": {"type": "str", "choices": list(CLIENT_EXPOSURES)},
     "load_balancer_class": {"type": "str", "default": ""},
+    "backup": {
+        "type": "dict",
+        "options": {
+            "s3": BUCKET_OPTION,
+            "key_file": {"type": "path", "no_log": False},
+            "keep_days": {"type": "float", "default": 0},
+            "hour": {"type": "int", "default": 3},
+            "image": {"type": "str", "required": True},
+        },
+    },
+    "restore": {
+        "type": "dict",
+        "options": {
+            "origin": {"type": "str", "required": True},
+            "backup": {"type": "str", "default": ""},
+            "target_time": {"type": "str", "default": ""},
+            "timeout": {"type": "int", "default": 3600},
+        },
+    },
     "wait_timeout": {"type": "int", "default": 300},
 }
 
@@ -148,23 +217,30 @@ def run(module: Module) -> dict[str, Any]:
     """Raises ModuleError if it is refused, or does not work in time."""
     params, control = module.params, module.client()
     path, stores = cluster_path(params["namespace"], params["name"]), partial(open_store, module, control)
+    observed, restore = control.get(path), params["restore"]
+    if restore and module.check_mode and not (restore["backup"] or restore["target_time"]):
+        show_times(module)
+        return {"changed": False, "exists": bool(observed)}
+    check_restore(module, observed)
     with ExitStack() as stack:
         lock = make_lock(module, stack)
-        if observed := control.get(path):
-            return change(module, observed, lock, stores)
+        if observed:
+            return (continue_restore if restore else change)(module, observed, lock, stores)
         etcd, state = _read_etcd(module, control)
-        if module.check_mode and etcd is None:  # the same run would create it
-            refuse(module, check_options(params["name"], make_setup(params, None, ())), "create")
+        if module.check_mode and etcd is None and not restore:  # the same run would create it
+            refuse(module, check_request(module, make_setup(params, None, ())), "create")
             return {"changed": True, "results": []}
-        rendering = plan_new_cluster(module, etcd, state)
+        rendering, settings = plan_new_cluster(module, etcd, state)
         if module.check_mode:
-            return create(module, rendering, stores)
+            return create(module, rendering, settings, stores)
         with hold_lock(module, control, params["operator_namespace"], []):
             if control.get(path):  # with another scope and other passwords
                 raise ModuleError(
                     f"{params['namespace']}/{params['name']}: another run has just created it. Run again."
                 )
-            created = create(module, rendering, stores)
+            created = create(module, rendering, settings, stores)
+        if restore:
+            return join_results(created, finish_restore(module, rendering.cluster, lock, stores))
         return join_results(
             complete(SetupRoll(module, connect_unmarked(module), rendering.cluster, lock), is_new=True), created
         )

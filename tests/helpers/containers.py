@@ -27,7 +27,7 @@ from helpers.processes import list_children
 from helpers.waiting import wait_until
 from lab.build.debian import PYTHON
 from lab.build.oci import build_image
-from lab.build.postgresql import IMAGES
+from lab.build.postgresql import IMAGES, RCLONE_IMAGE
 from lab.build.store import build_once, content_key
 from lab.system import run
 
@@ -40,7 +40,7 @@ _PAUSE = 1.0  # seconds until a container starts again; in Kubernetes up to 300
 @cache
 def unpack_image(reference: str) -> Path:
     """A folder in the lab's cache with the image's files in ``root``, and its configuration in ``config.json``."""
-    (image,) = (each for each in IMAGES if each.reference == reference)
+    (image,) = (each for each in (*IMAGES, RCLONE_IMAGE) if each.reference == reference)
     archive = build_image(image, print)
     return build_once("roots", image.file_name, content_key([archive.parent.name]), partial(_unpack, archive), print)
 
@@ -120,11 +120,14 @@ class Container:
         self._supervisor = threading.Thread(target=self._supervise, daemon=True)
         self._supervisor.start()
 
+    def run_once(self) -> int:
+        with self.log.open("ab") as log:
+            self._process = subprocess.Popen(self._command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        return self._process.wait()
+
     def _supervise(self) -> None:
         while True:
-            with self.log.open("ab") as log:
-                self._process = subprocess.Popen(self._command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-            self._process.wait()
+            self.run_once()
             if self._is_stopping.wait(_PAUSE):
                 return
             self.restarts += 1
@@ -185,7 +188,10 @@ class Pod:
         self.folder = folder / self.name
         self.objects = {(each["kind"], each["metadata"]["name"]): each for each in objects}
         (self.folder / "etc").mkdir(parents=True)
+        self.set_services({})
         self.volumes = {each["name"]: self._mount(each) for each in body["spec"].get("volumes", [])}
+        for spec in body["spec"].get("initContainers", []):
+            assert Container(self, spec).run_once() == 0, f"{spec['name']} has failed"
         self.containers = {each["name"]: Container(self, each) for each in body["spec"]["containers"]}
 
     def _mount(self, volume: Body) -> Path:
@@ -196,10 +202,14 @@ class Pod:
                 (path / name).write_text(text)
                 (path / name).chmod(source["defaultMode"])
             return path
+        if source := volume.get("secret"):
+            for name, text in self.objects["Secret", source["secretName"]]["data"].items():
+                (path / name).write_bytes(base64.b64decode(text))
+            return path
         group = self.body["spec"].get("securityContext", {}).get("fsGroup", 0)
         options = f"mode=2777,gid={group}"
         if "emptyDir" not in volume:
-            claim = self.objects["PersistentVolumeClaim", volume["persistentVolumeClaim"]["claimName"]]["spec"]
+            claim = self._find_claim(volume)["spec"]
             if claim.get("storageClassName") == "disk":
                 os.chown(path, 0, group)
                 path.chmod(0o2777)
@@ -207,6 +217,11 @@ class Pod:
             options += f",size={claim['resources']['requests']['storage'].removesuffix('i')}"
         self.network.run("mount", "-t", "tmpfs", "-o", options, "volume", str(path))
         return path
+
+    def _find_claim(self, volume: Body) -> Any:
+        if "ephemeral" in volume:
+            return volume["ephemeral"]["volumeClaimTemplate"]
+        return self.objects["PersistentVolumeClaim", volume["persistentVolumeClaim"]["claimName"]]
 
     def find_volume(self, name: str) -> Path:
         """Its files, as this process can reach them."""

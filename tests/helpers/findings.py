@@ -26,7 +26,7 @@ NEVER_ACCEPTED = frozenset(
     | {"placement.replicas", "placement.unknown", "values.multi_cluster", "values.multi_cluster_set"}
     | {
         f"postgresql.{name}"
-        for name in ("changed", "domains", "etcd", "image", "in_use", "marked", "option", "orphans", "volume")
+        for name in ("changed", "domains", "etcd", "image", "in_use", "marked", "option", "orphans", "store", "volume")
     }
 )
 

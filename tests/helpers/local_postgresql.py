@@ -11,7 +11,7 @@ import os
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from pathlib import Path
 from typing import Any, TypeVar
@@ -39,6 +39,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import POOLER, STOP
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import ROLES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
+    get_folder,
+    make_store_settings,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import Report
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.proxy import make_proxy
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
@@ -49,6 +53,7 @@ from helpers.containers import Body, Pod
 from helpers.local_control_plane import NAMESPACE as OPERATOR
 from helpers.local_control_plane import LocalControlPlane
 from helpers.local_pods import LocalPod, LocalPods
+from helpers.s3_store import CREDENTIALS, KEY
 from helpers.waiting import TIMEOUT, poll, wait_for, wait_until
 from helpers.written_rows import (
     CREATE_TABLE,
@@ -68,12 +73,14 @@ _DEFAULTS = Path(__file__).parents[2] / "roles/postgresql/defaults/main.yml"
 
 
 @cache
-def install_programs() -> None:
+def install_programs(*, with_backups: bool = False) -> None:
     cache_root().mkdir(parents=True, exist_ok=True)
     with (cache_root() / ".local-postgresql.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # apt fails if another one runs
         postgresql.install(print)
         programs.build(programs.ALL["etcd"], print)
+        if with_backups:
+            postgresql.RCLONE.install(print)
 
 
 def make_member(definition: Body, cluster: Body, name: str) -> tuple[Body, list[Body]]:
@@ -162,9 +169,9 @@ class LocalCluster:
 
 
 class LocalPostgreSQL:
-    """``options``: of the module postgresql_cluster, such as ``parameters``."""
+    """``options``: of the module postgresql_cluster, such as ``parameters``. ``restore``: the field of its setup."""
 
-    def __init__(self, folder: Path, etcd: LocalPods, **options: Any) -> None:
+    def __init__(self, folder: Path, etcd: LocalPods, restore: Body | None = None, **options: Any) -> None:
         self.folder, self.etcd, self.control = folder, etcd, LocalControlPlane(etcd.clients)
         defaults = yaml.safe_load(_DEFAULTS.read_text())
         params = {
@@ -173,7 +180,9 @@ class LocalPostgreSQL:
         params |= {"name": "db", "etcd": etcd.database.key, "storage": "1Gi", "storage_class": "", "pull_secrets": []}
         params |= {"image": postgresql.IMAGES[0].reference, "proxy_image": postgresql.IMAGES[1].reference}
         self.database = Database(NAMESPACE, "db", POSTGRESQL, [*etcd.clients], MEMBERS)
-        self.setup = make_setup(params | options, self.control.cluster, self.database.placement)
+        self.options = params | {"namespace": NAMESPACE, "backup": None} | options
+        self.setup = make_setup(self.options, self.control.cluster, self.database.placement)
+        self.setup = replace(self.setup, restore=restore or {})
         self.rendering, self.passwords = objects.render(self.database, self.setup, "Delete"), make_passwords()
         self.cluster, self.secret = self.rendering.cluster, objects.make_secret(self.database, self.passwords)
         self.control.apply(object_path(self.secret), self.secret)
@@ -192,6 +201,8 @@ class LocalPostgreSQL:
         *others, deployment = make_proxy(self.database, self.setup, context)
         proxy = {"metadata": deployment["metadata"], "spec": deployment["spec"]["template"]["spec"]}
 
+        store = objects.make_store_secret(self.database, self.make_store_settings() if self.setup.backup_image else "")
+
         def make_pod(body: Body, tens: int) -> Pod:
             network = self.etcd.switch.add_network(tens + number)
             return Pod(
@@ -199,11 +210,21 @@ class LocalPostgreSQL:
                 context,
                 network,
                 body,
-                [self.secret, *self.rendering.config_maps, *claims, *others],
+                [self.secret, store, *self.rendering.config_maps, *claims, *others],
             )
 
         pods = (make_pod(member, 10), etcd, make_pod(proxy, 20), make_pod(make_writer(name), 30))
         return LocalCluster(context, *pods, self.setup.prefix)
+
+    @property
+    def archive(self) -> str:
+        """Its folder in the bucket."""
+        return f"{get_folder(self.options['backup'], self.database.key)}/{self.setup.scope}"
+
+    def make_store_settings(self, key: str = KEY, **changed: Any) -> str:
+        """``changed``: in the option backup."""
+        backup = self.options["backup"] | changed
+        return make_store_settings(backup, self.archive, CREDENTIALS, key, Path(backup["s3"]["ca_cert"]).read_text())
 
     def start_members(self) -> None:
         for each in self.clusters:
@@ -321,7 +342,7 @@ def _has_replayed(cluster: LocalCluster, lsn: str) -> bool:
 @contextmanager
 def make_postgresql(folder: Path, **options: Any) -> Iterator[LocalPostgreSQL]:
     """A new one, of which only the etcd runs yet. The logs are files ``*.log`` below the folder."""
-    install_programs()
+    install_programs(with_backups="backup" in options)
     with ExitStack() as stack:
         etcd = LocalPods(folder, MEMBERS)
         stack.callback(etcd.stop)

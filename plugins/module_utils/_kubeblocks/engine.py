@@ -91,6 +91,7 @@ class Parts:
     """What only some engines have.
 
     ``backup``: chooses a member with the latest writes, by the marked contexts and the recorded UIDs of all.
+    ``back_up_itself``: in its place, if the members write to a store. It gets the Cluster.
     ``restore``: also gets the key prefixes of the databases that depend on it. ``open_store``: makes it a coordinator,
     and gets the marked contexts. ``get_config_map_name``: of its configuration in the control plane.
     ``read_member_list``: for a database without a leader. ``read_space``: of a member that does not respond.
@@ -100,6 +101,7 @@ class Parts:
     """
 
     backup: Callable[[Module, Database, Collection[str], Mapping[str, str]], BackupSource] | None = None
+    back_up_itself: Callable[[Module, Body, Collection[str], Mapping[str, str]], Result] | None = None
     repair: Callable[[Module, Database], Result] | None = None
     restore: Callable[[Module, Database, Sequence[str]], Result] | None = None
     open_store: Callable[[Clients, Database, Collection[str]], Store] | None = None

@@ -39,7 +39,7 @@ _NEXT = "Writes wait until it has a replica: run repair, with those that have lo
 def restore(module: Module, database: Database) -> dict[str, Any]:
     """The result of the module database_restore. Raises ModuleError unless it has a primary in the end."""
     if module.params["backup"]:
-        raise ModuleError(f"{database.key}: restore_backup is only for etcd. Leave it out.")
+        raise ModuleError(f"{database.key}: to restore its backups, add it to the inventory, and run restore.")
     require_members(database, module.params["give_up"], "restore_give_up")
     clients = Contexts(module.params).clients()
     result = _go_on(module, clients, database)

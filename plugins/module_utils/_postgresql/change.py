@@ -24,12 +24,14 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.store import OpenStore
 from .._module import Module, join_results
 from .._report import Finding
-from .cluster import apply_objects, plan_objects, refuse, replace_options, write_objects
+from .backups import check_store, read_store_settings
+from .cluster import apply_objects, check_request, plan_objects, refuse, replace_options, write_objects
 from .members import read_members
 from .passwords import read_passwords, set_passwords
 from .remains import delete_unused
 from .roll import SetupRoll
 from .rules.accounts import list_wrong_roles
+from .rules.backups import check_end_of_backups
 from .rules.changes import Member, Members
 from .rules.checks import (
     check_change,
@@ -37,7 +39,6 @@ from .rules.checks import (
     check_in_use,
     check_marks,
     check_new_volumes,
-    check_options,
     explain_older_image,
     get_etcd_version,
 )
@@ -67,7 +68,7 @@ class Change:
         """Raises ModuleError with all reasons against it."""
         module, database, existing = self.module, self.database, get_setup(self.cluster)
         setup = replace_options(existing, module.params)
-        findings = check_options(database.name, setup)
+        findings = check_request(module, setup) + check_end_of_backups(database.key, existing, setup)
         findings += check_change(database, existing, setup, module.params["placement"])
         refuse(module, findings + check_protection(self.cluster, module.params["termination_policy"]), "change")
         if module.params["etcd"] != existing.etcd:
@@ -84,6 +85,18 @@ class Change:
         tried = setup if setup.tried == setup.trial_id else self._try(setup, members)
         refuse(module, check_in_use(tried.values, members.reports), "change")
         return tried, growth
+
+    def plan_store(self, setup: Setup) -> str:
+        """Its settings. Empty without backups, and if the members keep theirs. Raises ModuleError."""
+        module, database, existing = self.module, self.database, get_setup(self.cluster)
+        settings, findings = read_store_settings(module, database, setup)
+        if findings and existing.backup_image:  # a new control plane lacks the Secret
+            module.warn(f"{database.key} keeps its store as it is. {findings[0].context}: {findings[0].message}.")
+            return ""
+        if settings and not module.check_mode:
+            findings = check_store(module, self.clients, database, setup, settings, is_empty=False)
+        refuse(module, findings, "change")
+        return settings
 
     def _try(self, setup: Setup, members: Members) -> Setup:
         """Check mode makes no Pod, and uses that of a member if it has the image and the memory."""
@@ -148,12 +161,13 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
         reason = "; ".join(members.unreachable) or "all its clusters are marked"
         raise ModuleError(f"{work.database.key}: cannot compare it with the inventory: {reason}. Run status.")
     setup, growth = work.plan(members)
+    settings = work.plan_store(setup)
     rendering = render(work.database, setup, module.params["termination_policy"])
     is_changed = not contains(cluster, rendering.cluster)
     if is_changed and not module.check_mode:
         work.lock_cluster()
     grown = work.grow(growth, setup.storage)
-    written = write_objects(module, cluster, rendering, None, stores)
+    written = write_objects(module, cluster, rendering, None, settings, stores)
     roll = SetupRoll(module, work.clients, rendering.cluster, lock)
     roll.known = None if grown["changed"] or written["changed"] else members
     if setup.settings != get_setup(cluster).settings:

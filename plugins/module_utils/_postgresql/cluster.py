@@ -24,11 +24,14 @@ from .._kubeblocks.rules.quorum import QuorumState
 from .._kubeblocks.store import OpenStore
 from .._module import Module, join_results
 from .._report import FatalFinding, Finding, select_blocking
+from .backups import check_store, open_pod, read_key, read_store_settings
 from .passwords import make_passwords, read_passwords
 from .pod.election import MEMBERS
 from .remains import delete_remains, has_members, make_record, read_setups
+from .restore import choose_source
+from .rules.backups import check_backup_options, is_requested
 from .rules.checks import check_domains, check_etcd, check_etcd_version, check_options, get_etcd_version
-from .rules.objects import Rendering, make_secret, render
+from .rules.objects import Rendering, make_secret, make_store_secret, render
 from .rules.proxy import make_proxy
 from .rules.settings import ETCD_PORT, POSTGRESQL
 from .rules.setup import OPTIONS, Setup, get_setup
@@ -47,8 +50,20 @@ def make_setup(params: Mapping[str, Any], etcd: Mapping[str, Any] | None, placem
         pods = dict.fromkeys([*(pod for context in placement for pod in store.members_in(context)[:1]), *store.pods])
         hosts = [f"{pod}.{store.namespace}.svc:{ETCD_PORT}" for pod in pods]
         mesh = get_member_service(etcd, "etcd").get("annotations") or {}
-    options = {name: params[name] for name in OPTIONS}
-    return Setup(f"{params['name']}-{secrets.token_hex(4)}", etcd_hosts=hosts, mesh=mesh, **options)
+    scope = f"{params['name']}-{secrets.token_hex(4)}"
+    return Setup(scope, etcd_hosts=hosts, mesh=mesh, **_select_options(params))
+
+
+def _select_options(params: Mapping[str, Any]) -> dict[str, Any]:
+    image = params["backup"]["image"] if is_requested(params["backup"]) else ""
+    return {name: params[name] for name in OPTIONS} | {"backup_image": image}
+
+
+def check_request(module: Module, setup: Setup) -> list[Finding]:
+    """What can be seen without a cluster."""
+    name, backup = module.params["name"], module.params["backup"]
+    of_backups = check_backup_options(name, backup, read_key(backup), setup) if setup.backup_image else []
+    return check_options(name, setup) + of_backups
 
 
 def refuse(module: Module, findings: Sequence[Finding], verb: str) -> None:
@@ -57,14 +72,17 @@ def refuse(module: Module, findings: Sequence[Finding], verb: str) -> None:
         raise ModuleError("\n  ".join([f"cannot {verb} {key}, and nothing of it was written:", *map(str, blocking)]))
 
 
-def plan_new_cluster(module: Module, etcd: Mapping[str, Any] | None, state: QuorumState | None) -> Rendering:
-    """``etcd`` and ``state``: its Cluster and its quorum. Raises ModuleError with all reasons against it."""
+def plan_new_cluster(
+    module: Module, etcd: Mapping[str, Any] | None, state: QuorumState | None
+) -> tuple[Rendering, str]:
+    """Also the settings of its store. ``etcd`` and ``state``: its Cluster and its quorum. Raises ModuleError with all
+    reasons against it."""
     params, control, contexts = module.params, module.client(), Contexts(module.params)
     placement = params["placement"] or (get_placement(etcd) if etcd else contexts.data)[:MEMBERS]
     setup = make_setup(params, etcd, placement)
     database = Database(params["namespace"], params["name"], POSTGRESQL, placement, MEMBERS)
     marked = read_unavailable_contexts(control, params["operator_namespace"])
-    findings = check_options(database.name, setup) + check_placement_names(placement, contexts.data, marked, POSTGRESQL)
+    findings = check_request(module, setup) + check_placement_names(placement, contexts.data, marked, POSTGRESQL)
     findings += check_domains(placement, contexts.failure_domains) + check_etcd(setup.etcd, etcd, state, placement)
     refuse(module, findings, "create")
     refuse(module, check_claims(contexts.clients(), database, setup), "create")
@@ -74,16 +92,31 @@ def plan_new_cluster(module: Module, etcd: Mapping[str, Any] | None, state: Quor
         impact = "two primaries could come of them"
         refuse(module, [FatalFinding("postgresql.orphans", database.key, message, impact, cure)], "create")
     require_unused_name(params, control, render(database, setup, params["termination_policy"]).cluster)
+    setup, settings = plan_store(module, database, setup, "create")
     if not module.check_mode:
         setup, findings = try_in_new_pod(module, contexts.client(placement[0]), database, setup)
         refuse(module, findings + check_etcd_version(setup, get_etcd_version(etcd)), "create")
-    return render(database, setup, params["termination_policy"])
+    return render(database, setup, params["termination_policy"]), settings
 
 
-def create(module: Module, rendering: Rendering, open_store: OpenStore) -> dict[str, Any]:
+def plan_store(module: Module, database: Database, setup: Setup, verb: str) -> tuple[Setup, str]:
+    """For a database without data. The setup with what it is to be restored from, and the settings of its store.
+    Raises ModuleError."""
+    settings, findings = read_store_settings(module, database, setup)
+    refuse(module, findings, verb)
+    clients, is_empty = connect_unmarked(module), not module.params["restore"]
+    if not is_empty:
+        with open_pod(module, Contexts(module.params).client(database.placement[0]), setup, settings) as pod:
+            setup = replace(setup, restore=choose_source(module, clients, pod))
+    if settings and not module.check_mode:
+        refuse(module, check_store(module, clients, database, setup, settings, is_empty=is_empty), verb)
+    return setup, settings
+
+
+def create(module: Module, rendering: Rendering, settings: str, open_store: OpenStore) -> dict[str, Any]:
     key = f"{module.params['namespace']}/{module.params['name']}"
     delete_remains(module, module.client(), open_store, lambda other: other == key)
-    return write_objects(module, None, rendering, make_passwords(), open_store)
+    return write_objects(module, None, rendering, make_passwords(), settings, open_store)
 
 
 def write_objects(
@@ -91,10 +124,12 @@ def write_objects(
     observed: dict[str, Any] | None,
     rendering: Rendering,
     passwords: Mapping[str, str] | None,
+    settings: str,
     open_store: OpenStore,
 ) -> dict[str, Any]:
     """Write the Cluster, and before it all that its members need. Of the proxies only what is missing: they are
-    changed last. ``observed``: the existing Cluster. ``passwords``: None for the existing ones."""
+    changed last. ``observed``: the existing Cluster. ``passwords``: None for the existing ones. ``settings``: of
+    its backups, empty to leave them as they are."""
     params, control, clients = module.params, module.client(), connect_unmarked(module)
     database, setup = parse_database(rendering.cluster, POSTGRESQL), get_setup(rendering.cluster)
     store, namespace = open_store(setup.etcd), params["operator_namespace"]
@@ -106,8 +141,9 @@ def write_objects(
     secret, user = make_secret(database, passwords), Credentials(setup.scope, passwords["etcd"])
     record = make_record(namespace, read_setups(control, namespace) | {f"{database.namespace}/{database.name}": setup})
     steps = plan_objects(control, [record, secret, *list_missing(control, [rendering.definition])])
+    of_members = [secret, *([make_store_secret(database, settings)] if settings else []), *rendering.config_maps]
     for context, client in clients.items():
-        steps += plan_objects(client, [secret, *rendering.config_maps]) if database.members_in(context) else []
+        steps += plan_objects(client, of_members) if database.members_in(context) else []
         steps += [step for step in plan_objects(client, make_proxy(database, setup, context)) if not step[1].observed]
     last, has_user = plan_changes([observed], [rendering.cluster]), store.has_user(user)
     if not module.check_mode:
@@ -150,4 +186,4 @@ def prepare_takeover(control: Client, clients: Mapping[str, Client], cluster: Ma
 
 def replace_options(existing: Setup, params: Mapping[str, Any]) -> Setup:
     """As requested. It stays with its etcd."""
-    return replace(existing, **{name: params[name] for name in OPTIONS if name != "etcd"})
+    return replace(existing, **_select_options(params) | {"etcd": existing.etcd})

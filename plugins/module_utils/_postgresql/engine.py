@@ -18,6 +18,7 @@ from .._kubeblocks.rules.quorum import quorum
 from .._report import Finding
 from .addresses import find_closed_addresses
 from .alone import restore
+from .backups import back_up
 from .cluster import prepare_takeover
 from .leader import Switchover
 from .passwords import find_changed_passwords
@@ -27,6 +28,7 @@ from .pod.places import API_PORT, PORT, get_database_name
 from .remains import delete_remains
 from .repair import repair
 from .rules.accounts import parse_roles
+from .rules.backups import Archiving, check_backups, parse_archiving
 from .rules.checks import check_domains, check_etcd_version
 from .rules.members import (
     find_dangers,
@@ -51,14 +53,17 @@ def _inspect_member(client: Client, namespace: str, pod: str, timeout: float) ->
     if state["linearizable"] and state["details"]["is_primary"] and verifiers:
         with suppress(ApiError):  # the credential may not read the Secret
             advice = find_changed_passwords(client, Database(namespace, get_database_name(pod), POSTGRESQL), verifiers)
-    return {**state, "details": {**state["details"], "advice": advice, "closed_ports": parse_closed_ports(output)}}
+    more = {"advice": advice, "closed_ports": parse_closed_ports(output), "archiving": parse_archiving(output)}
+    return {**state, "details": {**state["details"], **more}}
 
 
 def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
     details = {each["context"]: each["details"] for each in samples if not each["error"]}
     doubtful = {name: each for name, each in clients.items() if name not in details or details[name]["closed_ports"]}
     failures = find_dangers(samples) + find_read_only(samples) + find_closed_addresses(doubtful, database)
-    return Inspection(failures, [line for each in details.values() for line in each["advice"]])
+    archiving = {each["pod"]: each["details"]["archiving"] for each in samples if each["linearizable"]}
+    of_backups, lines = check_backups({pod: Archiving(**each) for pod, each in archiving.items() if each})
+    return Inspection(failures + of_backups, [*(line for each in details.values() for line in each["advice"]), *lines])
 
 
 def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
@@ -78,6 +83,7 @@ class PostgreSQL(Engine):
     shown_format = "env"
     fills_empty_volumes = True
     parts = Parts(
+        back_up_itself=back_up,
         repair=repair,
         restore=lambda module, database, _prefixes: restore(module, database),
         dependence=Dependence(

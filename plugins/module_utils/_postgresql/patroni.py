@@ -16,15 +16,16 @@ from .._report import make_line
 from .pod import commands, volume
 from .pod.places import STOP
 from .rules.accounts import READ_ROLES
+from .rules.backups import READ_ARCHIVING
 from .rules.changes import READ_SETTINGS
 from .rules.members import Report, make_state, parse_report
 from .rules.parameters import SAFE_VALUES
 from .rules.programs import make_command
-from .rules.settings import POSTGRESQL, make_guard_request
+from .rules.settings import ARCHIVE_COMMAND, POSTGRESQL, make_guard_request
 
 _READ_SECONDS, _WRITE_SECONDS = 4.0, 60.0
 # A parameter that waits for a restart counts as an error in pg_file_settings. pg_stat_archiver does not count an
-# archive_command that hangs, is killed, or is not found.
+# archive_command that hangs, is killed, or is not found. For our own, see rules/backups.py.
 _SERVER_QUERY = f"""
 SELECT concat('server ', jsonb_build_object(
   'settings', (SELECT jsonb_object_agg(name, setting) FROM pg_settings
@@ -33,8 +34,9 @@ SELECT concat('server ', jsonb_build_object(
     WHERE error IS NOT NULL AND coalesce(name, '') NOT IN (SELECT name FROM pg_settings WHERE pending_restart)),
   'lsn', CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0',
   'is_read_only', strpos(pg_read_file('postmaster.opts'), '--default_transaction_read_only=on') > 0,
-  'cannot_archive', NOT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_ls_archive_statusdir()
-    WHERE name LIKE '%.ready' AND modification < now() - interval '1 min'),
+  'cannot_archive', NOT pg_is_in_recovery() AND current_setting('archive_command') <> '{ARCHIVE_COMMAND}'
+    AND EXISTS (SELECT FROM pg_ls_archive_statusdir()
+      WHERE name LIKE '%.ready' AND modification < now() - interval '1 min'),
   'has_bad_pages', EXISTS (SELECT FROM pg_stat_database WHERE checksum_failures > 0),
   'in_use', jsonb_build_object(
     'max_prepared_transactions', (SELECT count(*) FROM pg_prepared_xacts),
@@ -56,8 +58,8 @@ def describe_member(client: Client, namespace: str, pod: str, timeout: float) ->
 
 
 def inspect_member(client: Client, namespace: str, pod: str, timeout: float) -> str:
-    """For ``parse_state``, and with its roles and its open ports. Never print it. Raises ApiError."""
-    command = _make_command(commands.inspect, f"{timeout:g}", _SERVER_QUERY, _SIZE_QUERY, READ_ROLES)
+    """For ``parse_state``, and with its roles, open ports and backups. Never print it. Raises ApiError."""
+    command = _make_command(commands.inspect, f"{timeout:g}", _SERVER_QUERY, _SIZE_QUERY, READ_ROLES, READ_ARCHIVING)
     return client.execute(namespace, pod, POSTGRESQL, command, 4 * timeout)[1]
 
 

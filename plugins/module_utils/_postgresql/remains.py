@@ -12,7 +12,7 @@ from typing import Any
 from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.objects import collection_path, object_path
-from .._kube.ownership import OWN_LABELS, make_selector
+from .._kube.ownership import OWN_LABELS, is_own_object, make_selector
 from .._kubeblocks.cluster_copies import delete_copy
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.credentials import read_credentials
@@ -20,7 +20,7 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.store import OpenStore
 from .._module import Module
 from .._run_lock import hold_lock
-from .rules.objects import LABEL, make_secret, render
+from .rules.objects import LABEL, make_secret, make_store_secret, render
 from .rules.proxy import make_proxy
 from .rules.settings import POSTGRESQL
 from .rules.setup import Setup, get_setup
@@ -38,7 +38,10 @@ def read_setups(control: Client, namespace: str) -> dict[str, Setup]:
 
 def make_record(namespace: str, setups: Mapping[str, Setup]) -> dict[str, Any]:
     metadata = {"namespace": namespace, "name": _RECORD, "labels": dict(OWN_LABELS)}
-    data = {key.replace("/", "_"): str(replace(setup, parameters={}, values={})) for key, setup in setups.items()}
+    data = {
+        key.replace("/", "_"): str(replace(setup, parameters={}, values={}, restore={}))
+        for key, setup in setups.items()
+    }
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
 
 
@@ -112,7 +115,8 @@ def _list_named(client: Client, path: str, prefix: str) -> list[str]:
 def delete_unused(
     control: Client, clients: Mapping[str, Client], database: Database, setup: Setup, lock: Callable[[], object]
 ) -> bool:
-    """The definitions and files of earlier renderings, when all Pods are of this one. Returns whether it had any."""
+    """The definitions, files and keys of earlier renderings, when all Pods are of this one. Returns whether it had
+    any."""
     files = [(client, path) for client in clients.values() for path in _list_other_files(client, database, setup)]
     definitions = _list_named(control, _DEFINITIONS, setup.definitions)
     unused = [*files, *((control, path) for path in definitions if path != f"{_DEFINITIONS}/{database.definition}")]
@@ -130,4 +134,6 @@ def _list_other_files(client: Client, database: Database, setup: Setup) -> list[
     rendered = [*render(database, setup, "").config_maps, *make_proxy(database, setup, client.context)]
     path, labels = collection_path("v1", "ConfigMap", database.namespace), {**OWN_LABELS, LABEL: database.name}
     names = {each["metadata"]["name"] for each in client.list(path, metadata_only=True, labels=make_selector(labels))}
-    return [f"{path}/{name}" for name in sorted(names - {each["metadata"]["name"] for each in rendered})]
+    paths = [f"{path}/{name}" for name in sorted(names - {each["metadata"]["name"] for each in rendered})]
+    keys = None if setup.backup_image else client.get(object_path(make_store_secret(database, "")))
+    return [*paths, object_path(keys)] if keys and is_own_object(keys) else paths

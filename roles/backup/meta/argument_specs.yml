@@ -1,9 +1,10 @@
 ---
 argument_specs:
   main:
-    short_description: Back up an etcd
+    short_description: Back up a database
     description:
-      - Saves a snapshot of one member, checks it, and deletes old ones.
+      - Saves a snapshot of one member of an etcd, checks it, and deletes old ones.
+      - Lets a PostgreSQL take a base backup now.
     author: The kubeblocks.multicluster authors
     options:
       backup_folder:
@@ -12,7 +13,7 @@ argument_specs:
         default: ~/kubeblocks-backups
       backup_s3:
         description: S3 store for the backups, with C(bucket), C(prefix), C(endpoint_url), C(region), C(profile), C(ca_cert)
-          and C(addressing_style). Never set credentials here.
+          and C(addressing_style). For PostgreSQL also C(secret), which names a Secret with the credentials. Never set credentials here.
         type: dict
         default: {}
       backup_keep:
@@ -24,10 +25,11 @@ argument_specs:
         type: float
         default: 0
       backup_restore_test:
-        description: Whether to also restore each snapshot in the member's Pod, as a test. This needs twice the room.
+        description: Whether to also restore it as a test. For etcd that is in the member's Pod, and needs twice the room. For
+          PostgreSQL it is in a temporary Pod in another cluster.
         type: bool
         default: false
       backup_timeout:
-        description: Seconds to save, check and copy a snapshot.
+        description: Seconds to take a backup, and to test it.
         type: int
         default: 3600

@@ -1,5 +1,5 @@
 ---
-- name: Save and check a snapshot, and delete old ones
+- name: Take a backup, and delete old ones
   kubeblocks.multicluster.database_backup:
     namespace: "{{ __common_database.namespace }}"
     name: "{{ __common_database.name }}"
@@ -11,7 +11,8 @@
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
     timeout: "{{ backup_timeout }}"
   vars:
-    __common_engines: [etcd]
+    __backup_has_key: "{{ postgresql_backup_key_file | default('') != '' or __common_databases | selectattr('backup_key_file', 'defined') | length > 0 }}"
+    __common_engines: "{{ ['etcd', 'postgresql'] if __backup_has_key else ['etcd'] }}"
   run_once: true
   register: backup_result
   tags: [backup]

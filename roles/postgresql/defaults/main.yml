@@ -16,3 +16,8 @@ postgresql_termination_policy: Delete
 postgresql_client_exposure: ""
 postgresql_image: "{{ kubeblocks_image_registry or 'ghcr.io' }}/zalando/spilo-18:4.1-p2"
 postgresql_proxy_image: "{{ __common_docker }}/library/haproxy:3.2-alpine"
+postgresql_backup_s3: "{{ backup_s3 | default({}) }}"
+postgresql_backup_key_file: ""
+postgresql_backup_keep_days: "{{ backup_keep_days | default(0) }}"
+postgresql_backup_hour: 3
+postgresql_backup_image: "{{ __common_docker }}/rclone/rclone:1.73.3"

@@ -71,3 +71,23 @@ argument_specs:
         description: Image with HAProxy 2.6 or newer, and a shell.
         type: str
         default: docker.io/library/haproxy:3.2-alpine
+      postgresql_backup_s3:
+        description: Store for its backups, C(backup_s3). They are on if it has a C(secret).
+        type: dict
+        default: {}
+      postgresql_backup_key_file:
+        description: A file on this host with the key of the backups, at least 20 characters. Nobody can read them without it.
+        type: str
+        default: ""
+      postgresql_backup_keep_days:
+        description: For how many days each second can be restored, C(backup_keep_days). C(0) keeps all.
+        type: float
+        default: 0
+      postgresql_backup_hour:
+        description: Of the daily base backup, in UTC.
+        type: int
+        default: 3
+      postgresql_backup_image:
+        description: Image with rclone.
+        type: str
+        default: docker.io/rclone/rclone:1.73.3

@@ -17,7 +17,16 @@
     proxy_image: "{{ item.proxy_image | default(postgresql_proxy_image) }}"
     client_exposure: "{{ item.client_exposure | default(postgresql_client_exposure) or omit }}"
     load_balancer_class: "{{ load_balancer_class | default(omit) }}"
-  loop: "{{ __common_chosen | selectattr('engine', 'eq', 'postgresql') | rejectattr('etcd', 'in', __common_failed_etcds) }}"
+    backup:
+      s3: "{{ item.backup_s3 | default(postgresql_backup_s3) or omit }}"
+      key_file: "{{ item.backup_key_file | default(postgresql_backup_key_file) or omit }}"
+      keep_days: "{{ item.backup_keep_days | default(postgresql_backup_keep_days) }}"
+      hour: "{{ item.backup_hour | default(postgresql_backup_hour) }}"
+      image: "{{ item.backup_image | default(postgresql_backup_image) }}"
+    accept: "{{ kubeblocks_accept + __postgresql_accept if __postgresql_accept is defined else omit }}"
+    restore: "{{ __postgresql_restore | default(omit) }}"
+  loop: >-
+    {{ __postgresql_entries | default(__common_chosen | selectattr('engine', 'eq', 'postgresql') | rejectattr('etcd', 'in', __common_failed_etcds)) }}
   loop_control:
     label: "{{ item.key }}"
   register: postgresql_result

@@ -4,7 +4,7 @@ argument_specs:
     short_description: Restore a database
     description:
       - Continues an etcd that has lost its quorum with the member that has the latest data, or restores a backup into a new etcd.
-      - Continues a PostgreSQL that has lost two members with the last one.
+      - Continues a PostgreSQL that has lost two members with the last one, or makes a new one from its backups.
     author: The kubeblocks.multicluster authors
     options:
       restore_give_up:
@@ -17,15 +17,23 @@ argument_specs:
         type: int
         default: 600
       restore_backup:
-        description: Name of a backup to restore into a new etcd, or C(latest).
+        description: Name of a backup to restore into a new database, or C(latest).
+        type: str
+        default: ""
+      restore_target_time:
+        description: For a PostgreSQL, up to when it is restored. With a zone, such as C(2026-12-24T18:30:00Z).
+        type: str
+        default: ""
+      restore_name:
+        description: Name of the new PostgreSQL. By default that of the old one, which must be gone then.
         type: str
         default: ""
       restore_folder:
-        description: Folder with the backups, C(backup_folder).
+        description: Folder with the backups of etcd, C(backup_folder).
         type: path
         default: ~/kubeblocks-backups
       restore_s3:
-        description: S3 store with the backups, C(backup_s3).
+        description: S3 store with the backups of etcd, C(backup_s3).
         type: dict
         default: {}
       restore_accept:

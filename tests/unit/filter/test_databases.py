@@ -64,7 +64,7 @@ def test_etcd_of_a_postgresql() -> None:
         ("orders", "must be a list"),
         (["orders"], "must be a list"),
         ([{"storage": "1Gi"}], "with a name"),
-        ([{"name": "a", "postgresql_storage": "1Gi"}], "has postgresql_storage. It can have client_exposure"),
+        ([{"name": "a", "postgresql_storage": "1Gi"}], "has postgresql_storage. It can have backup_hour"),
         ([{"name": "a"}, {"name": "a"}], "has pg/a twice"),
         ([{"name": "etcd", "namespace": "etcd"}], "has etcd/etcd twice"),
         ([{"name": "a", "etcd": "absent"}], "has no database absent"),

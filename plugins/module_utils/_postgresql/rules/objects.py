@@ -40,6 +40,8 @@ CONTAINER_PORTS = [{"name": name, "containerPort": port} for name, port in PORTS
 # Key in the Secret → its variable in a member.
 _PASSWORDS = {**GUARDED, "patroni": "PATRONI_RESTAPI_PASSWORD", "etcd": "PATRONI_ETCD3_PASSWORD"}
 ACCOUNTS = ("postgres", POOLER, *_PASSWORDS)
+TOOLS_VOLUME = {"name": "tools", "emptyDir": {}}
+TOOLS_MOUNT = {"name": "tools", "mountPath": str(places.RCLONE.parent)}
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -59,6 +61,8 @@ def render(database: Database, setup: Setup, policy: str) -> Rendering:
     settings = _make_settings(database, setup)
     volumes = [make_volume("programs", programs), make_volume("settings", settings)]
     spec = _make_definition_spec(setup.version, _make_container(database, setup), volumes)
+    if setup.backup_image:
+        _add_backups(spec["runtime"], database, setup)
     name = setup.definitions + make_id(json.dumps([spec, setup.resources], sort_keys=True))[:8]
     spec["runtime"]["containers"][0]["env"] += make_variables({DEFINITION_VARIABLE: name})
     annotations = {"kubeblocks.io/crd-api-version": "apps.kubeblocks.io/v1"}
@@ -74,10 +78,13 @@ def render(database: Database, setup: Setup, policy: str) -> Rendering:
 
 def _make_settings(database: Database, setup: Setup) -> dict[str, Any]:
     """What must reach a Pod that exists. So this is the one ConfigMap that is not named by its content."""
+    bootstrap = make_bootstrap(setup.settings, is_restored=bool(setup.restore))
     data = {
-        places.BOOTSTRAP.name: json.dumps(make_bootstrap(setup.settings), indent=1, sort_keys=True),
+        places.BOOTSTRAP.name: json.dumps(bootstrap, indent=1, sort_keys=True),
         places.RESERVE_BYTES.name: str(min(parse_size(setup.storage) // 16, 2**30)),
     }
+    if setup.restore:
+        data[places.RESTORE_SOURCE.name] = json.dumps(setup.restore, sort_keys=True)
     metadata = make_metadata(database, f"{database.name}-settings")
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
 
@@ -101,6 +108,32 @@ def _make_definition_spec(version: int, container: Mapping[str, Any], volumes: l
             "containers": [container],
             "volumes": [{"name": "shared-memory", "emptyDir": {"medium": "Memory"}}, *volumes],
         },
+    }
+
+
+def _add_backups(runtime: dict[str, Any], database: Database, setup: Setup) -> None:
+    """A member also starts without the Secret of the store."""
+    secret = {"secretName": get_store_secret_name(database), "optional": True, "defaultMode": 0o440}
+    runtime["initContainers"] = [make_rclone_container(setup)]
+    runtime["volumes"] += [TOOLS_VOLUME, {"name": "store", "secret": secret}]
+    (container,) = runtime["containers"]
+    container["env"] += make_variables({places.MEMBER_VARIABLE: "$(PATRONI_NAME)"})
+    container["volumeMounts"] += [
+        TOOLS_MOUNT,
+        {"name": "store", "mountPath": str(places.STORE_SETTINGS.parent), "readOnly": True},
+    ]
+
+
+def make_rclone_container(setup: Setup) -> dict[str, Any]:
+    """It copies rclone into TOOLS_VOLUME. Its requests are its limits, so that the Pod keeps its class of service."""
+    resources = {"cpu": "100m", "memory": "128Mi"}
+    return {
+        "name": "rclone",
+        "image": setup.backup_image,
+        "command": ["cp", "/usr/local/bin/rclone", str(places.RCLONE)],
+        "resources": {"requests": resources, "limits": resources},
+        "securityContext": CONTAINER_SECURITY,
+        "volumeMounts": [TOOLS_MOUNT],
     }
 
 
@@ -198,14 +231,22 @@ def get_secret_name(database: Database) -> str:
     return f"{database.name}-passwords"
 
 
+def get_store_secret_name(database: Database) -> str:
+    return f"{database.name}-store"
+
+
 def make_secret(database: Database, passwords: Mapping[str, str]) -> dict[str, Any]:
-    data = {key: base64.b64encode(value.encode()).decode() for key, value in passwords.items()}
-    return {
-        "apiVersion": "v1",
-        "kind": "Secret",
-        "metadata": make_metadata(database, get_secret_name(database)),
-        "data": data,
-    }
+    return _make_secret(database, get_secret_name(database), passwords)
+
+
+def make_store_secret(database: Database, settings: str) -> dict[str, Any]:
+    """For the data planes. ``settings``: see rules/backups.py."""
+    return _make_secret(database, get_store_secret_name(database), {places.STORE_SETTINGS.name: settings})
+
+
+def _make_secret(database: Database, name: str, texts: Mapping[str, str]) -> dict[str, Any]:
+    data = {key: base64.b64encode(value.encode()).decode() for key, value in texts.items()}
+    return {"apiVersion": "v1", "kind": "Secret", "metadata": make_metadata(database, name), "data": data}
 
 
 def make_password_variable(name: str, database: Database, key: str) -> dict[str, Any]:

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..._report import DAY
+from ..pod import recovery, wal
 from ..pod.commands import make_hold_command
 from ..pod.places import (
     API_PORT,
@@ -19,10 +20,13 @@ from ..pod.places import (
     TEMPORARY,
     make_standby_names,
 )
-from .programs import WRAPPERS
+from .programs import WRAPPERS, make_command
 
 POSTGRESQL = "postgresql"  # name of the engine
 ETCD_PORT = 2379
+ARCHIVE_COMMAND = shlex.join(make_command(wal, "push", "%p"))
+# With backups. Replicas archive too, because a primary that is lost may not have. The timeout leaves 15 s of a minute.
+ARCHIVING = {"archive_mode": "always", "archive_command": ARCHIVE_COMMAND, "archive_timeout": "45s"}
 _ACCESS = [
     "local all all trust",
     "local replication all trust",  # only there does a standby say its timeline
@@ -72,8 +76,11 @@ def _select_different(observed: Mapping[str, Any], desired: Mapping[str, Any]) -
     return {name: value for name, value in different.items() if value != {}}
 
 
-def make_bootstrap(settings: Mapping[str, Any]) -> dict[str, Any]:
+def make_bootstrap(settings: Mapping[str, Any], *, is_restored: bool) -> dict[str, Any]:
     """The part of Patroni's file that only counts when the database is created."""
+    if is_restored:
+        method = {"command": shlex.join(make_command(recovery)), "no_params": True}
+        return {"dcs": settings, "method": "restore", "restore": method}
     return {"dcs": settings, "initdb": [{"encoding": "UTF8"}, {"locale": "C.UTF-8"}, "data-checksums"]}
 
 

@@ -12,7 +12,7 @@ from ..._kube.errors import ModuleError
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.cluster_object import parse_size
 from .parameters import get_memory, make_parameters
-from .settings import make_settings
+from .settings import ARCHIVING, make_settings
 
 DEFINITION = "multicluster-patroni-"
 ANNOTATION = "kubeblocks.multicluster/postgresql"
@@ -29,8 +29,9 @@ class Setup:
 
     The fields up to ``storage_class`` never change. ``scope``: its name in etcd. ``etcd``: namespace/name.
     ``etcd_hosts``: host and port of each etcd member, first those beside the members. ``mesh``: annotations of the
-    members' Services. The last three are the result of a trial: ``tried`` is its ``trial_id``, ``patroni`` the version
-    in the image, and ``values`` the parameters as PostgreSQL shows them.
+    members' Services. ``backup_image``: the one with rclone, or empty without backups. ``restore``: what it is
+    restored from, until that is finished. The last three are the result of a trial: ``tried`` is its ``trial_id``,
+    ``patroni`` the version in the image, and ``values`` the parameters as PostgreSQL shows them.
     """
 
     scope: str
@@ -46,6 +47,8 @@ class Setup:
     pull_secrets: Sequence[str]
     parameters: Mapping[str, Any]
     failover_seconds: int
+    backup_image: str = ""
+    restore: Mapping[str, Any] = field(default_factory=dict)
     tried: str = ""
     patroni: str = ""
     values: Mapping[str, str] = field(default_factory=dict)
@@ -62,7 +65,8 @@ class Setup:
 
     @property
     def all_parameters(self) -> dict[str, str]:
-        return make_parameters(self.parameters, parse_size(self.storage), get_memory(self.resources))
+        requested = {**ARCHIVING, **self.parameters} if self.backup_image else self.parameters
+        return make_parameters(requested, parse_size(self.storage), get_memory(self.resources))
 
     @property
     def trial_id(self) -> str:

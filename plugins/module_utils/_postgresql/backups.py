@@ -1,0 +1,233 @@
+# Private to this collection.
+"""Gives the members their store, and takes and proves a backup. Only Pods talk to the store."""
+
+from __future__ import annotations
+
+import base64
+import io
+import json
+import tarfile
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from .._contexts import Contexts
+from .._kube.client import Client
+from .._kube.cluster_info import require_cluster_uid
+from .._kube.errors import ModuleError
+from .._kube.objects import collection_path, contains, decode_secret, object_path
+from .._kube.parallel import query_all
+from .._kube.probe_pod import PROBE_CONTAINER, ProbeError, ProbePod, running_pod
+from .._kubeblocks.rules.cluster_object import make_claim, parse_database
+from .._kubeblocks.rules.database import Database
+from .._module import Module
+from .._report import FatalFinding, Finding, make_line, remember_secrets
+from .patroni import read_reports
+from .pod import backup_commands, places
+from .pod.archive import describe_time
+from .rules.backups import CREDENTIALS, check_earlier_archives, get_folder, make_store_settings
+from .rules.objects import POD_SECURITY, TOOLS_VOLUME, make_rclone_container, make_store_secret
+from .rules.programs import make_command, read_programs
+from .rules.settings import POSTGRESQL, get_programs
+from .rules.setup import Setup, get_setup
+from .trial import make_probe_settings
+
+_SECONDS = 600.0  # for a command that only lists the store
+_ROOT = places.PROGRAMS.parent
+_UNPACK = ["sh", "-c", f"head -n 1 | base64 -d | tar -xzC {_ROOT}"]
+
+
+class CommandError(ModuleError):
+    """A command of pod/backup_commands.py has failed."""
+
+
+@dataclass(frozen=True)
+class Commands:
+    """Runs those of pod/backup_commands.py. ``container``: namespace, Pod and name."""
+
+    client: Client
+    container: tuple[str, str, str]
+
+    def run(self, command: Callable[..., Any], *arguments: Any, seconds: float = _SECONDS) -> dict[str, Any]:
+        """Raises ApiError and CommandError."""
+        words = make_command(backup_commands, command.__name__)
+        output = self.client.execute(*self.container, words, seconds, f"{json.dumps(arguments)}\n")[1]
+        try:
+            answer = dict(json.loads(output.strip().rpartition("\n")[2]))
+        except (ValueError, TypeError, RecursionError):
+            answer = {"error": output[-200:].strip() or "its process was killed"}
+        if "error" in answer:
+            raise CommandError(make_line(str(answer["error"])).rstrip("."))
+        return answer
+
+
+def _pack(settings: str) -> str:
+    """A line for _UNPACK."""
+    files = {places.PROGRAMS / name: text for name, text in read_programs().items()}
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w:gz") as archive:
+        for path, text in {**files, places.STORE_SETTINGS: settings}.items():
+            entry = tarfile.TarInfo(str(path.relative_to(_ROOT)))
+            entry.size = len(text.encode())
+            archive.addfile(entry, io.BytesIO(text.encode()))
+    return f"{base64.b64encode(packed.getvalue()).decode()}\n"
+
+
+def _make_pod(namespace: str, setup: Setup, seconds: float, *, has_volume: bool) -> ProbePod:
+    folders = {str(_ROOT): {"name": "programs", "emptyDir": {}}, str(places.RCLONE.parent): TOOLS_VOLUME}
+    if has_volume:
+        template = {"spec": make_claim(setup.storage, setup.storage_class)["spec"]}
+        folders[str(places.VOLUME)] = {"name": "data", "ephemeral": {"volumeClaimTemplate": template}}
+    variables = {"PYTHONPATH": str(_ROOT), "PATH": f"{get_programs(setup.version)}:/usr/local/bin:/usr/bin:/bin"}
+    settings = make_probe_settings(setup) | {
+        "initContainers": [make_rclone_container(setup)],
+        "securityContext": {**POD_SECURITY, "fsGroup": POD_SECURITY["runAsGroup"]},
+    }
+    return ProbePod(namespace, setup.image, ["sleep", f"{seconds:.0f}"], variables, settings, "1Gi", folders)
+
+
+@contextmanager
+def open_pod(
+    module: Module, client: Client, setup: Setup, settings: str, *, seconds: float = 0, has_volume: bool = False
+) -> Iterator[Commands]:
+    """A temporary one that can use the store. It gets the keys by its standard input, so no object has them.
+    ``seconds``: for a long command. Raises ApiError and ModuleError."""
+    namespace, patience = module.params["namespace"], module.params.get("wait_timeout", 300)
+    if client.get(f"{collection_path('v1', 'Namespace')}/{namespace}") is None:  # in check mode, before site
+        namespace = "default"
+    seconds += patience + 3 * _SECONDS
+    try:
+        with running_pod(client, _make_pod(namespace, setup, seconds, has_volume=has_volume), seconds, patience) as pod:
+            code, output = client.execute(namespace, pod, PROBE_CONTAINER, _UNPACK, 60, _pack(settings))
+            if code:
+                raise ProbeError("no_answer", make_line(output))
+            yield Commands(client, (namespace, pod, PROBE_CONTAINER))
+    except ProbeError as problem:
+        raise ModuleError(
+            f"{client.context}: cannot start a Pod with {setup.image} and {setup.backup_image}: {problem}. Check "
+            f"postgresql_backup_image, and the events in {namespace}."
+        ) from problem
+
+
+def read_key(backup: Mapping[str, Any]) -> str:
+    """Never print it. Empty if its file cannot be read. ``backup``: the option."""
+    try:
+        key = Path(backup["key_file"] or "").read_text().strip()
+    except (OSError, ValueError):
+        return ""
+    remember_secrets([key])
+    return key
+
+
+def read_store_settings(module: Module, database: Database, setup: Setup) -> tuple[str, list[Finding]]:
+    """From the options and the Secret that they name. Empty with findings, and without backups."""
+    if not setup.backup_image:
+        return "", []
+    backup, control = module.params["backup"], module.client()
+    namespace, _slash, name = backup["s3"]["secret"].rpartition("/")
+    key = f"{namespace or database.namespace}/{name}"
+    secret = decode_secret(control.get(f"{collection_path('v1', 'Secret', namespace or database.namespace)}/{name}"))
+    remember_secrets([secret.get("AWS_SECRET_ACCESS_KEY", "").strip()])
+    try:
+        ca = Path(backup["s3"]["ca_cert"]).read_text() if backup["s3"]["ca_cert"] else ""
+    except (OSError, ValueError) as problem:
+        return "", [_make_finding(database.key, f"cannot read ca_cert of backup_s3: {problem}", "Correct it")]
+    if not all(secret.get(each, "").strip() for each in CREDENTIALS):
+        message = f"it has no Secret {key} with {' and '.join(CREDENTIALS)}"
+        return "", [_make_finding(control.context, message, "Create it, or correct secret in backup_s3")]
+    archive = f"{get_folder(backup, database.key)}/{setup.scope}"
+    return make_store_settings(backup, archive, secret, read_key(backup), ca), []
+
+
+def _make_finding(context: str, message: str, cure: str) -> Finding:
+    return FatalFinding("postgresql.store", context, message, "the members cannot use the store", cure)
+
+
+def check_store(
+    module: Module, clients: Mapping[str, Client], database: Database, setup: Setup, settings: str, *, is_empty: bool
+) -> list[Finding]:
+    """From each cluster whose member does not have these settings yet. ``is_empty``: it is about to be created without
+    data. Raises ApiError and ModuleError."""
+    secret, folder = make_store_secret(database, settings), get_folder(module.params["backup"], database.key)
+    own = [name for name in database.placement if name in clients]
+    untried = [name for name in own if not contains(clients[name].get(object_path(secret)), secret)]
+
+    def try_from(context: str) -> list[Finding]:
+        with open_pod(module, clients[context], setup, settings) as pod:
+            try:
+                pod.run(backup_commands.try_store)
+                is_asked = is_empty and context == untried[0]
+                found = pod.run(backup_commands.list_archives, folder)["archives"] if is_asked else []
+            except CommandError as problem:
+                cure = "Check backup_s3, its Secret and postgresql_backup_key_file. Another key needs another prefix"
+                return [_make_finding(context, f"a trial of the store says: {problem}", cure)]
+        return check_earlier_archives(database.key, found)
+
+    answers, errors = query_all(untried, try_from, module.params["wait_timeout"] + 2 * _SECONDS)
+    for error in errors.values():
+        raise ModuleError(f"{database.key}: cannot try its store, and nothing of it was written: {error}")
+    return [finding for context in untried for finding in answers[context]]
+
+
+def describe_last_commit(seconds: object) -> str:
+    """``seconds``: as pod/recovery.py returns them."""
+    if not isinstance(seconds, float) or not 0 < seconds < 2**36:
+        return "its last commit is in the base backup"
+    return f"its last commit is of {describe_time(seconds)}"
+
+
+def back_up(
+    module: Module, cluster: Mapping[str, Any], marked: Collection[str], uids: Mapping[str, str]
+) -> dict[str, Any]:
+    """The result of the module database_backup. Raises ApiError and ModuleError."""
+    database, setup, contexts = parse_database(cluster, POSTGRESQL), get_setup(cluster), Contexts(module.params)
+    if not setup.backup_image:
+        raise ModuleError(
+            f"{database.key}: cannot back it up: it has no store. Set backup_s3 with a secret and "
+            "postgresql_backup_key_file, and run site."
+        )
+    clients = {name: contexts.client(name) for name in database.placement if name in contexts and name not in marked}
+    reports = sorted(read_reports(clients, database).values(), key=lambda each: (each.is_primary, each.pod))
+    working = [(clients[database.get_context(each.pod)], each.pod) for each in reports if each.is_healthy]
+    if not working:
+        raise ModuleError(f"{database.key}: cannot back it up: no member has the latest commits. Run status.")
+    for client, _pod in working:
+        if client.context in uids:
+            require_cluster_uid(client, uids[client.context], "take a backup")
+    members = [Commands(client, (database.namespace, pod, POSTGRESQL)) for client, pod in working]
+    summary = f"would take a base backup of {working[0][1]}" if module.check_mode else _take(module, members, cluster)
+    module.display(f"{database.key}: {summary}")
+    return {"changed": True, "summary": summary}
+
+
+def _take(module: Module, members: list[Commands], cluster: Mapping[str, Any]) -> str:
+    """In the first of them. Returns a summary."""
+    key, first = parse_database(cluster, POSTGRESQL).key, members[0]
+    try:
+        taken = first.run(backup_commands.take, seconds=module.params["timeout"])
+    except CommandError as problem:
+        raise ModuleError(f"{key}: cannot take a backup in {first.container[1]}: {problem}. Run status.") from problem
+    summary = make_line(f"{taken.get('name')} is complete, and {taken.get('expired')} have expired")
+    if not module.params["restore_test"]:
+        return summary
+    if len(members) == 1:
+        raise ModuleError(f"{key}: {summary}, but no other cluster can prove it. Run status.")
+    try:
+        last_commit = _prove(module, members[1].client, cluster)
+        first.run(backup_commands.survey)  # for status
+    except CommandError as problem:
+        raise ModuleError(
+            f"{key}: {summary}, but its restore test has failed: {problem}. Do not rely on it."
+        ) from problem
+    return f"{summary}. It was restored and checked in {members[1].client.context}, and {last_commit}"
+
+
+def _prove(module: Module, client: Client, cluster: Mapping[str, Any]) -> str:
+    database, setup, seconds = parse_database(cluster, POSTGRESQL), get_setup(cluster), module.params["timeout"]
+    secret = decode_secret(client.get(object_path(make_store_secret(database, "")), missing_ok=False))
+    module.display(f"{database.key}: restore it in a temporary Pod in {client.context}")
+    settings = secret.get(places.STORE_SETTINGS.name, "")
+    with open_pod(module, client, setup, settings, seconds=seconds, has_volume=True) as pod:
+        return describe_last_commit(pod.run(backup_commands.prove, setup.version, seconds=seconds).get("last_commit"))

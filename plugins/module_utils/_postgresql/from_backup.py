@@ -1,0 +1,103 @@
+# Private to this collection.
+"""Creates a PostgreSQL from a backup. Its setup has the field ``restore`` until that is finished."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any
+
+from .._contexts import Contexts
+from .._kube.errors import ApiError, ModuleError
+from .._kube.objects import object_path
+from .._kubeblocks.cluster_copies import save_copies
+from .._kubeblocks.marks import connect_unmarked
+from .._kubeblocks.rules.cluster_object import parse_database
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.store import OpenStore
+from .._module import Module, join_results
+from .backups import open_pod, read_store_settings
+from .change import Change, complete
+from .cluster import check_request, make_setup, plan_store, refuse, write_objects
+from .pod.archive import describe_time
+from .restore import await_data, get_request, list_times, read_plan, read_result
+from .roll import SetupRoll
+from .rules.backups import is_requested
+from .rules.objects import render
+from .rules.settings import POSTGRESQL
+from .rules.setup import get_setup
+
+
+def show_times(module: Module) -> None:
+    """From the first data plane that can read the store."""
+    params, setup = module.params, make_setup(module.params, None, ())
+    if not setup.backup_image:
+        return
+    refuse(module, check_request(module, setup), "restore")
+    settings, findings = read_store_settings(module, Database(params["namespace"], params["name"], POSTGRESQL), setup)
+    for finding in findings:
+        module.warn(str(finding))
+    for client in connect_unmarked(module).values() if settings else ():
+        try:
+            with open_pod(module, client, setup, settings) as pod:
+                module.display(*list_times(read_plan(module, pod, get_request(module))) or ["the store has no backup"])
+            return
+        except (ApiError, ModuleError) as problem:
+            module.warn(str(problem))
+
+
+def check_restore(module: Module, cluster: Mapping[str, Any] | None) -> None:
+    """Raises ModuleError if the option restore, or its absence, does not fit this Cluster."""
+    params = module.params
+    key, unfinished = f"{params['namespace']}/{params['name']}", get_setup(cluster).restore if cluster else {}
+    if not params["restore"]:
+        if unfinished:
+            raise ModuleError(f"{key}: cannot change it: its restore is not finished. {_suggest(key, unfinished)}")
+        return
+    get_request(module)
+    if not is_requested(params["backup"]):
+        raise ModuleError(f"{key}: cannot restore it without a store. Set backup_s3 and postgresql_backup_key_file.")
+    if cluster and not unfinished:
+        raise ModuleError(f"{key}: it exists, and a restore never overwrites. Set restore_name to a new name.")
+
+
+def _suggest(key: str, unfinished: Mapping[str, Any]) -> str:
+    request = unfinished["request"]
+    time = "" if request["target"] is None else f" -e restore_target_time={describe_time(request['target'])}"
+    options = f"-e restore_name={key.partition('/')[2]} -e restore_backup={request['scope'] or 'latest'}{time}"
+    return f"Run restore -e kubeblocks_database={request['origin']} {options}, or uninstall it."
+
+
+def continue_restore(
+    module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
+) -> dict[str, Any]:
+    """An attempt that has failed is followed by a new one, which may have another time. Raises ModuleError."""
+    database, setup = parse_database(cluster, POSTGRESQL), get_setup(cluster)
+    client = Contexts(module.params).client(database.placement[0])
+    if "error" in read_result(client, database, setup.restore["attempt"]):
+        refuse(module, check_request(module, setup), "restore")
+        setup, settings = plan_store(module, database, setup, "restore")
+        rendering = render(database, setup, cluster["spec"]["terminationPolicy"])
+        if not module.check_mode:
+            Change(module, cluster, lock, {}).lock_cluster()
+        write_objects(module, cluster, rendering, None, settings, stores)
+        cluster = rendering.cluster
+    elif setup.restore["request"] != get_request(module):
+        raise ModuleError(f"{database.key}: another restore of it has begun. {_suggest(database.key, setup.restore)}")
+    return {"changed": True} if module.check_mode else finish_restore(module, cluster, lock, stores)
+
+
+def finish_restore(
+    module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
+) -> dict[str, Any]:
+    """Wait until it works. Raises ModuleError."""
+    database, setup, clients = parse_database(cluster, POSTGRESQL), get_setup(cluster), connect_unmarked(module)
+    save_copies(module)
+    first = Contexts(module.params).client(database.placement[0])
+    summary = f"{database.key} is restored, and {await_data(module, first, database, setup.restore['attempt'])}"
+    patient = replace(module, params={**module.params, "wait_timeout": module.params["restore"]["timeout"]})
+    completed = complete(SetupRoll(patient, clients, cluster, lock), is_new=True)
+    finished = render(database, replace(setup, restore={}), cluster["spec"]["terminationPolicy"])
+    written = write_objects(module, module.client().get(object_path(cluster)), finished, None, "", stores)
+    module.display(summary)
+    return join_results(completed, written, save_copies(module), {"changed": True, "summary": summary})

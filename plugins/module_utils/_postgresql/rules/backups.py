@@ -1,0 +1,200 @@
+# Private to this collection.
+"""The options of backups and of a restore, and what status says of backups. Pure functions."""
+
+from __future__ import annotations
+
+import json
+import math
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any
+
+from ..._kubeblocks.rules.agreement import make_id
+from ..._kubeblocks.rules.cluster_object import parse_size
+from ..._report import DAY, FatalFinding, Finding, describe_duration, format_size, make_line
+from ..pod import places
+from ..pod.archive import describe_time
+from .members import split_output
+from .parameters import Problem
+from .settings import ARCHIVE_COMMAND
+from .setup import Setup
+
+# Key in the Secret of the user → its name in the settings.
+CREDENTIALS = {"AWS_ACCESS_KEY_ID": "access_key_id", "AWS_SECRET_ACCESS_KEY": "secret_access_key"}
+READ_ARCHIVING = f"""
+SELECT 'archives ' || (current_setting('archive_mode') = 'always' AND current_setting('archive_command') =
+  '{ARCHIVE_COMMAND}' AND coalesce(current_setting('archive_library', true), '') = '')
+"""
+_KEY_LENGTH, _LEAST_MEMORY = 20, 2**29
+_NAME = "[a-z0-9]([-a-z0-9.]*[a-z0-9])?"
+_PART = r"\w[-\w.]*"  # of a path in the store
+_LATE_SECONDS = 60  # that a file of the WAL may wait
+_OLD_SECONDS = 2 * DAY
+
+
+def is_requested(backup: Mapping[str, Any] | None) -> bool:
+    """``backup``: the option. A bucket alone may be meant for etcd."""
+    return bool(backup and backup["s3"] and (backup["s3"]["secret"] or backup["key_file"]))
+
+
+def check_backup_options(name: str, backup: Mapping[str, Any], key: str, setup: Setup) -> list[Finding]:
+    """``key``: the content of its file."""
+    problems = [*_find_store_problems(backup, key), *_find_setup_problems(setup)]
+    return [FatalFinding("postgresql.option", name, *texts) for texts in problems]
+
+
+def _find_store_problems(backup: Mapping[str, Any], key: str) -> Iterator[Problem]:
+    s3, impact = backup["s3"], "there would be no backups"
+    if len(key) < _KEY_LENGTH or not key.isprintable():
+        message = f"postgresql_backup_key_file is not a file with one line of {_KEY_LENGTH} characters or more"
+        cure = "Get the key of its backups. For the first ones, make it with openssl rand -hex 24, and keep a copy"
+        yield message, "backups are encrypted with it, and nobody can read them without it", cure
+    if not re.fullmatch(f"({_NAME}/)?{_NAME}", s3["secret"] or ""):
+        cure = f"Set it to a Secret in the control plane with {' and '.join(CREDENTIALS)}, as name or namespace/name"
+        yield "backup_s3 has no valid secret", impact, cure
+    if not re.fullmatch(f"{_PART}/({_PART}/)*({_PART})?", f"{s3['bucket']}/{s3['prefix']}", re.ASCII):
+        cure = "Use letters, digits, dots and dashes, and single slashes between the folders of the prefix"
+        yield f"backup_s3 has the bucket {s3['bucket']!r} and the prefix {s3['prefix']!r}", impact, cure
+    if backup["hour"] not in range(24):
+        yield f"postgresql_backup_hour is {backup['hour']}", impact, "Use 0 to 23"
+    if not 0 <= backup["keep_days"] < math.inf:
+        yield f"backup_keep_days is {backup['keep_days']:g}", "all backups could be deleted", "Use 0 to keep all"
+
+
+def _find_setup_problems(setup: Setup) -> Iterator[Problem]:
+    for name in (str(each).lower() for each in setup.parameters):
+        if name in ("archive_mode", "archive_command", "archive_library"):
+            cure = "Remove it. To use a tool of your own, set postgresql_backup_s3 to {}"
+            yield f"postgresql_parameters has {name!r}", "the backups would lack their WAL", cure
+    limits = setup.resources.get("limits")
+    if isinstance(limits, Mapping) and 0 < parse_size(str(limits.get("memory", ""))) < _LEAST_MEMORY:
+        message = f"the limit of memory is {limits['memory']}, but with backups a member needs"
+        yield f"{message} {format_size(_LEAST_MEMORY)}", "it would be killed", "Raise it in postgresql_resources"
+
+
+def get_folder(backup: Mapping[str, Any], key: str) -> str:
+    """In the bucket. It has an archive for each database that has had this namespace/name."""
+    return f"{backup['s3']['prefix']}postgresql/{key}"
+
+
+def make_store_settings(backup: Mapping[str, Any], archive: str, secret: Mapping[str, str], key: str, ca: str) -> str:
+    """What pod/store.py reads. Never print it. ``archive``: its folder. ``secret``: that of the user."""
+    settings = {name: backup["s3"][name] or "" for name in ("bucket", "endpoint_url", "region", "addressing_style")}
+    settings |= {name: backup[name] for name in ("keep_days", "hour")}
+    settings |= {name: secret[each].strip() for each, name in CREDENTIALS.items()}
+    return json.dumps({**settings, "archive": archive, "key": key, "ca": ca}, sort_keys=True)
+
+
+def check_earlier_archives(key: str, archives: Sequence[str]) -> list[Finding]:
+    """For a new database that would be empty."""
+    if not archives:
+        return []
+    return [
+        Finding(
+            f"postgresql.has_backups={make_id(json.dumps(sorted(archives)))[:8]}",
+            key,
+            "the bucket has backups of a database with this name",
+            "its clients would find an empty one",
+            f"To get the data back, run restore -e kubeblocks_database={key} -e restore_backup=latest. For an empty "
+            "database, add this id to kubeblocks_accept",
+        )
+    ]
+
+
+def check_end_of_backups(key: str, existing: Setup, requested: Setup) -> list[Finding]:
+    """It also happens to somebody who lacks a part of the inventory."""
+    if requested.backup_image or not existing.backup_image:
+        return []
+    cure = "Set backup_s3 with its secret again. To turn them off, add this id to kubeblocks_accept"
+    return [Finding("postgresql.no_backups", key, "it has backups, and the inventory has none", "they would end", cure)]
+
+
+def parse_target_time(text: str) -> float:
+    """Seconds since the epoch. Raises ValueError, also without a zone."""
+    time = datetime.fromisoformat(text.strip().replace(" UTC", "Z"))
+    if time.tzinfo is None:
+        raise ValueError(text)
+    return time.timestamp()
+
+
+def describe_archives(archives: Mapping[str, Any]) -> list[tuple[str, str, str, str]]:
+    """A table. ``archives``: as the command plan returns them."""
+    rows = []
+    for folder, archive in archives.items():
+        name, spans = make_line(folder.rpartition("/")[2]), archive["spans"]
+        if not spans:
+            rows.append((name, "", "", "no base backup"))
+        for span in spans:
+            is_end = archive["is_whole"] and span is spans[-1]
+            rows.append((name, describe_time(span[0]), describe_time(span[1]), "its end" if is_end else "a hole"))
+    return [("BACKUP", "FROM", "TO", "THEN"), *sorted(rows, key=lambda row: row[1])]
+
+
+@dataclass(frozen=True)
+class Archiving:
+    """What a member with backups says. ``ages``: seconds since the last ``base`` backup, ``wal``, ``tested`` and
+    ``survey`` of the store, and for which a file has been ``waiting``. ``is_replaced``: its server runs with other
+    parameters for archiving."""
+
+    ages: Mapping[str, float] = field(default_factory=dict)
+    has_hole: bool = False
+    has_dropped: bool = False
+    is_replaced: bool = False
+    error: str = ""
+    backup_error: str = ""
+
+    @property
+    def problem(self) -> str:
+        """Why it does not archive."""
+        if self.is_replaced:
+            return "it runs with another archive_mode, archive_command or archive_library. Run site"
+        waiting = self.ages.get("waiting", -1)
+        if waiting > _LATE_SECONDS or (waiting >= 0 and self.error):
+            return f"WAL has waited for {describe_duration(waiting)} ({self.error or 'the store is too slow'})"
+        return ""
+
+
+def parse_archiving(output: str) -> dict[str, Any]:
+    """The fields of Archiving, from the command inspect with READ_ARCHIVING. Empty without backups."""
+    lines = split_output(output)
+    try:
+        answer = json.loads(lines["archiving"])
+        known = {"base", "wal", "tested", "survey", "waiting"} & answer["ages"].keys()
+        return {
+            "ages": {name: max(0, int(answer["ages"][name])) % 2**40 for name in known},
+            "has_hole": bool(answer.get("has_hole")),
+            "has_dropped": places.DROPPED.name in answer,
+            "is_replaced": lines.get("archives") == "false",
+            "error": make_line(answer.get(places.ARCHIVE_ERROR.name, "")),
+            "backup_error": make_line(answer.get(places.BACKUP_ERROR.name, "")),
+        }
+    except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
+        return {}
+
+
+def check_backups(members: Mapping[str, Archiving]) -> tuple[list[str], list[str]]:
+    """Failures and other lines for status. ``members``: by Pod. Each of them can archive all WAL."""
+    if not members:
+        return [], []
+    latest = min(members.values(), key=lambda each: each.ages.get("survey", math.inf))
+    wal = [each.ages["wal"] for each in members.values() if "wal" in each.ages]
+    ages = {"base backup": latest.ages.get("base"), "archived WAL": min(wal, default=None)}
+    ages["restore test"] = latest.ages.get("tested")
+    lines = [", ".join(_describe_age(name, age) for name, age in ages.items())]
+    lines += [f"{pod} does not archive: {each.problem}" for pod, each in members.items() if each.problem]
+    lines += [f"{pod} cannot take a backup: {each.backup_error}" for pod, each in members.items() if each.backup_error]
+    failures = ["archiving fails in all members"] if all(each.problem for each in members.values()) else []
+    if latest.has_hole or all(each.has_dropped for each in members.values()):
+        failures.append("the archive has a hole. A new base backup follows when the store works")
+    has_tried = any(each.backup_error for each in members.values())
+    if latest.ages.get("base", math.inf if has_tried else 0) > _OLD_SECONDS:
+        failures.append("it has no base backup of the last two days. Run backup")
+    return failures, lines
+
+
+def _describe_age(name: str, seconds: float | None) -> str:
+    if seconds is None:
+        return f"no {name} is known"
+    return f"last {name} {f'{seconds:.0f} s' if seconds < 120 else describe_duration(seconds)} ago"
