@@ -1,0 +1,158 @@
+"""Backups of a PostgreSQL of plain processes, and what can be restored from them."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import probe_pod
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import backups, engine
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import (
+    backup_commands,
+    places,
+    recovery,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.restore import choose_source
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
+    Archiving,
+    check_backups,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import make_command
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
+from helpers.containers import Pod
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL, make_postgresql
+from helpers.s3_store import S3Store
+from helpers.waiting import TIMEOUT, wait_until
+from helpers.written_rows import LIST_KEYS, NAMESPACE, Row
+from lab.build.postgresql import RCLONE_IMAGE
+
+_STORE, _TEMPORARY = 99, 98  # the ends of their addresses
+_ADDRESS = f"10.99.0.{_STORE}"
+_PLAIN = "-c archive_mode=off -c listen_addresses= -c synchronous_standby_names="
+
+
+def make_store(folder: Path) -> S3Store:
+    return S3Store(folder / "store", _ADDRESS)
+
+
+class Backups:
+    """Of ``database``. ``pod``: a temporary one, as the playbooks make it."""
+
+    def __init__(self, database: LocalPostgreSQL, store: S3Store) -> None:
+        self.database, self.store = database, store
+        job = probe_pod._make_job(backups._make_pod(NAMESPACE, database.setup, 36000, has_volume=True), "probe", 0)
+        body = {"metadata": {"namespace": NAMESPACE, "name": "probe"}, "spec": job["spec"]["template"]["spec"]}
+        client: Any = Pod(database.folder, "k8s-1", database.etcd.switch.add_network(_TEMPORARY), body, [])
+        self.pod: Pod = client
+        self.pod.start()
+        self.commands = backups.Commands(client, (NAMESPACE, "probe", probe_pod.PROBE_CONTAINER))
+        wait_until(lambda: self.pod.containers["probe"].execute(["true"], TIMEOUT, ""))
+        self.use()
+
+    def use(self, **changed: Any) -> None:
+        """Give the Pod its files. ``changed``: in the option backup."""
+        self.run(*backups._UNPACK, stdin=backups._pack(self.database.make_store_settings(**changed)))
+
+    def run(self, *command: str, stdin: str = "") -> str:
+        code, output = self.pod.execute(NAMESPACE, "probe", probe_pod.PROBE_CONTAINER, command, TIMEOUT, stdin)
+        assert code == 0, output
+        return output.strip()
+
+    def list_files(self, pattern: str) -> list[Path]:
+        return self.store.list_files(f"{self.database.archive}/{pattern}")
+
+    def await_base(self, count: int = 1) -> None:
+        wait_until(lambda: len(self.list_files("done/*")) >= count, "a base backup")
+
+    def take(self, cluster: LocalCluster) -> dict[str, Any]:
+        client = self.database.clients[cluster.context]
+        return backups.Commands(client, (NAMESPACE, cluster.member.name, POSTGRESQL)).run(backup_commands.take)
+
+    def end_segment(self, primary: LocalCluster) -> str:
+        """Returns its name."""
+        primary.query("SELECT pg_current_xact_id()")
+        return primary.query("SELECT pg_walfile_name(pg_switch_wal() - 1)")
+
+    def archive_segment(self, primary: LocalCluster) -> str:
+        name = self.end_segment(primary)
+        wait_until(lambda: self.list_files(f"wal/{name}/*"), f"{name} in the store")
+        return name
+
+    @contextmanager
+    def out_of_reach(self, cluster: LocalCluster) -> Iterator[None]:
+        """The store, for its member."""
+        rule = ["INPUT", "--source", _ADDRESS, "-j", "DROP"]
+        cluster.member.network.run("iptables", "--wait", "--append", *rule)
+        yield
+        cluster.member.network.run("iptables", "--wait", "--delete", *rule)
+
+    def read_status(self) -> tuple[list[str], list[str]]:
+        """As status does."""
+        clients, members = self.database.clients, {}
+        for each in self.database.clusters:
+            if state := engine._inspect_member(clients[each.context], NAMESPACE, each.member.name, 10):
+                members[each.member.name] = Archiving(**state["details"]["archiving"])
+        return check_backups(members)
+
+    def choose(self, target: float | None = None) -> dict[str, Any]:
+        """As restore does. Raises ModuleError."""
+        time = "" if target is None else datetime.fromtimestamp(target, UTC).isoformat()
+        request, database = {"origin": "db", "backup": "latest", "target_time": time}, self.database
+        return database.call(
+            lambda module: choose_source(module, database.clients, self.commands), **database.options, restore=request
+        )
+
+    def recover(self, restore: dict[str, Any]) -> dict[str, Any]:
+        """In the temporary Pod, with the command of the first member. Returns its result."""
+        self.run("sh", "-c", f"mkdir -p {places.SETTINGS}; cat >{places.RESTORE_SOURCE}", stdin=json.dumps(restore))
+        self.run("sh", "-c", f"rm -f {places.RESTORE_RESULT}; {' '.join(make_command(recovery))}; true")
+        return dict(json.loads(self.run("cat", str(places.RESTORE_RESULT))))
+
+    def restore(self, target: float | None = None, statement: str = LIST_KEYS) -> str:
+        """Returns the answer of the restored data."""
+        result = self.recover(self.choose(target))
+        assert "error" not in result, result
+        self.run("sh", "-c", f"pg_ctl start -sD {places.DATA} -l {places.VOLUME}/log -o '{_PLAIN}'")
+        try:
+            return self.run("psql", f"--host={places.TEMPORARY}", "-XAtc", statement)
+        finally:
+            self.run("pg_ctl", "stop", "-sD", str(places.DATA), "--mode=immediate")
+
+    def check_end(self) -> None:
+        """A restore to the end has all rows that are acknowledged by now."""
+        rows = self.database.read_rows()
+        assert rows
+        assert {row.key for row in rows} <= {*self.restore().split()}
+
+
+def check_rows_until(target: float, rows: Sequence[Row], keys: str) -> None:
+    """The restored ``keys`` have each row that was acknowledged by then, and none that was sent later."""
+    earlier, later = {row.key for row in rows if row.ended < target}, {row.key for row in rows if row.began > target}
+    assert earlier and later
+    assert (earlier - {*keys.split()}, later & {*keys.split()}) == (set(), set())
+
+
+@contextmanager
+def make_archived(folder: Path, store: S3Store, keep_days: float = 0, **options: Any) -> Iterator[Backups]:
+    """As make_postgresql. The hour of its schedule is far away."""
+    folder.mkdir(exist_ok=True)
+    hour = (datetime.now(UTC).hour + 12) % 24
+    backup = {"s3": store.options, "keep_days": keep_days, "hour": hour, "image": RCLONE_IMAGE.reference}
+    with (
+        make_postgresql(folder, backup=backup, **options) as database,
+        store.serving(database.etcd.switch.add_network(_STORE).enter),
+    ):
+        yield Backups(database, store)
+
+
+@contextmanager
+def run_archived(folder: Path, **options: Any) -> Iterator[Backups]:
+    """Its writers write, and its schedule has taken a base backup."""
+    with make_archived(folder, make_store(folder), **options) as archived:
+        archived.database.start()
+        archived.await_base()
+        yield archived

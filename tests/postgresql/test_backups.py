@@ -1,0 +1,57 @@
+"""A restore has exactly the rows of its time, or it fails. The shard postgresql_backups has more."""
+
+from __future__ import annotations
+
+import time
+from pathlib import Path
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.restore import read_result
+from helpers.local_backups import Backups, check_rows_until, make_archived, run_archived
+from helpers.s3_store import CREDENTIALS, KEY
+from helpers.written_rows import LIST_KEYS
+
+
+def check_hole_is_refused(archived: Backups, name: str) -> None:
+    """PostgreSQL itself would stop there, and report success."""
+    (folder,) = {path.parent for path in archived.list_files(f"wal/{name}/*")}
+    aside = folder.rename(archived.store.folder / "aside")
+    with pytest.raises(ModuleError, match="a hole after its last base backup"):
+        archived.choose()
+    aside.rename(folder)
+
+
+@pytest.mark.timeout(1500)  # on a new machine, it compiles the store
+def test_dropped_table_is_back_across_a_failover_without_the_store(tmp_path: Path) -> None:
+    with run_archived(tmp_path / "old") as old:
+        lost, *others = old.database.await_healthy()
+        old.archive_segment(lost)
+        with old.store.hanging():
+            first = old.end_segment(lost)
+            old.database.await_writes()
+            lost.member.stop()
+            old.database.await_writes(*others)
+        target = time.time()
+        old.database.await_writes(*others)
+        (primary,) = (each for each in others if each.await_role("primary", "standby").role == "primary")
+        primary.query("DROP TABLE written")
+        rows, restore = old.database.read_rows(), old.choose(target)
+        for each in old.database.clusters:
+            each.member.stop()
+        check_hole_is_refused(old, first)
+    before = {path: path.stat().st_mtime_ns for path in old.list_files("**/*")}
+    assert all(path.read_bytes().startswith(b"RCLONE") for path in before)  # the header of its encryption
+
+    with make_archived(tmp_path / "new", old.store, restore=restore) as new:
+        new.database.start_members()
+        members = new.database.await_healthy()
+        result = read_result(new.database.clients["k8s-1"], new.database.database, restore["attempt"])
+        assert target - 5 < result["last_commit"] <= target
+        for each in members:
+            check_rows_until(target, rows, each.query(LIST_KEYS))
+        new.await_base()
+    assert {path: path.stat().st_mtime_ns for path in old.list_files("**/*")} == before
+    logs = "".join(path.read_text(errors="replace") for path in tmp_path.rglob("*.log"))
+    assert KEY not in logs and CREDENTIALS["AWS_SECRET_ACCESS_KEY"] not in logs

@@ -1,0 +1,16 @@
+"""Runs in a Pod: replaces a segment in the store by one with a damaged record, and with the right checksum."""
+
+from __future__ import annotations
+
+import hashlib
+import sys
+
+from pod.archive import make_copy_path  # type: ignore[import-not-found]
+from pod.store import Store, compress, decompress  # type: ignore[import-not-found]
+
+store, name = Store(), sys.argv[1]
+copies = store.read_archive().copies[name]
+content = bytearray(b"".join(decompress(store.download(copies[0].path))))
+content[500:600] = 100 * b"?"
+store.delete([each.path for each in copies])
+store.write(make_copy_path(name, copies[0].written, hashlib.sha256(content).hexdigest(), "member"), compress(content))

@@ -1,0 +1,190 @@
+"""What is restored from an archive whose database is gone: all that was asked for, or nothing."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.backups import CommandError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import backup_commands, places
+from helpers.local_backups import Backups, check_rows_until, run_archived
+from helpers.playbooks import ROOT
+from helpers.s3_store import CREDENTIALS, KEY
+from helpers.written_rows import LIST_KEYS, Row
+
+# Changes a file of the WAL, and gives it the name of its new content.
+DAMAGE_RECORDS = Path(__file__).with_name("damage_records.py").read_text()
+
+
+class Gone(NamedTuple):
+    """``segments``: three after the base backup. ``times``: one in each. ``rows``: all that are archived."""
+
+    backups: Backups
+    segments: list[str]
+    times: list[float]
+    rows: list[Row]
+
+
+@pytest.fixture(scope="module", params=[18, 14])
+def ended(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Gone]:
+    with run_archived(tmp_path_factory.mktemp("gone"), version=request.param) as backups:
+        database, segments, times = backups.database, [], []
+        primary = database.await_healthy()[0]
+        backups.archive_segment(primary)
+        time.sleep(2)  # the end of a base backup is rounded up
+        for _segment in range(3):
+            times.append(time.time())
+            database.await_writes()
+            rows = database.read_rows()
+            segments.append(backups.archive_segment(primary))
+        for each in database.clusters:
+            for pod in (each.writer, each.proxy, each.member):
+                pod.stop()
+        yield Gone(backups, segments, times, rows)
+
+
+@pytest.fixture
+def gone(ended: Gone, tmp_path: Path) -> Iterator[Gone]:
+    """A test may change the store."""
+    bucket = ended.backups.store.bucket
+    subprocess.run(["cp", "--archive", str(bucket / "prod"), str(tmp_path)], check=True)
+    yield ended
+    subprocess.run(["rm", "-r", str(bucket / "prod")], check=True)
+    subprocess.run(["cp", "--archive", str(tmp_path / "prod"), str(bucket)], check=True)
+    ended.backups.use()
+
+
+def check_fails(backups: Backups, restore: dict[str, Any], message: str) -> None:
+    assert re.search(message, backups.recover(restore).get("error", ""))
+    assert backups.run("ls", "-A", str(places.DATA.parent)) == ""
+
+
+def flip_byte(path: Path) -> None:
+    with path.open("r+b") as file:
+        file.seek(path.stat().st_size // 2)
+        byte = file.read(1)[0]
+        file.seek(-1, 1)
+        file.write(bytes([byte ^ 1]))
+
+
+def test_each_time_and_the_end(gone: Gone) -> None:
+    for target in gone.times:
+        check_rows_until(target, gone.rows, gone.backups.restore(target))
+    assert {row.key for row in gone.rows} <= {*gone.backups.restore().split()}
+
+
+def test_all_objects_are_in_its_own_folder(gone: Gone) -> None:
+    """Patroni takes its variables away from PostgreSQL."""
+    assert gone.backups.store.list_files() == gone.backups.list_files("**/*")
+    assert all("_db-postgresql-" in path.name for path in gone.backups.list_files("wal/*/*"))
+
+
+def test_hole(gone: Gone) -> None:
+    planned = gone.backups.choose()
+    for path in gone.backups.list_files(f"wal/{gone.segments[1]}/*"):
+        path.unlink()
+    check_fails(gone.backups, planned, "deleted since it was listed")
+    with pytest.raises(ModuleError, match=r"(?s)a hole after its last base backup.*FROM.*a hole"):
+        gone.backups.choose()
+    with pytest.raises(ModuleError, match="no backup reaches"):
+        gone.backups.choose(gone.times[2] + 2)
+    check_rows_until(gone.times[0], gone.rows, gone.backups.restore(gone.times[0]))
+
+
+@pytest.mark.parametrize("kind", ["base", "wal"])
+def test_damaged_file(gone: Gone, kind: str) -> None:
+    for path in gone.backups.list_files("base/*" if kind == "base" else f"wal/{gone.segments[1]}/*"):
+        flip_byte(path)
+    check_fails(gone.backups, gone.backups.choose(), "damaged")
+
+
+def test_base_backup_is_cut_short(gone: Gone) -> None:
+    """After a whole block of its encryption, which does not notice that."""
+    (path,) = gone.backups.list_files("base/*")
+    with path.open("r+b") as file:
+        file.truncate(32 + 10 * (2**16 + 16))
+    check_fails(gone.backups, gone.backups.choose(), "its end is missing")
+
+
+@pytest.mark.parametrize("segment", [1, 2])
+def test_wal_was_damaged_before_it_was_archived(gone: Gone, segment: int) -> None:
+    """PostgreSQL takes a record that it cannot read as the end of the WAL."""
+    for name in {path.parent.name for path in gone.backups.list_files("wal/*/*")}:
+        for path in gone.backups.list_files(f"wal/{name}/*") if name > gone.segments[2] else ():
+            path.unlink()
+    gone.backups.run("python3", "-c", DAMAGE_RECORDS, gone.segments[segment])
+    check_fails(gone.backups, gone.backups.choose(), "the WAL is damaged")
+
+
+@contextmanager
+def refused(backups: Backups, message: str, **changed: Any) -> Iterator[None]:
+    backups.use(**changed)
+    with pytest.raises(ModuleError, match=message) as refusal:
+        yield
+    assert KEY not in str(refusal.value) and CREDENTIALS["AWS_SECRET_ACCESS_KEY"] not in str(refusal.value)
+
+
+def test_wrong_key_bucket_or_ca(gone: Gone, tmp_path: Path) -> None:
+    backups, s3 = gone.backups, gone.backups.store.options
+    cases: dict[str, dict[str, Any]] = {
+        "the key is another one": {"key": "another key, which is long enough"},
+        "the bucket other does not exist": {"s3": {**s3, "bucket": "other"}},
+        "certificate": {"s3": {**s3, "endpoint_url": s3["endpoint_url"], "ca_cert": tmp_path / "empty"}},
+    }
+    (tmp_path / "empty").touch()
+    for message, changed in cases.items():
+        with refused(backups, message, **changed):
+            backups.choose()
+        with refused(backups, message, **changed):
+            backups.commands.run(backup_commands.try_store)
+
+
+def test_times_that_cannot_be_reached(gone: Gone) -> None:
+    for target in (gone.times[0] - 3600, time.time() + 3600):
+        with pytest.raises(ModuleError, match=r"(?s)no backup reaches.*its end"):
+            gone.backups.choose(target)
+    # Its last segment may have been written long after its last commit.
+    planned = gone.backups.choose()
+    check_fails(gone.backups, {**planned, "source": [*planned["source"][:3], time.time()]}, "no commit after that time")
+
+
+def test_base_backup_without_its_mark_does_not_count(gone: Gone) -> None:
+    (mark,) = gone.backups.list_files("done/*")
+    mark.unlink()
+    with pytest.raises(ModuleError, match="no base backup"):
+        gone.backups.choose()
+
+
+def test_restore_test_adds_nothing_to_the_archive(gone: Gone) -> None:
+    backups, version = gone.backups, gone.backups.database.setup.version
+    before = {*backups.store.list_files()}
+    assert backups.commands.run(backup_commands.prove, version)["last_commit"] > gone.times[2]
+    assert [path.name for path in {*backups.store.list_files()} - before] == ["tested.bin"]
+    assert {row.key for row in gone.rows} <= {*backups.restore().split()}
+    with pytest.raises(CommandError, match=f"it is of PostgreSQL {version}"):
+        backups.commands.run(backup_commands.prove, 17)
+
+
+def test_steps_of_the_page_restore_it_by_hand(gone: Gone) -> None:
+    backups, s3 = gone.backups, gone.backups.store.options
+    page = (ROOT / "docs/how-to/backup.md").read_text().partition("## Restore without this collection")[2]
+    (_variables, *steps) = re.findall(r"(?s)```shell\n(.*?)```", page)
+    ca, folder = places.TEMPORARY / "ca.crt", places.VOLUME / "by-hand"
+    backups.run("sh", "-c", f"cat >{ca}; rm -rf {folder}; mkdir {folder}", stdin=Path(s3["ca_cert"]).read_text())
+    variables = {"ENDPOINT": s3["endpoint_url"], "FOLDER": f"{s3['bucket']}/prod/postgresql/postgresql/db", "KEY": KEY}
+    variables |= {**CREDENTIALS, "RCLONE_CA_CERT": str(ca), "HOME": str(folder)}
+    variables |= {"TARGET": time.strftime("%Y-%m-%d %H:%M:%S+00", time.gmtime(int(gone.times[1]) + 1))}
+    end = [f'psql -h "$PWD" -XAtc "{LIST_KEYS}"', "pg_ctl stop -sD data"]
+    script = "\n".join([f"cd {folder}; PATH=$PATH:{places.RCLONE.parent}", *steps, *end])
+    before = backups.store.list_files()
+    keys = backups.run("env", *(f"{name}={value}" for name, value in variables.items()), "bash", "-ec", script)
+    check_rows_until(int(gone.times[1]) + 1, gone.rows, keys)
+    assert backups.store.list_files() == before

@@ -1,0 +1,181 @@
+"""A PostgreSQL of plain processes keeps its archive whole, whatever happens to its members and to the store."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.backups import CommandError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import backup_commands, places
+from helpers.containers import Pod
+from helpers.last_member import go_on_alone, read_offer
+from helpers.local_backups import Backups, check_rows_until, run_archived
+from helpers.local_faults import cut_off, frozen, kill, request_switchover, stopped
+from helpers.local_postgresql import LocalCluster
+from helpers.waiting import wait_for, wait_until
+
+LIMIT = 16  # segments in a quarter of a volume
+
+
+@pytest.fixture
+def backups(tmp_path: Path) -> Iterator[Backups]:
+    with run_archived(tmp_path) as archived:
+        yield archived
+
+
+def count_waiting(cluster: LocalCluster) -> int:
+    return cluster.run("ls", str(places.ARCHIVE_STATUS)).count(".ready")
+
+
+def is_uploading(member: Pod) -> bool:
+    return bool(member.network.list_processes("rclone"))
+
+
+def test_copies_of_one_segment(backups: Backups) -> None:
+    """As a rule there is one. If all members upload at once, none destroys that of another."""
+    database = backups.database
+    primary = database.await_healthy()[0]
+    name = backups.archive_segment(primary)
+    wait_until(lambda: not any(map(count_waiting, database.clusters)))
+    assert len(backups.list_files(f"wal/{name}/*")) == 1
+    with backups.store.hanging():
+        name = backups.end_segment(primary)
+        wait_until(lambda: all(is_uploading(each.member) for each in database.clusters))
+    wait_until(lambda: not any(map(count_waiting, database.clusters)))
+    assert len(backups.list_files(f"wal/{name}/*")) > 1
+    backups.check_end()
+    assert backups.read_status()[0] == []
+
+
+def test_primary_that_is_cut_off_archives_wal_of_its_own(backups: Backups) -> None:
+    """It still reaches the store. Its segments have the numbers of those of the new primary."""
+    database = backups.database
+    old, *others = database.await_healthy()
+    with cut_off(database, old), frozen(old.member, "patroni"):
+        for _segment in range(3):
+            old.query("SET synchronous_commit = local; INSERT INTO written VALUES ('ghost ' || random())")
+            backups.archive_segment(old)
+        database.await_writes(*others)
+        wait_until(lambda: backups.list_files("wal/*.history/*"))
+    database.check_rows()
+    backups.check_end()
+    assert "ghost" not in backups.restore()
+
+
+def test_timeline_numbers_are_skipped(backups: Backups) -> None:
+    database = backups.database
+    last, *others = database.await_healthy()
+    backups.archive_segment(last)
+    time.sleep(2)  # the end of a base backup is rounded up
+    before = time.time()
+    database.await_writes()
+    with stopped(*(each.member for each in others)):
+        wait_until(lambda: not database.read_samples(last)[0]["details"]["heard"])
+        go_on_alone(database, read_offer(database))
+    database.await_healthy()
+    database.await_writes()
+    after = time.time()
+    database.await_writes()
+    assert int(database.read_rows(last=1)[0].timeline, 16) > 100
+    backups.check_end()
+    for target in (before, after):
+        check_rows_until(target, database.read_rows(), backups.restore(target))
+    assert len(backups.list_files("done/*")) == 1
+
+
+def test_store_hangs(backups: Backups) -> None:
+    """Writes and a switchover go on, the WAL that waits has a limit, and a new base backup follows."""
+    database = backups.database
+    old, new, _other = database.await_healthy()
+    with backups.store.hanging():
+        backups.end_segment(old)
+        wait_until(lambda: is_uploading(old.member))
+        request_switchover(old, new)
+        wait_until(lambda: database.await_healthy()[0] is new, timeout=60)  # one attempt of rclone lasts longer
+        for _segment in range(5 * LIMIT):  # more than the volume has
+            backups.end_segment(new)
+            time.sleep(0.5)
+        database.await_writes()
+        wait_until(lambda: all(count_waiting(each) <= LIMIT + 1 for each in database.clusters))
+        failures, lines = wait_for(backups.read_status, lambda found: len(found[0]) == 2)
+        assert "archiving fails in all members" in failures and "has a hole" in failures[1], lines
+    backups.await_base(2)
+    wait_for(backups.read_status, lambda found: not found[0])
+    database.check_rows()
+    backups.check_end()
+
+
+def test_interrupted_backup_leaves_nothing_that_counts(backups: Backups) -> None:
+    primary, replica, _other = backups.database.await_healthy()
+    primary.query("CREATE TABLE large AS SELECT md5(number::text) FROM generate_series(1, 1000000) AS number")
+    before = backups.list_files("done/*") + backups.list_files("base/*")
+    with ThreadPoolExecutor() as pool:
+        taken = pool.submit(backups.take, replica)
+        wait_until(lambda: replica.member.network.list_processes("pg_basebackup"), pause=0.05)
+        time.sleep(0.3)
+        kill(replica.member, "pg_basebackup")
+        with pytest.raises(CommandError, match="pg_basebackup"):
+            taken.result()
+    assert backups.list_files("done/*") + backups.list_files("base/*") == before
+    assert replica.query("SELECT count(*) FROM pg_replication_slots WHERE temporary") == "0"
+    backups.check_end()
+
+
+def test_schedule_goes_on_without_the_member_whose_turn_it_is(backups: Backups) -> None:
+    """First it only lacks the store, and then it is dead."""
+    primary, first, second = backups.database.await_healthy()
+    with backups.out_of_reach(first):
+        for _fault in range(2):
+            for path in backups.list_files("done/*"):
+                path.unlink()
+            for each in (primary, second):  # or they would look again in a quarter of an hour
+                kill(each.member, "backups")
+            backups.await_base()
+            assert second.member.name in backups.list_files("done/*")[0].name
+            first.member.stop()
+    backups.check_end()
+
+
+def test_each_second_of_the_kept_days_stays(tmp_path: Path) -> None:
+    kept = 30  # seconds
+    with run_archived(tmp_path, keep_days=kept / 86400) as backups:
+        primary, replica, _other = backups.database.await_healthy()
+        oldest = backups.archive_segment(primary)
+        primary.query("CHECKPOINT")  # with which the next backup of a replica begins
+        backups.archive_segment(primary)
+        assert backups.take(replica)["expired"] == 0
+        time.sleep(kept)
+        began = time.time()
+        assert sum(backups.take(replica)["expired"] for _backup in range(3)) == 1
+        assert len(backups.list_files("base/*")) == 4 and not backups.list_files(f"wal/{oldest}/*")
+        target = began - kept + 3
+        check_rows_until(target, backups.database.read_rows(), backups.restore(target))
+        backups.check_end()
+
+
+def test_restore_test_finds_a_damaged_index(backups: Backups) -> None:
+    primary, replica, _other = backups.database.await_healthy()
+    define = "CREATE OR REPLACE FUNCTION public.changed(int) RETURNS int IMMUTABLE LANGUAGE sql AS"
+    primary.query(f"{define} 'SELECT $1'; CREATE TABLE indexed AS SELECT generate_series(1, 100) AS number")
+    primary.query("CREATE INDEX ON indexed (changed(number))")
+    backups.archive_segment(primary)
+    backups.commands.run(backup_commands.prove, 18)
+    backups.take(replica)
+    assert "last restore test" in backups.read_status()[1][0]
+    backups.check_end()
+    primary.query(f"{define} 'SELECT -$1'")
+    backups.archive_segment(primary)
+    with pytest.raises(CommandError, match="pg_amcheck"):
+        backups.commands.run(backup_commands.prove, 18)
+
+
+def test_status_sees_another_archive_command(backups: Backups) -> None:
+    primary = backups.database.await_healthy()[0]
+    primary.query("ALTER SYSTEM SET archive_command = '/bin/true'")
+    primary.query("SELECT pg_reload_conf()")
+    wait_for(backups.read_status, lambda found: f"{primary.member.name} does not archive: it runs with" in str(found))
+    backups.check_end()  # by the replicas
