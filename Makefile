@@ -7,7 +7,7 @@
 #: make build   build the programs and images of the lab
 #: make cold    run make test in a new clone with empty caches
 #: make killed  kill site at each step, on a new lab each time;   make soak  start ten labs, create thirty databases
-#: make bench bench-preflight bench-endpoints bench-lab bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-changes bench-several bench-move    measure, on an idle machine
+#: make bench bench-preflight bench-endpoints bench-lab bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-changes bench-several bench-backup bench-disaster bench-move    measure, on an idle machine
 #: make versions  run the playbooks with all supported versions, and update docs/reference/versions.md
 #: make fault-matrix  add missing rows to docs/explanation/test-results.md (MORE="--postgresql --only FAULT --rows N --minutes M --list")
 #: make chaos   add missing days of random steps to docs/explanation/test-results.md (MORE="--postgresql --minutes M --seed N --steps K")
@@ -42,7 +42,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 
-.PHONY: help setup demo recording docs release test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-changes bench-several bench-move versions fault-matrix chaos random-faults down cold clean
+.PHONY: help setup demo recording docs release test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-changes bench-several bench-backup bench-disaster bench-move versions fault-matrix chaos random-faults down cold clean
 
 help:
 	@sed -n 's/^#: //p' Makefile
@@ -119,6 +119,12 @@ bench-changes: setup
 
 bench-several: setup
 	@$(RUN) bench/several.py
+
+bench-backup: setup
+	@$(RUN) bench/backup.py
+
+bench-disaster: setup
+	@$(RUN) bench/disaster.py
 
 bench-move: setup
 	@$(RUN) bench/move.py

@@ -1,0 +1,78 @@
+"""Deletes all four clusters, and measures what a PostgreSQL has lost and when it writes again in new ones.
+
+Run: make bench-disaster
+"""
+
+from __future__ import annotations
+
+import secrets
+import tempfile
+import time
+from contextlib import ExitStack
+from itertools import pairwise
+from pathlib import Path
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import list_copies
+from figures import RUNS, format_median, machine, warn_if_busy
+from helpers.etcd_repairs import succeed
+from helpers.lab_backups import await_base, make_store, prepare_lab, read_keys, restore_in_new_clusters
+from helpers.labs import running
+from helpers.postgresql import read_rows, start_writers
+from helpers.s3_store import S3Store
+from helpers.written_rows import find_missing_rows
+from lab.settings import Lab
+
+LAB = Lab("tdis", range=5)
+PAUSE, TARGET = 7, 60  # seconds. Seven connections write, so that is a row in each second
+
+
+def list_exposures(store: S3Store) -> list[float]:
+    """For each segment: how old its first commit was just before it reached the store."""
+    seconds = []
+    for archive in store.bucket.glob("*/postgresql/*/*/*"):
+        copies = list_copies([str(path.relative_to(archive).with_suffix("")) for path in archive.glob("wal/*/*")])
+        first = [min(copies[name]) for name in sorted(copies) if "." not in name]
+        for earlier, copy in pairwise(first):
+            seconds.append((archive / f"{copy.path}.bin").stat().st_mtime - (earlier.written - 1))
+    return seconds
+
+
+def lose_all(store: S3Store, labs: ExitStack, number: int) -> tuple[float, float]:
+    """Seconds of rows that are lost, and from new, empty clusters until writes work."""
+    await_base(store, number + 1)
+    time.sleep(45 + secrets.randbelow(45))
+    rows = read_rows(LAB)
+    with store.hanging():  # nothing is saved while the clusters are deleted
+        labs.close()
+    labs.enter_context(running(LAB))
+    prepare_lab(LAB, store)
+    began = time.monotonic()
+    restore_in_new_clusters(LAB)
+    seconds = time.monotonic() - began
+    missing = find_missing_rows(rows, read_keys(LAB, "db"))
+    times = [row.ended for row in rows if row.key in missing]
+    lost = max(times, default=0) - min(times, default=0)
+    print(f"  {len(missing)} of {len(rows)} rows lost, of {lost:.0f} s. Restored after {seconds:.0f} s", flush=True)
+    start_writers(LAB, PAUSE)
+    return lost, seconds
+
+
+def main() -> None:
+    warn_if_busy()
+    print(machine(), flush=True)
+    with tempfile.TemporaryDirectory() as folder, ExitStack() as labs:
+        labs.enter_context(running(LAB))
+        store = make_store(LAB, Path(folder))
+        with store.serving():
+            prepare_lab(LAB, store)
+            succeed(LAB, "site")
+            start_writers(LAB, PAUSE)
+            lost, seconds = zip(*(lose_all(store, labs, number) for number in range(RUNS)), strict=True)
+            print(format_median("rows that were lost", lost, f", target {TARGET} s"))
+            exposures = list_exposures(store)
+            print(f"at the worst moment of {len(exposures)} segments: {max(exposures):.0f} s, target {TARGET} s")
+            print(format_median("site and restore in new clusters", seconds))
+
+
+if __name__ == "__main__":
+    main()
