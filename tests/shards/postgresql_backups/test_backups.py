@@ -11,10 +11,11 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.backups import CommandError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import backup_commands, places
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import get_number
 from helpers.containers import Pod
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_backups import Backups, check_rows_until, run_archived
-from helpers.local_faults import cut_off, frozen, kill, request_switchover, stopped
+from helpers.local_faults import cut_off, frozen, kill, request_switchover, slow_link, stopped
 from helpers.local_postgresql import LocalCluster
 from helpers.waiting import wait_for, wait_until
 
@@ -35,8 +36,15 @@ def is_uploading(member: Pod) -> bool:
     return bool(member.network.list_processes("rclone"))
 
 
+def checkpoint(backups: Backups, primary: LocalCluster, replica: LocalCluster) -> None:
+    backups.archive_segment(primary)
+    for each in (primary, replica):
+        each.query("CHECKPOINT")
+        backups.database.await_writes(primary)
+
+
 def test_copies_of_one_segment(backups: Backups) -> None:
-    """As a rule there is one. If all members upload at once, none destroys that of another."""
+    """As a rule there is one. If all members upload at once, none destroys that of another, and any one will do."""
     database = backups.database
     primary = database.await_healthy()[0]
     name = backups.archive_segment(primary)
@@ -46,9 +54,31 @@ def test_copies_of_one_segment(backups: Backups) -> None:
         name = backups.end_segment(primary)
         wait_until(lambda: all(is_uploading(each.member) for each in database.clusters))
     wait_until(lambda: not any(map(count_waiting, database.clusters)))
-    assert len(backups.list_files(f"wal/{name}/*")) > 1
+    first, _second, *_third = backups.list_files(f"wal/{name}/*")
+    first.write_bytes(b"damaged")
     backups.check_end()
     assert backups.read_status()[0] == []
+
+
+def test_replica_restarts_before_it_has_the_end_of_a_segment(backups: Backups) -> None:
+    """It has the last record. The rest of its file stays as it was before it was recycled."""
+    database = backups.database
+    primary, replica, _other = database.await_healthy()
+    for _segment in range(3):
+        primary.query("SELECT pg_logical_emit_message(true, '', repeat('x', 15000000))")
+        checkpoint(backups, primary, replica)
+    with slow_link(database, replica):
+        name = backups.end_segment(primary)
+        wait_until(
+            lambda: replica.query("SELECT pg_last_wal_replay_lsn() - '0/0'") == str((get_number(name) + 1) << 24)
+        )
+        replica.member.stop()
+    replica.member.start()
+    database.await_healthy()
+    for _segment in range(3):
+        checkpoint(backups, primary, replica)
+    wait_until(lambda: len(backups.list_files(f"wal/{name}/*")) > 1, "a second content")
+    backups.check_end()
 
 
 def test_primary_that_is_cut_off_archives_wal_of_its_own(backups: Backups) -> None:

@@ -153,9 +153,9 @@ class Archive:
         return timeline
 
     def find_last(self, base: Base) -> int:
-        """The last segment before a hole or the end. One with two contents is a hole."""
+        """The last segment before a hole or the end."""
         number = base.next_segment
-        while len({each.digest for each in self.copies.get(self.segments.get(number, ""), ())}) == 1:
+        while number in self.segments:
             number += 1
         return number - 1
 
@@ -194,11 +194,12 @@ class Archive:
             return self.bases[-1] if self.is_whole else None
         return next((each for each in reversed(self.bases) if each.ended <= target <= self.find_end(each)), None)
 
-    def list_files(self, base: Base, last: int) -> dict[str, Copy]:
-        """By name, all that a restore up to the segment ``last`` may read."""
+    def list_files(self, base: Base, last: int) -> dict[str, list[Copy]]:
+        """By name, all that a restore up to the segment ``last`` may read. The copies of a segment have the same
+        records, because a timeline has one writer. After the last record, that of a replica can have other bytes."""
         names = [self.segments[number] for number in range(base.next_segment, last + 1)]
         histories = [f"{self.timeline:08X}.history"] if self.timeline > 1 else []
-        return {name: min(self.copies[name]) for name in [*histories, *names]}
+        return {name: sorted(self.copies[name]) for name in [*histories, *names]}
 
     def is_due(self, now: float, hour: int) -> bool:
         """Whether a base backup must be taken. ``hour``: of each day, in UTC."""

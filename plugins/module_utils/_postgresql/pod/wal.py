@@ -11,6 +11,7 @@ import shutil
 import sys
 import time
 from contextlib import suppress
+from itertools import product
 from pathlib import Path
 
 from .archive import SEGMENT_BYTES, WAL_NAME, Copy, get_number, list_copies, make_copy_path, parse_forks
@@ -89,10 +90,10 @@ def fetch(folder: Path, name: str, path: Path) -> int:
         if "." not in name and get_number(name) > plan["last"]:
             (folder / REACHED).touch()
         return 1
-    for attempt in range(_TRIES):
+    for attempt, copy in product(range(_TRIES), plan["files"][name]):
         try:
             time.sleep(2 * attempt)
-            _download(plan["archive"], Copy(*plan["files"][name]), path)
+            _download(plan["archive"], Copy(*copy), path)
         except StoreError as problem:
             sys.stderr.write(f"ERROR:  cannot fetch {name}: {problem}\n")
         else:

@@ -59,9 +59,9 @@ def test_no_source_crosses_a_hole() -> None:
         assert archive.is_whole == ([*present[numbers[-1] :]] == sorted(present[numbers[-1] :], reverse=True))
 
 
-def test_segment_with_two_contents_is_a_hole() -> None:
-    segments = [make_segment(1), make_segment(2), make_segment(2, content="b")]
-    assert not Archive(make_objects([make_base(1)], *segments), "").is_whole
+def test_segment_with_two_contents_is_no_hole() -> None:
+    archive = Archive(make_objects([make_base(1)], make_segment(1), make_segment(1, content="b")), "")
+    assert archive.is_whole and [*map(len, archive.list_files(make_base(1), 1).values())] == [2]
 
 
 def test_segments_go_on_after_number_255() -> None:
