@@ -117,6 +117,24 @@ def test_timeline_numbers_are_skipped(backups: Backups) -> None:
     assert len(backups.list_files("done/*")) == 1
 
 
+def test_commits_that_the_last_member_lacked_can_be_restored(backups: Backups) -> None:
+    database = backups.database
+    primary, other, last = database.await_healthy()
+    last.member.stop()
+    time.sleep(2)  # the end of a base backup is rounded up
+    database.await_writes(primary, other)
+    target = time.time()
+    database.await_writes(primary, other)
+    backups.archive_segment(primary)
+    for each in (primary, other):
+        each.member.stop()
+    last.member.start()
+    last.await_role("standby")
+    go_on_alone(database, read_offer(database))
+    wait_until(lambda: backups.list_files("wal/*.history/*"))
+    check_rows_until(target, database.read_rows(), backups.restore(target))
+
+
 def test_store_hangs(backups: Backups) -> None:
     """Writes and a switchover go on, the WAL that waits has a limit, and a new base backup follows."""
     database = backups.database

@@ -19,7 +19,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from .election import PRIMARY, Position, State, is_on_history
+from .election import PRIMARY, UNKNOWN_NUMBERS, Position, State, is_on_history
 
 SEGMENT_BYTES, DAY = 2**24, 86400
 TESTED = "tested"
@@ -152,6 +152,19 @@ class Archive:
             timeline = fork.timeline
         return timeline
 
+    def select_before_loss(self, target: float) -> dict[str, int]:
+        """The objects of the members that were given up after this time, if they have archived WAL that the last
+        member lacked when it went on alone. Otherwise none."""
+        successors = [*(each.timeline for each in self._forks[1:]), self.timeline]
+        for fork, timeline in zip(self._forks, successors, strict=False):
+            is_later = all(target < each.written for each in self.copies.get(f"{timeline:08X}.history", ()))
+            if timeline - fork.timeline < UNKNOWN_NUMBERS or not is_later:
+                continue
+            numbers = [get_number(name) for name in self.copies if "." not in name and int(name[:8], 16) < timeline]
+            if max(numbers, default=-1) >= fork.lsn // SEGMENT_BYTES:
+                return {path: stored for path, stored in self.objects.items() if _get_writer(path) < timeline}
+        return {}
+
     def find_last(self, base: Base) -> int:
         """The last segment before a hole or the end."""
         number = base.next_segment
@@ -218,6 +231,13 @@ class Archive:
         tars = (tars | {each.tar for each in expired}) - {each.tar for each in kept}
         segments = [copy.path for name in names for copy in self.copies[name]]
         return [each.mark for each in expired], [*sorted(tars), *segments]
+
+
+def _get_writer(path: str) -> int:
+    """The timeline of a file of the WAL, or of a mark. 0 for other objects."""
+    if match := _COPY.fullmatch(path):
+        return int(match[1][:8], 16)
+    return next((each.end.timeline for each in list_bases([path])), 0)
 
 
 def _is_replaced(base: Base, later: Base) -> bool:

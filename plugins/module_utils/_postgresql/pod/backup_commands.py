@@ -68,15 +68,17 @@ def list_archives(folder: str) -> dict[str, Any]:
     return {"archives": [each.folder for each in archives if list_bases([*each.list_objects("done/")])]}
 
 
-def _describe(archive: Archive) -> dict[str, Any]:
-    return {"spans": archive.list_spans(), "is_whole": archive.is_whole, "last": max(archive.segments, default=-1)}
+def _describe(whole: Archive, part: Archive) -> dict[str, Any]:
+    is_whole = part is whole and whole.is_whole
+    return {"spans": part.list_spans(), "is_whole": is_whole, "last": max(whole.segments, default=-1)}
 
 
 def plan(folder: str, scope: str, target: float | None, version: int) -> dict[str, Any]:
     """What the archives in this folder reach, or only that of ``scope``. And the ``source``, or a ``refusal``."""
     names = [f"{folder}/{scope}"] if scope else Store(folder, 30).list_folders()
-    archives = {name: Store(name).read_archive() for name in names}
-    found = {"archives": {name: _describe(each) for name, each in archives.items() if each.latest}}
+    whole = {name: Store(name).read_archive() for name in names}
+    archives = {name: Store(name).go_back(each, target) for name, each in whole.items()}
+    found = {"archives": {name: _describe(whole[name], each) for name, each in archives.items() if each.latest}}
     try:
         source = choose_source(archives, target, version)
     except UnreachableError as problem:

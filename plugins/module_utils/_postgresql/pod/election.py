@@ -15,7 +15,7 @@ MEMBERS = 3
 # The first two answer queries. The last has no data.
 PRIMARY, STANDBY, STARTING, STOPPED, EMPTY = "primary", "standby", "starting", "stopped", "empty"
 # A member that goes on alone leaves out so many numbers, because the lost ones may have used some without it.
-_UNKNOWN_NUMBERS = 100
+UNKNOWN_NUMBERS = 100
 
 
 class Position(NamedTuple):
@@ -145,7 +145,7 @@ def must_step_down(own: State, others: Sequence[State]) -> bool:
 def choose_lone_number(*known: int) -> int:
     """``known``: the member's own numbers, and the highest that was used for going on alone. A member that has done
     that earlier and returns must be behind, and only the control plane remembers it."""
-    return max(known) + _UNKNOWN_NUMBERS
+    return max(known) + UNKNOWN_NUMBERS
 
 
 def make_lone_vote(own: State, used: int) -> Vote:

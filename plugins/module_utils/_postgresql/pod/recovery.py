@@ -124,7 +124,7 @@ def recover(source: Source, finish: Callable[[Path], object]) -> float | None:
     """Returns the time of its last commit, None if that is in the base backup. ``finish``: gets the folder with the
     socket of the server. Raises RecoveryError and StoreError."""
     store = Store(source.archive)
-    archive = store.read_archive()
+    archive = store.go_back(store.read_archive(), source.target)
     base = next((each for each in archive.bases if each.mark == source.mark), None)
     if base is None or archive.find_last(base) < source.last:
         raise RecoveryError("files of the archive have been deleted since it was listed")

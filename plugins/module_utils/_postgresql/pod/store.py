@@ -126,7 +126,15 @@ class Store:
         return b"".join(self._run(["lsf", *options, self._locate(folder)])).decode(errors="replace").splitlines()
 
     def read_archive(self) -> Archive:
-        objects = self.list_objects()
+        return self._make_archive(self.list_objects())
+
+    def go_back(self, archive: Archive, target: float | None) -> Archive:
+        """The part of it that has the commits up to this time."""
+        while target is not None and (objects := archive.select_before_loss(target)):
+            archive = self._make_archive(objects)
+        return archive
+
+    def _make_archive(self, objects: Mapping[str, int]) -> Archive:
         history = find_latest_history([*objects])[1]
         return Archive(objects, b"".join(decompress(self.download(history.path))).decode() if history else "")
 

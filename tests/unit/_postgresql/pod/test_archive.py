@@ -81,6 +81,18 @@ def test_only_the_way_to_the_latest_timeline_counts() -> None:
     assert [name[:8] for name in archive.list_files(make_base(1), 3)] == ["00000066", "00000001", *2 * ["00000066"]]
 
 
+@pytest.mark.parametrize(("timeline", "target", "is_earlier"), [(101, -1, True), (101, 0, False), (2, -1, False)])
+def test_members_that_were_given_up_have_the_time_before(timeline: int, target: int, is_earlier: bool) -> None:
+    """In an election, the WAL that is left behind has no acknowledged commit."""
+    earlier = make_objects([make_base(1)], make_segment(1), make_segment(2))
+    later = make_objects([make_base(3, timeline)], make_segment(2, timeline), make_history(timeline))
+    history = "1\t0/2000500\tno recovery target\n"
+    selected = Archive(earlier | later, history).select_before_loss(START + target)
+    assert selected.keys() - {make_base(3).tar} == (earlier.keys() if is_earlier else set())
+    without_more = make_objects([make_base(1)], make_segment(1)) | later
+    assert not Archive(without_more, history).select_before_loss(START + target)
+
+
 @pytest.mark.parametrize("days", [0, 0.1, 1, 2.5, 4, 99])
 def test_expiry_keeps_each_second_of_the_days(days: float) -> None:
     now = START + 5 * DAY
