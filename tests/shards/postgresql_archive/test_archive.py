@@ -15,6 +15,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.backups import CommandError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import backup_commands, places
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import parse_target_time
 from helpers.local_backups import Backups, check_rows_until, run_archived
 from helpers.playbooks import ROOT
 from helpers.s3_store import CREDENTIALS, KEY
@@ -92,8 +93,10 @@ def test_hole(gone: Gone) -> None:
     for path in gone.backups.list_files(f"wal/{gone.segments[1]}/*"):
         path.unlink()
     check_fails(gone.backups, planned, "deleted since it was listed")
-    with pytest.raises(ModuleError, match=r"(?s)a hole after its last base backup.*FROM.*a hole"):
+    with pytest.raises(ModuleError, match=r"(?s)a hole after its last base backup.*FROM.*a hole") as refusal:
         gone.backups.choose()
+    keys = gone.backups.restore(parse_target_time(re.findall(r"(\S+) +a hole$", str(refusal.value))[0]))
+    assert {row.key for row in gone.rows if row.ended < gone.times[0]} < {*keys.split()}
     with pytest.raises(ModuleError, match="no backup reaches"):
         gone.backups.choose(gone.times[2] + 2)
     check_rows_until(gone.times[0], gone.rows, gone.backups.restore(gone.times[0]))
@@ -153,7 +156,9 @@ def test_times_that_cannot_be_reached(gone: Gone) -> None:
             gone.backups.choose(target)
     # Its last segment may have been written long after its last commit.
     planned = gone.backups.choose()
-    check_fails(gone.backups, {**planned, "source": [*planned["source"][:3], time.time()]}, "no commit after that time")
+    check_fails(
+        gone.backups, {**planned, "source": [*planned["source"][:3], time.time(), False]}, "no commit after that time"
+    )
 
 
 def test_base_backup_without_its_mark_does_not_count(gone: Gone) -> None:

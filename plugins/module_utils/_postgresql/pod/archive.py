@@ -247,12 +247,13 @@ def _is_replaced(base: Base, later: Base) -> bool:
 
 class Source(NamedTuple):
     """What a restore reads. ``archive``: its folder. ``mark``: of the base backup. ``last``: a segment. ``target``: a
-    time, or None for the end."""
+    time, or None for the end. ``is_to_last``: all records up to the end of ``last`` are replayed."""
 
     archive: str
     mark: str
     last: int
     target: float | None
+    is_to_last: bool
 
 
 class UnreachableError(Exception):
@@ -267,7 +268,9 @@ def choose_source(archives: Mapping[str, Archive], target: float | None, version
         if base := archives[folder].choose_base(target):
             if base.version != version:
                 raise UnreachableError(f"it is of PostgreSQL {base.version}, and postgresql_version is {version}")
-            return Source(folder, base.mark, archives[folder].find_last(base), target)
+            # PostgreSQL only stops at a time if a later commit follows. None follows the end of a span.
+            is_to_last = target in (None, archives[folder].find_end(base))
+            return Source(folder, base.mark, archives[folder].find_last(base), target, is_to_last)
     if not folders:
         raise UnreachableError("the store has no backup of it")
     if target is not None:

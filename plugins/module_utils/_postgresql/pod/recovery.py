@@ -132,11 +132,11 @@ def recover(source: Source, finish: Callable[[Path], object]) -> float | None:
     with tempfile.TemporaryDirectory() as name:
         folder, files = Path(name), archive.list_files(base, source.last)
         (folder / PLAN).write_text(json.dumps({"archive": source.archive, "files": files, "last": source.last}))
-        _configure(folder, archive.timeline, source.target)
+        _configure(folder, archive.timeline, None if source.is_to_last else source.target)
         with _run_server(folder):
             last_commit = _query(folder, _LAST_COMMIT)
             # PostgreSQL takes a record that it cannot read as the end of the WAL.
-            if source.target is None and not (folder / REACHED).exists():
+            if source.is_to_last and not (folder / REACHED).exists():
                 raise RecoveryError(f"the WAL is damaged after {describe_time(float(last_commit or base.ended))}")
             finish(folder)
     return float(last_commit) if last_commit else None
