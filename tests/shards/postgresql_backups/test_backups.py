@@ -221,6 +221,15 @@ def test_restore_test_finds_a_damaged_index(backups: Backups) -> None:
         backups.commands.run(backup_commands.prove, 18)
 
 
+def test_earlier_base_backup_takes_the_place_of_a_damaged_one(backups: Backups) -> None:
+    """But not in a restore test."""
+    backups.take(backups.database.await_healthy()[1])
+    backups.list_files("base/*")[-1].write_bytes(b"damaged")
+    backups.check_end()
+    with pytest.raises(CommandError):
+        backups.commands.run(backup_commands.prove, 18)
+
+
 def test_status_sees_another_archive_command(backups: Backups) -> None:
     primary = backups.database.await_healthy()[0]
     primary.query("ALTER SYSTEM SET archive_command = '/bin/true'")

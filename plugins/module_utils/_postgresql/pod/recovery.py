@@ -14,13 +14,13 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-from .archive import Source, describe_time
+from .archive import Base, Source, describe_time
 from .files import delete_data, link_data, write_file
 from .places import FILES, POOLER, RESTORE_RESULT, RESTORE_SOURCE, read_server_status
 from .store import Store, StoreError, decompress
@@ -120,15 +120,29 @@ def _run_server(folder: Path) -> Iterator[None]:
     write_file(automatic, of_people)
 
 
-def recover(source: Source, finish: Callable[[Path], object]) -> float | None:
+def _unpack_any(store: Store, bases: Sequence[Base]) -> Base:
+    """The first that is not damaged."""
+    for base in bases[:-1]:
+        try:
+            _unpack(store, base.tar)
+        except (RecoveryError, StoreError) as problem:
+            sys.stderr.write(f"trying an earlier base backup than {base.tar}: {problem}\n")
+        else:
+            return base
+    _unpack(store, bases[-1].tar)
+    return bases[-1]
+
+
+def recover(source: Source, finish: Callable[[Path], object], spare: int = 0) -> float | None:
     """Returns the time of its last commit, None if that is in the base backup. ``finish``: gets the folder with the
-    socket of the server. Raises RecoveryError and StoreError."""
+    socket of the server. ``spare``: how many earlier base backups may be tried. Raises RecoveryError and StoreError."""
     store = Store(source.archive)
     archive = store.go_back(store.read_archive(), source.target)
     base = next((each for each in archive.bases if each.mark == source.mark), None)
     if base is None or archive.find_last(base) < source.last:
         raise RecoveryError("files of the archive have been deleted since it was listed")
-    _unpack(store, base.tar)
+    earlier = [each for each in reversed(archive.bases) if each < base and archive.find_last(each) >= source.last]
+    base = _unpack_any(store, [base, *earlier[:spare]])
     with tempfile.TemporaryDirectory() as name:
         folder, files = Path(name), archive.list_files(base, source.last)
         (folder / PLAN).write_text(json.dumps({"archive": source.archive, "files": files, "last": source.last}))
@@ -166,7 +180,7 @@ def main() -> int:
     while _has_failed(request := json.loads(RESTORE_SOURCE.read_text())):
         time.sleep(1)
     try:
-        result: dict[str, Any] = {"last_commit": recover(Source(*request["source"]), _remove_passwords)}
+        result: dict[str, Any] = {"last_commit": recover(Source(*request["source"]), _remove_passwords, spare=2)}
         link_data()
     except (RecoveryError, StoreError, OSError) as problem:
         sys.stderr.write(f"cannot restore: {problem}\n")
