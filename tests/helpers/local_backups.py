@@ -82,14 +82,6 @@ class Backups:
         wait_until(lambda: self.list_files(f"wal/{name}/*"), f"{name} in the store")
         return name
 
-    @contextmanager
-    def out_of_reach(self, cluster: LocalCluster) -> Iterator[None]:
-        """The store, for its member."""
-        rule = ["INPUT", "--source", _ADDRESS, "-j", "DROP"]
-        cluster.member.network.run("iptables", "--wait", "--append", *rule)
-        yield
-        cluster.member.network.run("iptables", "--wait", "--delete", *rule)
-
     def read_status(self) -> tuple[list[str], list[str]]:
         """As status does."""
         clients, members = self.database.clients, {}

@@ -15,7 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from helpers.containers import Pod
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_backups import Backups, check_rows_until, run_archived
-from helpers.local_faults import cut_off, frozen, kill, request_switchover, slow_link, stopped
+from helpers.local_faults import cut_off, frozen, frozen_child, kill, request_switchover, slow_link, stopped
 from helpers.local_postgresql import LocalCluster
 from helpers.waiting import wait_for, wait_until
 
@@ -174,17 +174,23 @@ def test_interrupted_backup_leaves_nothing_that_counts(backups: Backups) -> None
 
 
 def test_schedule_goes_on_without_the_member_whose_turn_it_is(backups: Backups) -> None:
-    """First it only lacks the store, and then it is dead."""
+    """First it lags, and then it is dead."""
     primary, first, second = backups.database.await_healthy()
-    with backups.out_of_reach(first):
-        for _fault in range(2):
-            for path in backups.list_files("done/*"):
-                path.unlink()
-            for each in (primary, second):  # or they would look again in a quarter of an hour
-                kill(each.member, "backups")
-            backups.await_base()
-            assert second.member.name in backups.list_files("done/*")[0].name
-            first.member.stop()
+
+    def check_next_backup(*running: LocalCluster) -> None:
+        for path in backups.list_files("done/*"):
+            path.unlink()
+        for each in running:  # or they would look again in a quarter of an hour
+            kill(each.member, "backups")
+        backups.await_base()
+        assert second.member.name in backups.list_files("done/*")[0].name
+
+    with frozen_child(first.member, "startup"):
+        for _segment in range(2):
+            backups.archive_segment(primary)
+        check_next_backup(primary, first, second)
+    first.member.stop()
+    check_next_backup(primary, second)
     backups.check_end()
 
 

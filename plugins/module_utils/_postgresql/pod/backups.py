@@ -140,9 +140,9 @@ class Schedule:
         seen = (settings, (time.time() // 3600 - settings["hour"]) // 24, DROPPED.exists())
         if seen != self._seen or time.monotonic() >= self._next:
             self._seen, self._next = seen, time.monotonic() + _DUE_SECONDS
-            self._take_if_due(Store(), turn)
+            self._take_if_due(Store(), own, turn)
 
-    def _take_if_due(self, store: Store, turn: int) -> None:
+    def _take_if_due(self, store: Store, own: State, turn: int) -> None:
         archive = survey(store)
         if not archive.is_due(time.time(), store.settings["hour"]):
             BACKUP_ERROR.unlink(missing_ok=True)
@@ -153,7 +153,9 @@ class Schedule:
             self._due, self._next = None, time.monotonic() + _TURN_SECONDS
             return
         self._due = self._due or time.monotonic()
-        if time.monotonic() - self._due >= turn * _TURN_SECONDS:
+        # The backup of a standby that lags would end before a hole.
+        is_current = own.role == PRIMARY or own.position.lsn // SEGMENT_BYTES >= max(archive.segments, default=0)
+        if is_current and time.monotonic() - self._due >= turn * _TURN_SECONDS:
             self._take(store)
 
     def _take(self, store: Store) -> None:
