@@ -101,7 +101,7 @@ class Backups:
     def recover(self, restore: dict[str, Any]) -> dict[str, Any]:
         """In the temporary Pod, with the command of the first member. Returns its result."""
         self.run("sh", "-c", f"mkdir -p {places.SETTINGS}; cat >{places.RESTORE_SOURCE}", stdin=json.dumps(restore))
-        self.run("sh", "-c", f"rm -f {places.RESTORE_RESULT}; {' '.join(make_command(recovery))}; true")
+        self.run("sh", "-c", f"{' '.join(make_command(recovery))}; true")
         return dict(json.loads(self.run("cat", str(places.RESTORE_RESULT))))
 
     def restore(self, target: float | None = None, statement: str = LIST_KEYS) -> str:

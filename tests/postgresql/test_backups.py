@@ -33,9 +33,13 @@ def test_dropped_table_is_back_across_a_failover_without_the_store(tmp_path: Pat
             old.database.await_writes()
             lost.member.stop()
             old.database.await_writes(*others)
-        target = time.time()
-        old.database.await_writes(*others)
         (primary,) = (each for each in others if each.await_role("primary", "standby").role == "primary")
+        primary.query(
+            "ALTER DATABASE postgres SET default_transaction_read_only = on"
+        )  # Patroni must write all the same
+        target = time.time()
+        primary.run("psql", "-c", "SET default_transaction_read_only = off", "-c", "ALTER DATABASE postgres RESET ALL")
+        old.database.await_writes(*others)
         primary.query("DROP TABLE written")
         rows, restore = old.database.read_rows(), old.choose(target)
         for each in old.database.clusters:

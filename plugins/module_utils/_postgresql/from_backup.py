@@ -93,8 +93,7 @@ def finish_restore(
     """Wait until it works. Raises ModuleError."""
     database, setup, clients = parse_database(cluster, POSTGRESQL), get_setup(cluster), connect_unmarked(module)
     save_copies(module)
-    first = Contexts(module.params).client(database.placement[0])
-    summary = f"{database.key} is restored, and {await_data(module, first, database, setup.restore['attempt'])}"
+    summary = f"{database.key} is restored, and {await_data(module, clients, database, setup.restore['attempt'])}"
     patient = replace(module, params={**module.params, "wait_timeout": module.params["restore"]["timeout"]})
     completed = complete(SetupRoll(patient, clients, cluster, lock), is_new=True)
     finished = render(database, replace(setup, restore={}), cluster["spec"]["terminationPolicy"])

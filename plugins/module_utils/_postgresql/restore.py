@@ -29,7 +29,11 @@ from .rules.setup import get_setup
 LATEST = "latest"
 _ARCHIVE_SECONDS = 90.0
 # PostgreSQL only knows that it has all commits up to a time when it sees a later one.
-_END_SEGMENT = ["SELECT pg_current_xact_id()", "SELECT pg_walfile_name(pg_switch_wal() - 1)"]
+_END_SEGMENT = [
+    "SET default_transaction_read_only = off",
+    "SELECT pg_current_xact_id()",
+    "SELECT pg_walfile_name(pg_switch_wal() - 1)",
+]
 
 
 def get_request(module: Module) -> dict[str, Any]:
@@ -110,13 +114,15 @@ def read_result(client: Client, database: Database, attempt: str) -> dict[str, A
     return {}
 
 
-def await_data(module: Module, client: Client, database: Database, attempt: str) -> str:
-    """``client``: of the first member. Returns what it has reached. Raises ModuleError."""
-    result, seconds = dict[str, Any](), module.params["restore"]["timeout"]
+def await_data(module: Module, clients: Mapping[str, Client], database: Database, attempt: str) -> str:
+    """Until it has an elected primary. Returns what it has reached. Raises ModuleError."""
+    result, seconds, first = dict[str, Any](), module.params["restore"]["timeout"], database.placement[0]
 
     def find_missing() -> list[str]:
-        result.update(read_result(client, database, attempt))
-        return [] if result else [f"{database.pods[0]} ({client.context}) has not restored the data"]
+        reports = read_reports(clients, database).values()
+        result.update(read_result(clients[first], database, attempt) if first in clients else {})
+        is_over = "error" in result or any(each.is_primary and each.guard and each.guard.number for each in reports)
+        return [] if is_over else [f"{database.pods[0]} ({first}) has not restored the data"]
 
     if missing := wait_until(find_missing, seconds, module.display, subject=database.key, back_off=True):
         raise ModuleError(f"{database.key}: {missing[0]} after {seconds} s. Check that Pod, and run again.")
@@ -126,4 +132,4 @@ def await_data(module: Module, client: Client, database: Database, attempt: str)
             "can connect. Run again with an earlier restore_target_time, or when the cause is gone. To give up, or to "
             f"change its size, run uninstall -e kubeblocks_database={database.key}"
         )
-    return describe_last_commit(result.get("last_commit"))
+    return describe_last_commit(result.get("last_commit")) if result else "the time of its last commit is lost"

@@ -161,6 +161,11 @@ def test_times_that_cannot_be_reached(gone: Gone) -> None:
     )
 
 
+def test_data_that_patroni_gives_up_is_not_restored_for_ever(gone: Gone) -> None:
+    planned = gone.backups.choose()
+    assert ["error" in gone.backups.recover(planned) for _start in range(3)] == [False, False, True]
+
+
 def test_base_backup_without_its_mark_does_not_count(gone: Gone) -> None:
     (mark,) = gone.backups.list_files("done/*")
     mark.unlink()

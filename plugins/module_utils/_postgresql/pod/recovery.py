@@ -14,7 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime, timezone
 from pathlib import Path
@@ -39,7 +39,11 @@ _PARAMETERS = {
     "max_replication_slots": "100",
 }
 _OF_THE_ORIGINAL = ("standby.signal", "patroni.dynamic.json", "backup_manifest")
-_OWN_LINES = re.compile(r"(?im)^(synchronous_standby_names|archive_\w+|primary_\w+|restore_command|recovery_\w+) .*\n")
+_OWN_LINES = re.compile(
+    r"(?im)^(synchronous_standby_names|archive_\w+|primary_\w+|restore_command|recovery_\w+"
+    r"|default_transaction_read_only) .*\n"
+)
+_MOST_STARTS = 2
 _LAST_COMMIT = "SELECT extract(epoch FROM pg_last_xact_replay_timestamp())"
 
 
@@ -161,31 +165,43 @@ def check_data(socket: Path) -> None:
     _run("pg_amcheck", f"--host={socket}", "--all", "--install-missing", "--heapallindexed")
 
 
-def _remove_passwords(socket: Path) -> None:
-    """site sets those of the new Secret."""
+def _prepare_roles(socket: Path) -> None:
+    """site sets the passwords of the new Secret. And Patroni must write, also if a person has stopped all writes."""
+    if _query(socket, "SELECT 1 FROM pg_db_role_setting WHERE setconfig::text LIKE '%default_transaction_read_only%'"):
+        _query(socket, "ALTER ROLE postgres IN DATABASE postgres SET default_transaction_read_only = off")
     for role in ("postgres", POOLER):
         if _query(socket, f"SELECT to_regrole('{role}')"):
             _query(socket, f"ALTER ROLE {role} PASSWORD NULL")
 
 
-def _has_failed(request: Mapping[str, Any]) -> bool:
-    with suppress(FileNotFoundError):
-        result = json.loads(RESTORE_RESULT.read_text())
-        return "error" in result and result["attempt"] == request["attempt"]
-    return False
+def _read_state() -> tuple[dict[str, Any], dict[str, Any]]:
+    """The request, and the result that this attempt has had before."""
+    request = json.loads(RESTORE_SOURCE.read_text())
+    result = json.loads(RESTORE_RESULT.read_text()) if RESTORE_RESULT.exists() else {}
+    return request, result if result.get("attempt") == request["attempt"] else {}
+
+
+def _restore(source: Source, count: int) -> dict[str, Any]:
+    """``count``: how often that has worked in this attempt, and Patroni has then given the data up."""
+    try:
+        if count >= _MOST_STARTS:
+            raise RecoveryError("Patroni cannot start with the restored data. The log of the first member says why")
+        last_commit = recover(source, _prepare_roles, spare=2)
+        link_data()
+    except (RecoveryError, StoreError, OSError) as problem:
+        sys.stderr.write(f"cannot restore: {problem}\n")
+        delete_data()
+        return {"error": str(problem)}
+    return {"last_commit": last_commit, "count": count + 1}
 
 
 def main() -> int:
     """After an error it waits for the next run of the playbook. Each attempt would download all again."""
-    while _has_failed(request := json.loads(RESTORE_SOURCE.read_text())):
+    request, earlier = _read_state()
+    while "error" in earlier:
         time.sleep(1)
-    try:
-        result: dict[str, Any] = {"last_commit": recover(Source(*request["source"]), _remove_passwords, spare=2)}
-        link_data()
-    except (RecoveryError, StoreError, OSError) as problem:
-        sys.stderr.write(f"cannot restore: {problem}\n")
-        result = {"error": str(problem)}
-        delete_data()
+        request, earlier = _read_state()
+    result = _restore(Source(*request["source"]), earlier.get("count", 0))
     write_file(RESTORE_RESULT, json.dumps({**result, "attempt": request["attempt"]}))
     return int("error" in result)
 
