@@ -227,6 +227,18 @@ def test_restore_test_finds_a_damaged_index(backups: Backups) -> None:
         backups.commands.run(backup_commands.prove, 18)
 
 
+def test_restore_test_with_prepared_transactions_and_many_origins(tmp_path: Path) -> None:
+    parameters = {"max_prepared_transactions": 5, "max_active_replication_origins": 20}
+    with run_archived(tmp_path, parameters=parameters) as backups:
+        primary = backups.database.await_healthy()[0]
+        primary.query("SELECT pg_replication_origin_create('o' || n) FROM generate_series(1, 11) AS n")
+        primary.query("SELECT pg_replication_origin_advance(roname, '0/1') FROM pg_replication_origin")
+        primary.query("CREATE TABLE locked (key int)")
+        primary.query("BEGIN; LOCK locked; PREPARE TRANSACTION 'it''s open'")
+        backups.archive_segment(primary)
+        backups.commands.run(backup_commands.prove, 18, seconds=120)
+
+
 def test_earlier_base_backup_takes_the_place_of_a_damaged_one(backups: Backups) -> None:
     """But not in a restore test."""
     backups.take(backups.database.await_healthy()[1])

@@ -36,7 +36,7 @@ _PARAMETERS = {
     "autovacuum": "off",
     # For all that the data may have.
     "max_prepared_transactions": "1000",
-    "max_replication_slots": "100",
+    "max_replication_slots": "1000",
 }
 _OF_THE_ORIGINAL = ("standby.signal", "patroni.dynamic.json", "backup_manifest")
 _OWN_LINES = re.compile(
@@ -44,6 +44,7 @@ _OWN_LINES = re.compile(
     r"|default_transaction_read_only) .*\n"
 )
 _MOST_STARTS = 2
+_PREPARED = "SELECT json_agg(json_build_array(database, format('ROLLBACK PREPARED %L', gid))) FROM pg_prepared_xacts"
 _LAST_COMMIT = "SELECT extract(epoch FROM pg_last_xact_replay_timestamp())"
 
 
@@ -51,17 +52,17 @@ class RecoveryError(Exception):
     """The data in the volume must not be used."""
 
 
-def _run(*command: str | Path) -> str:
+def _run(*command: str | Path, database: str = "postgres") -> str:
     options = "-c default_transaction_read_only=off -c statement_timeout=0 -c search_path=pg_catalog"
-    variables = {**os.environ, "PGUSER": "postgres", "PGOPTIONS": options, "LC_ALL": "C"}
+    variables = {**os.environ, "PGUSER": "postgres", "PGDATABASE": database, "PGOPTIONS": options, "LC_ALL": "C"}
     done = subprocess.run(command, env=variables, capture_output=True, text=True, errors="replace", check=False)
     if done.returncode:
         raise RecoveryError(f"{command[0]}: {' '.join((done.stdout + done.stderr).split())[:250]}")
     return done.stdout.strip()
 
 
-def _query(socket: Path, statement: str) -> str:
-    return _run("psql", f"--host={socket}", "-XAtc", statement, "postgres")
+def _query(socket: Path, statement: str, database: str = "postgres") -> str:
+    return _run("psql", f"--host={socket}", "-XAtc", statement, database=database)
 
 
 def _unpack(store: Store, path: str) -> None:
@@ -87,6 +88,8 @@ def _configure(folder: Path, timeline: int, target: float | None) -> None:
         "restore_command": f"python3 -m {__package__}.wal fetch {folder} %f %p",
         "recovery_target_timeline": str(timeline),
     }
+    if int((FILES / "PG_VERSION").read_text()) >= 18:  # before, max_replication_slots was their limit too
+        parameters["max_active_replication_origins"] = "1000"
     if target is not None:
         parameters["recovery_target_time"] = datetime.fromtimestamp(target, timezone.utc).isoformat(" ")  # noqa: UP017 - Python 3.10
     (folder / "conf").write_text("".join(f"{name} = '{value}'\n" for name, value in parameters.items()))
@@ -162,6 +165,8 @@ def recover(source: Source, finish: Callable[[Path], object], spare: int = 0) ->
 
 def check_data(socket: Path) -> None:
     """All tables and indexes. Raises RecoveryError."""
+    for database, statement in json.loads(_query(socket, _PREPARED) or "[]"):  # pg_amcheck would wait for their locks
+        _query(socket, statement, database)
     _run("pg_amcheck", f"--host={socket}", "--all", "--install-missing", "--heapallindexed")
 
 
