@@ -77,7 +77,7 @@ def _upload_base(store: Store) -> Base:
     with closing(Server()) as own, tempfile.TemporaryFile() as messages:
         # Or the backup of a quiet standby could end long before the WAL that it has, and before a hole.
         own.query("CHECKPOINT")
-        own.query("SELECT pg_create_physical_replication_slot('backup', true, true)")  # for this session
+        own.query("SELECT pg_create_physical_replication_slot('kubeblocks_backup', true, true)")  # for this session
         ((version,),) = own.query("SELECT current_setting('server_version_num')::int / 10000")
         store.upload(make_tar_path(began, get_name()), _read_copy(store, messages), shutil.disk_usage(VOLUME).total)
         messages.seek(0)

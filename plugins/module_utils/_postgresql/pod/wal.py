@@ -51,6 +51,11 @@ def upload(store: Store, path: Path) -> None:
         store.write(make_copy_path(path.name, written, digest, os.environ[MEMBER_VARIABLE]), compress(content))
 
 
+def _note(path: Path, text: str) -> None:
+    with suppress(OSError):  # queries may have filled the shared memory
+        path.write_text(text)
+
+
 def push(path: Path) -> int:
     if not WAL_NAME.fullmatch(path.name):
         return 0  # no restore reads the files .partial and .backup
@@ -61,18 +66,18 @@ def push(path: Path) -> int:
     try:
         if not _is_cancelled():
             upload(Store(seconds=_SECONDS, is_cancelled=_is_cancelled), path)
-            ARCHIVED.touch()
+            _note(ARCHIVED, "")
             ARCHIVE_ERROR.unlink(missing_ok=True)
             return 0
     except StoreError as problem:
         sys.stderr.write(f"cannot archive {path.name}: {problem}\n")
-        ARCHIVE_ERROR.write_text(str(problem))
+        _note(ARCHIVE_ERROR, str(problem))
     if _is_stopping():
         return FATAL
     if not _is_too_much():
         return 1
     sys.stderr.write(f"giving up {path.name}, or the WAL would fill the volume. A new base backup will follow\n")
-    DROPPED.write_text(path.name)
+    _note(DROPPED, path.name)
     return 0
 
 
