@@ -17,6 +17,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime, timezone
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -44,6 +45,7 @@ _OWN_LINES = re.compile(
     r"|default_transaction_read_only) .*\n"
 )
 _MOST_STARTS = 2
+_PADDING = bytes(1024)  # pg_basebackup 14 leaves it out after the last file, and not each tar accepts that
 _PREPARED = "SELECT json_agg(json_build_array(database, format('ROLLBACK PREPARED %L', gid))) FROM pg_prepared_xacts"
 _LAST_COMMIT = "SELECT extract(epoch FROM pg_last_xact_replay_timestamp())"
 
@@ -69,7 +71,7 @@ def _unpack(store: Store, path: str) -> None:
     delete_data()
     FILES.mkdir(0o700)
     with suppress(BrokenPipeError), subprocess.Popen(["tar", "-x", "-C", FILES], stdin=subprocess.PIPE) as tar:
-        for chunk in decompress(store.download(path)):
+        for chunk in chain(decompress(store.download(path)), [_PADDING]):
             if tar.stdin:
                 tar.stdin.write(chunk)
     if tar.returncode:
