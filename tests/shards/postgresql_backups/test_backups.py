@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -36,13 +37,6 @@ def is_uploading(member: Pod) -> bool:
     return bool(member.network.list_processes("rclone"))
 
 
-def checkpoint(backups: Backups, primary: LocalCluster, replica: LocalCluster) -> None:
-    backups.archive_segment(primary)
-    for each in (primary, replica):
-        each.query("CHECKPOINT")
-        backups.database.await_writes(primary)
-
-
 def test_copies_of_one_segment(backups: Backups) -> None:
     """As a rule there is one. If all members upload at once, none destroys that of another, and any one will do."""
     database = backups.database
@@ -64,19 +58,23 @@ def test_replica_restarts_before_it_has_the_end_of_a_segment(backups: Backups) -
     """It has the last record. The rest of its file stays as it was before it was recycled."""
     database = backups.database
     primary, replica, _other = database.await_healthy()
-    for _segment in range(3):
-        primary.query("SELECT pg_logical_emit_message(true, '', repeat('x', 15000000))")
-        checkpoint(backups, primary, replica)
     with slow_link(database, replica):
         name = backups.end_segment(primary)
         wait_until(
             lambda: replica.query("SELECT pg_last_wal_replay_lsn() - '0/0'") == str((get_number(name) + 1) << 24)
         )
         replica.member.stop()
+    files = replica.member.find_volume("data") / places.FILES.relative_to(places.VOLUME)
+    with (files / "pg_wal" / name).open("r+b") as file:
+        file.seek(-100, os.SEEK_END)
+        file.write(b"of an earlier segment")
     replica.member.start()
     database.await_healthy()
     for _segment in range(3):
-        checkpoint(backups, primary, replica)
+        backups.archive_segment(primary)
+        for each in (primary, replica):
+            each.query("CHECKPOINT")
+            database.await_writes(primary)
     wait_until(lambda: len(backups.list_files(f"wal/{name}/*")) > 1, "a second content")
     backups.check_end()
 
