@@ -190,7 +190,7 @@ def test_steps_of_the_page_restore_it_by_hand(gone: Gone) -> None:
     ca, folder = places.TEMPORARY / "ca.crt", places.VOLUME / "by-hand"
     backups.run("sh", "-c", f"cat >{ca}; rm -rf {folder}; mkdir {folder}", stdin=Path(s3["ca_cert"]).read_text())
     variables = {"ENDPOINT": s3["endpoint_url"], "FOLDER": f"{s3['bucket']}/prod/postgresql/postgresql/db", "KEY": KEY}
-    variables |= {**CREDENTIALS, "RCLONE_CA_CERT": str(ca), "HOME": str(folder)}
+    variables |= {**CREDENTIALS, "RCLONE_CA_CERT": str(ca), "HOME": str(folder), "REGION": s3["region"]}
     variables |= {"TARGET": time.strftime("%Y-%m-%d %H:%M:%S+00", time.gmtime(int(gone.times[1]) + 1))}
     end = [f'psql -h "$PWD" -XAtc "{LIST_KEYS}"', "pg_ctl stop -sD data"]
     script = "\n".join([f"cd {folder}; PATH=$PATH:{places.RCLONE.parent}", *steps, *end])
