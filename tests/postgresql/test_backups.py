@@ -8,6 +8,9 @@ from pathlib import Path
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.backup_commands import (
+    list_archives,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.restore import read_result
 from helpers.local_backups import Backups, check_rows_until, make_archived, run_archived
 from helpers.s3_store import CREDENTIALS, KEY
@@ -45,6 +48,8 @@ def test_dropped_table_is_back_across_a_failover_without_the_store(tmp_path: Pat
         for each in old.database.clusters:
             each.member.stop()
         check_hole_is_refused(old, first)
+        found = old.commands.run(list_archives, old.database.archive.rpartition("/")[0])["archives"]
+        assert found == [old.database.archive]  # so site creates no empty database of this name
     before = {path: path.stat().st_mtime_ns for path in old.list_files("**/*")}
     assert all(path.read_bytes().startswith(b"RCLONE") for path in before)  # the header of its encryption
 
