@@ -138,7 +138,11 @@ def make_archived(folder: Path, store: S3Store, keep_days: float = 0, **options:
         make_postgresql(folder, backup=backup, **options) as database,
         store.serving(database.etcd.switch.add_network(_STORE).enter),
     ):
-        yield Backups(database, store)
+        archived = Backups(database, store)
+        try:
+            yield archived
+        finally:
+            archived.pod.delete()
 
 
 @contextmanager
