@@ -17,13 +17,13 @@ from figures import RUNS, format_median, machine, warn_if_busy
 from helpers.etcd_repairs import succeed
 from helpers.lab_backups import await_base, make_store, prepare_lab, read_keys, restore_in_new_clusters
 from helpers.labs import running
-from helpers.postgresql import read_rows, start_writers
+from helpers.postgresql import LOCAL, read_rows, start_writers
 from helpers.s3_store import S3Store
 from helpers.written_rows import find_missing_rows
 from lab.settings import Lab
 
 LAB = Lab("tdis", range=5)
-PAUSE, TARGET = 7, 60  # seconds. Seven connections write, so that is a row in each second
+PAUSE, TARGET = 1, 60  # seconds
 
 
 def list_exposures(store: S3Store) -> list[float]:
@@ -40,8 +40,8 @@ def list_exposures(store: S3Store) -> list[float]:
 def lose_all(store: S3Store, labs: ExitStack, number: int) -> tuple[float, float]:
     """Seconds of rows that are lost, and from new, empty clusters until writes work."""
     await_base(store, number + 1)
-    time.sleep(45 + secrets.randbelow(45))
-    rows = read_rows(LAB)
+    time.sleep(25 + secrets.randbelow(45))  # any moment in a segment
+    rows = [row for row in read_rows(LAB, ["k8s-1"]) if row.address == LOCAL]
     with store.hanging():  # nothing is saved while the clusters are deleted
         labs.close()
     labs.enter_context(running(LAB))
@@ -50,9 +50,8 @@ def lose_all(store: S3Store, labs: ExitStack, number: int) -> tuple[float, float
     restore_in_new_clusters(LAB)
     seconds = time.monotonic() - began
     missing = find_missing_rows(rows, read_keys(LAB, "db"))
-    times = [row.ended for row in rows if row.key in missing]
-    lost = max(times, default=0) - min(times, default=0)
-    print(f"  {len(missing)} of {len(rows)} rows lost, of {lost:.0f} s. Restored after {seconds:.0f} s", flush=True)
+    lost = PAUSE * len(missing)
+    print(f"  {len(missing)} of {len(rows)} rows of one writer lost. Restored after {seconds:.0f} s", flush=True)
     start_writers(LAB, PAUSE)
     return lost, seconds
 
