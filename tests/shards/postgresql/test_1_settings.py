@@ -106,7 +106,7 @@ def test_refusals(lab: Lab, tmp_path: Path) -> None:
     assert (changed.count("[postgresql.changed]"), changed.count("[postgresql.option]")) == (2, 1), changed
     assert "[postgresql.etcd]" in apply_postgresql(lab, name="other", etcd="etcd/none")["msg"]
     backup = call_module("database_backup", {"contexts": make_contexts(lab), **DATABASE, "folder": str(tmp_path)})
-    assert "does not do that for postgresql" in backup["msg"] and not call_for(lab, "database_repair")["changed"]
+    assert "it has no store" in backup["msg"] and not call_for(lab, "database_repair")["changed"]
     assert "nothing has to be restored" in call_for(lab, "database_restore")["summary"]
     assert not any(audit.writes().values())
     image = apply_postgresql(lab, name="other", image="lab.invalid/lab/busybox:1")["msg"]
