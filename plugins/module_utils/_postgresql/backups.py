@@ -39,8 +39,8 @@ _ROOT = places.PROGRAMS.parent
 _UNPACK = ["sh", "-c", f"head -n 1 | base64 -d | tar -xzC {_ROOT}"]
 
 
-class CommandError(ModuleError):
-    """A command of pod/backup_commands.py has failed."""
+class CommandError(Exception):
+    """A command of pod/backup_commands.py has failed. Its text is only the reason."""
 
 
 @dataclass(frozen=True)

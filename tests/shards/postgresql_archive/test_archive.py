@@ -130,7 +130,7 @@ def test_wal_was_damaged_before_it_was_archived(gone: Gone, segment: int) -> Non
 @contextmanager
 def refused(backups: Backups, message: str, **changed: Any) -> Iterator[None]:
     backups.use(**changed)
-    with pytest.raises(ModuleError, match=message) as refusal:
+    with pytest.raises((ModuleError, CommandError), match=message) as refusal:
         yield
     assert KEY not in str(refusal.value) and CREDENTIALS["AWS_SECRET_ACCESS_KEY"] not in str(refusal.value)
 
