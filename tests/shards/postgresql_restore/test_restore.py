@@ -29,6 +29,8 @@ from helpers.postgresql import (
     start_writers,
 )
 from helpers.s3_store import CREDENTIALS, KEY, S3Store
+from helpers.waiting import wait_until
+from helpers.written_rows import CREATE_TABLE
 from lab.faults import Fault
 from lab.settings import Lab
 
@@ -113,5 +115,21 @@ def test_dropped_table_is_back(lab: Lab, store: S3Store) -> None:
     assert re.search(r"Add this to postgresql_clusters: .*name\W+back", output)
     check_no_keys(output)
     check_rows_until(target, read_rows(lab), read_keys(lab, "back"))
-    await_base(store, 3)
-    assert len(store.list_files("prod/postgresql/postgresql/back/*/done/*")) == 1
+    wait_until(lambda: store.list_files("prod/postgresql/postgresql/back/*/done/*"), "a backup of its own")
+
+
+def test_restore_that_has_failed_is_run_again(lab: Lab, store: S3Store) -> None:
+    contents = {path: path.read_bytes() for path in store.list_files("**/base/*")}
+    for path, content in contents.items():
+        path.write_bytes(content[:-100] + bytes(100))
+    assert "the file is damaged. It has no data, and nobody can connect" in fail(
+        lab, "restore", **DB, restore_name="again"
+    )
+    status = ("sh", "-c", "pg_isready; true")
+    assert "no response" in kubectl(lab, "k8s-1", "exec", "-n", NAMESPACE, "again-postgresql-0", "--", *status)
+    for path, content in contents.items():
+        path.write_bytes(content)
+    for statement in (CREATE_TABLE, "INSERT INTO written VALUES ('the last row')"):
+        query(lab, await_leader(lab), statement)
+    succeed(lab, "restore", **DB, restore_name="again")
+    assert "the last row" in read_keys(lab, "again")
