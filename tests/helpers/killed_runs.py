@@ -20,7 +20,7 @@ KILL_POINTS = [
     ("Releases | Install kb-addon-etcd", "0.8"),
     ("Releases | Release the Helm lock", ""),
     ("Pod role | Copy the ClusterRole of database Pods from the control plane", ""),
-    ("Create or update the etcd, and wait until it works", "3"),
+    ("Create or update each etcd, and wait until it works", "3"),
 ]
 
 

@@ -62,7 +62,7 @@ def before(lab: Lab) -> set[str]:
 
 def test_created_although_site_is_killed(lab: Lab) -> None:
     succeed(lab, "site", "--check")
-    kill_run(lab, "Create or update the PostgreSQL, and wait until it works", "9")
+    kill_run(lab, "Create or update each PostgreSQL, and wait until it works", "9")
     succeed(lab, "site")
     assert query(lab, await_leader(lab), "SHOW server_version").startswith("14.")
     start_writers(lab)
