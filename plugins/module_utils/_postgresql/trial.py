@@ -4,12 +4,12 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from .._kube.client import Client
-from .._kube.errors import ModuleError
+from .._kube.errors import ApiError, ModuleError
 from .._kube.probe_pod import PROBE_CONTAINER, ProbeError, ProbePod, running_pod
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.pod_settings import adapt_pod_settings
@@ -51,7 +51,17 @@ def try_in_container(client: Client, container: tuple[str, str, str], setup: Set
     """``container``: namespace, Pod and name of one with the image of the setup."""
     request: Mapping[str, Any] = {"programs": get_programs(setup.version), "parameters": setup.all_parameters}
     trial_command, patches_command = make_checks()
-    trial = parse_trial(client.execute(*container, trial_command, _SECONDS, f"{json.dumps(request)}\n")[1])
-    findings = check_trial(setup.image, trial, client.execute(*container, patches_command, _SECONDS)[1])
+    trial = parse_trial(_run(client, container, trial_command, f"{json.dumps(request)}\n"))
+    findings = check_trial(setup.image, trial, _run(client, container, patches_command))
     values = {name: value for name, value in trial.values.items() if name in setup.all_parameters}
     return replace(setup, tried=setup.trial_id, patroni=trial.patroni, values=values), findings
+
+
+def _run(client: Client, container: tuple[str, str, str], command: Sequence[str], stdin: str = "") -> str:
+    """An image without the program is a result of the trial."""
+    try:
+        return client.execute(*container, command, _SECONDS, stdin)[1]
+    except ApiError as problem:
+        if "executable file" not in problem.reason:
+            raise
+        return f"{command[0]} is not found"
