@@ -19,10 +19,9 @@ from .._module import Module, join_results
 from .backups import open_pod, read_store_settings
 from .change import Change, complete
 from .cluster import check_request, make_setup, plan_store, refuse, write_objects
-from .pod.archive import describe_time
 from .restore import await_data, get_request, list_times, read_plan, read_result
 from .roll import SetupRoll
-from .rules.backups import is_requested
+from .rules.backups import format_target_time, is_requested
 from .rules.objects import render
 from .rules.settings import POSTGRESQL
 from .rules.setup import get_setup
@@ -63,7 +62,7 @@ def check_restore(module: Module, cluster: Mapping[str, Any] | None) -> None:
 
 def _suggest(key: str, unfinished: Mapping[str, Any]) -> str:
     request = unfinished["request"]
-    time = "" if request["target"] is None else f" -e restore_target_time={describe_time(request['target'])}"
+    time = "" if request["target"] is None else f" -e restore_target_time={format_target_time(request['target'])}"
     options = f"-e restore_name={key.partition('/')[2]} -e restore_backup={request['scope'] or 'latest'}{time}"
     return f"Run restore -e kubeblocks_database={request['origin']} {options}, or uninstall it."
 

@@ -130,6 +130,6 @@ def await_data(module: Module, clients: Mapping[str, Client], database: Database
         raise ModuleError(
             f"{database.key}: not restored: {make_line(str(result['error'])).rstrip('.')}. It has no data, and nobody "
             "can connect. Run again with an earlier restore_target_time, or when the cause is gone. To give up, or to "
-            f"change its size, run uninstall -e kubeblocks_database={database.key}"
+            f"change its size, run uninstall -e uninstall_level=databases -e uninstall_databases={database.key}"
         )
     return describe_last_commit(result.get("last_commit")) if result else "the time of its last commit is lost"

@@ -8,7 +8,7 @@ import math
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any
 
 from ..._kubeblocks.rules.agreement import make_id
@@ -117,6 +117,11 @@ def parse_target_time(text: str) -> float:
     if time.tzinfo is None:
         raise ValueError(text)
     return time.timestamp()
+
+
+def format_target_time(seconds: float) -> str:
+    """With its fraction, or it would be another restore."""
+    return datetime.fromtimestamp(seconds, UTC).isoformat().replace("+00:00", "Z")
 
 
 def describe_archives(archives: Mapping[str, Any]) -> list[tuple[str, str, str, str]]:

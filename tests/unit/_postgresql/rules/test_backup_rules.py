@@ -13,6 +13,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     check_backup_options,
     check_backups,
     check_end_of_backups,
+    format_target_time,
     is_requested,
     parse_archiving,
     parse_target_time,
@@ -71,6 +72,12 @@ def test_target_time_needs_a_zone() -> None:
     for text in ("2026-12-24T18:30:00", "2026-12-24", "yesterday", "2026-12-24 19:30 CET"):
         with pytest.raises(ValueError, match=text[:9]):
             parse_target_time(text)
+
+
+@pytest.mark.parametrize("fraction", ["", ".5", ".000001", ".123456", ".999999"])
+def test_suggested_time_is_the_requested_one(fraction: str) -> None:
+    requested = parse_target_time(f"2026-12-24 19:30:00{fraction}+01")
+    assert parse_target_time(format_target_time(requested)) == requested
 
 
 def test_status_shows_the_latest_survey() -> None:
