@@ -20,7 +20,7 @@ from .._kube.errors import ModuleError
 from .._kube.objects import collection_path, contains, decode_secret, object_path
 from .._kube.parallel import query_all
 from .._kube.probe_pod import PROBE_CONTAINER, ProbeError, ProbePod, running_pod
-from .._kubeblocks.rules.cluster_object import make_claim, parse_database
+from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._module import Module
 from .._report import FatalFinding, Finding, make_line, remember_secrets
@@ -28,7 +28,7 @@ from .patroni import read_reports
 from .pod import backup_commands, places
 from .pod.archive import describe_time
 from .rules.backups import CREDENTIALS, check_earlier_archives, get_folder, make_store_settings
-from .rules.objects import POD_SECURITY, TOOLS_VOLUME, make_rclone_container, make_store_secret
+from .rules.objects import POD_SECURITY, TOOLS_VOLUME, make_rclone_container, make_store_secret, make_temporary_volume
 from .rules.programs import make_command, read_programs
 from .rules.settings import POSTGRESQL, get_programs
 from .rules.setup import Setup, get_setup
@@ -78,8 +78,7 @@ def _pack(settings: str) -> str:
 def _make_pod(namespace: str, setup: Setup, seconds: float, *, has_volume: bool) -> ProbePod:
     folders = {str(_ROOT): {"name": "programs", "emptyDir": {}}, str(places.RCLONE.parent): TOOLS_VOLUME}
     if has_volume:
-        template = {"spec": make_claim(setup.storage, setup.storage_class)["spec"]}
-        folders[str(places.VOLUME)] = {"name": "data", "ephemeral": {"volumeClaimTemplate": template}}
+        folders[str(places.VOLUME)] = make_temporary_volume("data", setup)
     variables = {"PYTHONPATH": str(_ROOT), "PATH": f"{get_programs(setup.version)}:/usr/local/bin:/usr/bin:/bin"}
     settings = make_probe_settings(setup) | {
         "initContainers": [make_rclone_container(setup)],

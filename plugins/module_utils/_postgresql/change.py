@@ -136,13 +136,6 @@ class Change:
     def _get_client(self, pod: str) -> Client:
         return self.clients[self.database.get_context(pod)]
 
-    def lock_cluster(self) -> None:
-        """Raises ModuleError if another run has changed it since it was read."""
-        self.lock()
-        now = self.module.client().get(object_path(self.cluster), missing_ok=False)
-        if get_setup(now) != get_setup(self.cluster):
-            raise ModuleError(f"{self.database.key}: another run has just changed it. Run again.")
-
     def grow(self, growth: Growth, size: str) -> dict[str, Any]:
         lines = [f"enlarge the volume of {pod} to {size}" for pod in growth.in_place]
         lines += [f"give {pod} a new volume of {size}" for pod in growth.new]
@@ -150,6 +143,14 @@ class Change:
             self.lock()
             GrowthRoll(self.module, self.clients, self.cluster, self.lock).grow(growth, size)
         return _describe(self.module, self.database, lines)
+
+
+def lock_cluster(module: Module, cluster: dict[str, Any], lock: Callable[[], object]) -> None:
+    """Raises ModuleError if another run has changed it since it was read."""
+    lock()
+    now = module.client().get(object_path(cluster), missing_ok=False)
+    if get_setup(now) != get_setup(cluster):
+        raise ModuleError(f"{parse_database(cluster, POSTGRESQL).key}: another run has just changed it. Run again.")
 
 
 def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore) -> dict[str, Any]:
@@ -165,7 +166,7 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     rendering = render(work.database, setup, module.params["termination_policy"])
     is_changed = not contains(cluster, rendering.cluster)
     if is_changed and not module.check_mode:
-        work.lock_cluster()
+        lock_cluster(module, cluster, lock)
     grown = work.grow(growth, setup.storage)
     written = write_objects(module, cluster, rendering, None, settings, stores)
     roll = SetupRoll(module, work.clients, rendering.cluster, lock)

@@ -17,7 +17,7 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.store import OpenStore
 from .._module import Module, join_results
 from .backups import open_pod, read_store_settings
-from .change import Change, complete
+from .change import complete, lock_cluster
 from .cluster import check_request, make_setup, plan_store, refuse, write_objects
 from .restore import await_data, get_request, list_times, read_plan, read_result
 from .roll import SetupRoll
@@ -78,7 +78,7 @@ def continue_restore(
         setup, settings = plan_store(module, database, setup, "restore")
         rendering = render(database, setup, cluster["spec"]["terminationPolicy"])
         if not module.check_mode:
-            Change(module, cluster, lock, {}).lock_cluster()
+            lock_cluster(module, cluster, lock)
         write_objects(module, cluster, rendering, None, settings, stores)
         cluster = rendering.cluster
     elif setup.restore["request"] != get_request(module):

@@ -27,6 +27,7 @@ from .._report import FatalFinding, Finding
 from .patroni import hold, release
 from .roll import MemberRoll, is_doomed
 from .rules.changes import Member, Members, find_data_obstacle, is_stopped, offer_one_copy
+from .rules.objects import make_temporary_volume
 from .rules.setup import ANNOTATION, Setup
 from .trial import make_probe_settings
 
@@ -157,8 +158,7 @@ def check_claims(clients: Mapping[str, Client], database: Database, setup: Setup
 
 def require_claim(module: Module, client: Client, database: Database, setup: Setup) -> None:
     """Raises ModuleError unless a Pod in this cluster gets a volume of this size. It is given back at once."""
-    template = {"spec": make_claim(setup.storage, setup.storage_class)["spec"]}
-    volumes = {"volumes": [{"name": "tmp", "ephemeral": {"volumeClaimTemplate": template}}]}
+    volumes = {"volumes": [make_temporary_volume("tmp", setup)]}
     probe = ProbePod(database.namespace, setup.image, ["true"], {}, make_probe_settings(setup) | volumes)
     module.display(f"{database.key}: check that {client.context} has room for a volume of {setup.storage}")
     try:

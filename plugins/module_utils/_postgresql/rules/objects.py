@@ -223,6 +223,12 @@ def make_volume(name: str, config_map: Mapping[str, Any]) -> dict[str, Any]:
     return {"name": name, "configMap": {"name": config_map["metadata"]["name"], "defaultMode": 0o555}}
 
 
+def make_temporary_volume(name: str, setup: Setup) -> dict[str, Any]:
+    """Like that of a member, but it is deleted with its Pod."""
+    template = {"spec": make_claim(setup.storage, setup.storage_class)["spec"]}
+    return {"name": name, "ephemeral": {"volumeClaimTemplate": template}}
+
+
 def make_metadata(database: Database, name: str) -> dict[str, Any]:
     return {"namespace": database.namespace, "name": name, "labels": {**OWN_LABELS, LABEL: database.name}}
 
