@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -41,11 +41,11 @@ class S3Store:
         return {**place, "ca_cert": str(self.folder / "ca.crt"), "addressing_style": "path", "secret": "default/s3"}
 
     @contextmanager
-    def serving(self, enter: Sequence[str] = ()) -> Iterator[None]:
+    def serving(self, enter: Sequence[str] = (), credentials: Mapping[str, str] = CREDENTIALS) -> Iterator[None]:
         """``enter``: the start of a command in the network with its address."""
         tls = ["--cert", str(self.folder / "tls.crt"), "--key", str(self.folder / "tls.key")]
         command = [str(build(S3, print) / "versitygw"), "--port", self._host, *tls, "posix", str(self.bucket.parent)]
-        variables = dict(zip(("ROOT_ACCESS_KEY", "ROOT_SECRET_KEY"), CREDENTIALS.values(), strict=True))
+        variables = dict(zip(("ROOT_ACCESS_KEY", "ROOT_SECRET_KEY"), credentials.values(), strict=True))
         ask = [*enter, "curl", "-sko", os.devnull, "--noproxy", "*", f"https://{self._host}"]
         with (
             (self.folder / "store.log").open("ab") as log,

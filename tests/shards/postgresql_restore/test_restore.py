@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import base64
+import json
 import re
 import subprocess
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -29,7 +31,7 @@ from helpers.postgresql import (
     start_writers,
 )
 from helpers.s3_store import CREDENTIALS, KEY, S3Store
-from helpers.waiting import wait_until
+from helpers.waiting import wait_for
 from helpers.written_rows import CREATE_TABLE
 from lab.faults import Fault
 from lab.settings import Lab
@@ -115,7 +117,7 @@ def test_dropped_table_is_back(lab: Lab, store: S3Store) -> None:
     assert re.search(r"Add this to postgresql_clusters: .*name\W+back", output)
     check_no_keys(output)
     check_rows_until(target, read_rows(lab), read_keys(lab, "back"))
-    wait_until(lambda: store.list_files("prod/postgresql/postgresql/back/*/done/*"), "a backup of its own")
+    assert len(wait_for(lambda: store.list_files("prod/postgresql/postgresql/back/*/done/*"))) == 1
 
 
 def test_restore_that_has_failed_is_run_again(lab: Lab, store: S3Store) -> None:
@@ -133,3 +135,22 @@ def test_restore_that_has_failed_is_run_again(lab: Lab, store: S3Store) -> None:
         query(lab, await_leader(lab), statement)
     succeed(lab, "restore", **DB, restore_name="again")
     assert "the last row" in read_keys(lab, "again")
+
+
+def test_other_credentials_and_another_key_need_no_restart(lab: Lab, store: S3Store, tmp_path: Path) -> None:
+    def list_containers() -> list[str]:
+        path = "jsonpath={.status.containerStatuses[0].containerID}"
+        return [
+            kubectl(lab, context, "get", "pod", pod, "-n", NAMESPACE, "-o", path) for context, pod in MEMBERS.items()
+        ]
+
+    other, before = S3Store(tmp_path, lab.host_address, 7071), list_containers()
+    other.key_file.write_text(f"not {KEY}")
+    key = {"postgresql_backup_key_file": str(other.key_file)}
+    assert "Another key needs another prefix" in fail(lab, "site", *ONLY_POSTGRESQL, **key)
+    credentials = {name: f"other-{value}" for name, value in CREDENTIALS.items()}
+    kubectl(lab, "control", "patch", "secret", "s3", "-n", "default", "-p", json.dumps({"stringData": credentials}))
+    with other.serving(credentials=credentials):
+        succeed(lab, "site", *ONLY_POSTGRESQL, **key, backup_s3={**other.options, "prefix": "next/"})
+        wait_for(lambda: other.list_files("next/**/done/*"))
+    assert list_containers() == before
