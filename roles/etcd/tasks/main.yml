@@ -3,6 +3,7 @@
   kubeblocks.multicluster.cluster_takeover:
     namespace: "{{ item.namespace }}"
     name: "{{ item.name }}"
+    namespaces: "{{ kubeblocks_database_namespaces }}"
   loop: "{{ __common_chosen_etcds }}"
   loop_control:
     label: "{{ item.key }}"
