@@ -130,4 +130,7 @@ def test_what_keeps_a_namespace() -> None:
 
     content = [make("ConfigMap", "default", {}), make("ServiceAccount", "a", {}), make(CLAIM_KIND, "a", OWN_LABELS)]
     others = [make("Event", "a", {}), make("ServiceAccount", "default", {}), make("ConfigMap", "a", OWN_LABELS)]
+    worker = "kubeblocks-dataprotection-worker"
+    content.append(make("Secret", worker, {}))
+    others += [make("ServiceAccount", worker, {}), make("RoleBinding", f"{worker}-rolebinding", {})]
     assert select_content([*others, *content]) == content
