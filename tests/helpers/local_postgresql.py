@@ -280,6 +280,13 @@ class LocalPostgreSQL:
         reports = wait_for(lambda: read_reports(self.clients, self.database), is_healthy, pause=1)
         return sorted(self.clusters, key=lambda each: not reports[each.member.name].is_primary)
 
+    def await_started(self) -> None:
+        """A member can stream before its Patroni knows that it runs. Until then, Patroni reloads no parameter."""
+        wait_for(
+            lambda: [each.state for each in read_reports(self.clients, self.database).values()],
+            lambda states: states == MEMBERS * ["running"],
+        )
+
     def move_etcd_leader(self, target: LocalCluster) -> None:
         own = json.loads(target.etcd.etcdctl("endpoint", "status", "-w", "json"))[0]["Status"]["header"]["member_id"]
         endpoints = ",".join(f"{each.etcd.address}:2379" for each in self.clusters)

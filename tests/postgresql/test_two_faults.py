@@ -87,12 +87,7 @@ def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
         patch = {"postgresql": {"parameters": {"archive_command": value}}}
         send(database.clients[others[0].context], NAMESPACE, others[0].member.name, "PATCH config", patch)
 
-    def is_started(cluster: LocalCluster) -> bool:
-        report = database.read_report(cluster)
-        return report is not None and report.state == "running"
-
-    # A member can stream before its Patroni knows that it has started. Until then, Patroni reloads no parameter.
-    wait_until(lambda: all(map(is_started, database.clusters)), "Patroni")
+    database.await_started()
     set_archive_command("/bin/true\n")
     errors = "SELECT count(error) FROM pg_file_settings"
     wait_until(lambda: all(each.query(errors) != "0" for each in others), "the error")
