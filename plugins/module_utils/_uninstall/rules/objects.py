@@ -18,6 +18,7 @@ _RELEASE = "meta.helm.sh/release-name"
 _AUTOMATIC = {("ServiceAccount", "default"), ("ConfigMap", "kube-root-ca.crt")}
 # KubeBlocks creates these, without labels, beside each Cluster that it could back up. Their names begin with its own.
 _WORKERS = {"ServiceAccount": "-dataprotection-worker", "RoleBinding": "-dataprotection-worker-rolebinding"}
+_SETTINGS = ("ConfigMap", "NetworkPolicy")
 _TRACES = ("Event", "Lease")
 
 
@@ -75,7 +76,7 @@ def select_content(objects: Iterable[Body]) -> list[Body]:
         if body["kind"] not in _TRACES
         and (body["kind"], body["metadata"]["name"]) not in _AUTOMATIC
         and not (body["kind"] in _WORKERS and body["metadata"]["name"].endswith(_WORKERS[body["kind"]]))
-        and not (body["kind"] == "ConfigMap" and is_own_object(body))
+        and not (body["kind"] in _SETTINGS and is_own_object(body))
     ]
 
 
