@@ -80,8 +80,12 @@ def test_primary_without_replicas_acknowledges_nothing(database: LocalPostgreSQL
 
 
 def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
-    """So it ignores every reload, and so does its replica, which stays with the old primary."""
+    """So it ignores every reload, and must wait for a replica all the same.
+
+    That parameter alone does not keep the replica away: from an etcd member that lags, Patroni takes the earlier one.
+    """
     old, *others = database.await_healthy()
+    members = [each.member for each in others]
 
     def set_archive_command(value: str) -> None:
         patch = {"postgresql": {"parameters": {"archive_command": value}}}
@@ -89,13 +93,14 @@ def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
 
     database.await_started()
     set_archive_command("/bin/true\n")
-    errors = "SELECT count(error) FROM pg_file_settings"
-    wait_until(lambda: all(each.query(errors) != "0" for each in others), "the error")
-    with cut_off(database, old):
-        since = time.time()
-        wait_until(lambda: any(map(is_primary, others)), "a new primary")
-        database.check_no_writes(4, since)
-        assert [len(each["details"]["errors"]) for each in database.read_samples(*others)] == [1, 1]
+    # While Patroni writes the file, it is empty, which gives other errors.
+    wait_until(lambda: [len(each["details"]["errors"]) for each in database.read_samples(*others)] == [1, 1], "errors")
+    with ExitStack() as lost:
+        with dropped(members, members, PORT):
+            lost.enter_context(cut_off(database, old))
+            since = time.time()
+            wait_until(lambda: any(map(is_primary, others)), "a new primary")
+            database.check_no_writes(4, since)
         set_archive_command("/bin/true")
         database.await_writes(*others)
     database.check_rows()
