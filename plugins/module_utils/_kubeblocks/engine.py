@@ -40,11 +40,10 @@ class BackupSource:
 
 
 class Inspection(NamedTuple):
-    """Lines for status. With ``failures`` it fails. ``notes`` come last, because they may be true for years."""
+    """Lines for status. With ``failures`` it fails."""
 
     failures: Sequence[str] = ()
     advice: Sequence[str] = ()
-    notes: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
