@@ -56,7 +56,7 @@ def test_old_primary_returns_to_a_restored_etcd(lab: Lab, tmp_path: Path) -> Non
     old = await_leader(lab)
     others, variables = (
         sorted(MEMBERS.keys() - {old}),
-        {"backup_folder": str(tmp_path), "kubeblocks_credentials_secret": "root"},
+        {"backup_folder": str(tmp_path), "kubeblocks_credentials_secret": "root", "kubeblocks_database": "etcd/etcd"},
     )
     saved = run(lab, "playbooks/backup.yml", **variables)
     assert saved.code == 0, saved.output
