@@ -7,6 +7,7 @@ import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -191,10 +192,10 @@ def test_steps_of_the_page_restore_it_by_hand(gone: Gone) -> None:
     backups.run("sh", "-c", f"cat >{ca}; rm -rf {folder}; mkdir {folder}", stdin=Path(s3["ca_cert"]).read_text())
     variables = {"ENDPOINT": s3["endpoint_url"], "FOLDER": f"{s3['bucket']}/prod/postgresql/postgresql/db", "KEY": KEY}
     variables |= {**CREDENTIALS, "RCLONE_CA_CERT": str(ca), "HOME": str(folder), "REGION": s3["region"]}
-    variables |= {"TARGET": time.strftime("%Y-%m-%d %H:%M:%S+00", time.gmtime(int(gone.times[1]) + 1))}
+    variables |= {"TARGET": datetime.fromtimestamp(gone.times[1], UTC).isoformat(" ")}
     end = [f'psql -h "$PWD" -XAtc "{LIST_KEYS}"', "pg_ctl stop -sD data"]
     script = "\n".join([f"cd {folder}; PATH=$PATH:{places.RCLONE.parent}", *steps, *end])
     before = backups.store.list_files()
     keys = backups.run("env", *(f"{name}={value}" for name, value in variables.items()), "bash", "-ec", script)
-    check_rows_until(int(gone.times[1]) + 1, gone.rows, keys)
+    check_rows_until(gone.times[1], gone.rows, keys)
     assert backups.store.list_files() == before
