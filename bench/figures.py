@@ -21,9 +21,9 @@ def machine() -> str:
     return f"{datetime.date.today()}  {platform.machine()}, {os.cpu_count()} cores, load {os.getloadavg()[0]:.1f}"
 
 
-def format_median(name: str, seconds: Sequence[float], note: str = "") -> str:
-    median, shortest, longest = statistics.median(seconds), min(seconds), max(seconds)
-    return f"{name}, {len(seconds)} runs: median {median:.1f} s (min {shortest:.1f}, max {longest:.1f}){note}"
+def format_median(name: str, times: Sequence[float], note: str = "", unit: str = "s") -> str:
+    median, shortest, longest = statistics.median(times), min(times), max(times)
+    return f"{name}, {len(times)} runs: median {median:.1f} {unit} (min {shortest:.1f}, max {longest:.1f}){note}"
 
 
 def warn_if_busy() -> None:

@@ -1,4 +1,4 @@
-"""Measures how long PostgreSQL accepts no writes when a cluster is lost, and in a switchover.
+"""Measures what a commit takes, and how long PostgreSQL accepts no writes when a cluster is lost, and in a switchover.
 
 Run: make bench-postgresql
 """
@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import secrets
+import statistics
 import sys
 import time
 from collections.abc import Collection
@@ -40,6 +41,15 @@ LOSS_TARGET, SWITCHOVER_TARGET = 6, 4  # seconds
 
 def measure_gap(contexts: Collection[str], since: float, address: str = LOCAL) -> float:
     return find_longest_gap(read_rows(LAB, contexts, 3000), since, address)
+
+
+def measure_commits() -> tuple[float, ...]:
+    """The median of ten seconds in milliseconds, without and with PgBouncer."""
+    began = time.time()
+    time.sleep(10)
+    rows = [row for row in read_rows(LAB, MEMBERS, 1000) if row.began > began]
+    seconds = [[row.ended - row.began for row in rows if row.address == address] for address in (LOCAL, POOL)]
+    return tuple(1000 * statistics.median(each) for each in seconds)
 
 
 def lose_cluster(*, with_leader_of_etcd: bool) -> float:
@@ -76,6 +86,9 @@ def main() -> None:
         if site.code:
             sys.exit(f"bench: site failed:\n{site.output}")
         start_writers(LAB, pause=0.1)
+        direct, pooled = zip(*(measure_commits() for _run in range(RUNS)), strict=True)
+        print(format_median("a commit", direct, unit="ms"))
+        print(format_median("the same through PgBouncer", pooled, unit="ms"), flush=True)
         direct, pooled = zip(*(switch_over() for _run in range(RUNS)), strict=True)
         print(format_median("switchover, longest gap", direct, f", target {SWITCHOVER_TARGET} s"))
         print(format_median("the same through PgBouncer", pooled), flush=True)
