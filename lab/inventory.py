@@ -16,6 +16,7 @@ from lab.cluster import pki
 from lab.settings import API_PORT, CILIUM, CONTROL, Lab, Node, write_atomically
 
 CHARTS = Path(__file__).parent / "charts"
+ACCEPTED = ["network_policy.ignored"]  # without Cilium
 
 
 def write(lab: Lab) -> None:
@@ -74,6 +75,7 @@ def _collection_variables(lab: Lab) -> dict[str, object]:
         "load_balancer_chart_ref": str(metallb_chart()),
         "kubeblocks_crds": str(crds.KUBEBLOCKS.file),
         "kubeblocks_image_registry": REGISTRY,
+        "kubeblocks_accept": [] if lab.network == CILIUM else ACCEPTED,
         "etcd_version": ETCD_VERSION,
         "cluster_mesh_chart_ref": str(CHARTS / "cilium"),
         # The lab has no image of Cilium's certificate Job, and its images differ from the digests in the public chart.

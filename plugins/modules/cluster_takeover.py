@@ -15,8 +15,8 @@ description:
     in the data planes.
   - Then makes this control plane the owner of all their objects. Members are not restarted.
   - Databases without a copy are listed. They are taken over as soon as somebody has created their Cluster.
-  - A copy is only used if at least two data planes, and more than half of those with members, have the same one.
-    Otherwise the message shows the copies, and the IDs to accept them.
+  - A copy is only used if at least two data planes, and more than half of those with members, have the same one,
+    and if it is in O(namespace) or O(namespaces). Otherwise the message shows the copies, and the IDs to accept them.
   - Fails if O(name) has members or volumes, but its Cluster cannot be created, because a new one would start other members.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
@@ -25,8 +25,13 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
+  namespaces:
+    description: More namespaces that are for databases, and in which no other team can write.
+    type: list
+    elements: str
+    default: []
   accept:
-    description: Copies to use although most data planes do not have them, as V(takeover.copy=ID).
+    description: Other copies to use, as V(takeover.copy=ID).
     type: list
     elements: str
     default: []
@@ -76,6 +81,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
     "contexts": CONTEXTS_OPTION,
     **CLUSTER_OPTIONS,
+    "namespaces": {"type": "list", "elements": "str", "default": []},
     "accept": {"type": "list", "elements": "str", "default": []},
 }
 

@@ -27,6 +27,8 @@ description:
   - Chooses heartbeat interval and election timeout by the round trips between the members, and sets quota and retention.
     If something changes, the members restart one after the other.
   - Before each restart all members must be healthy. None restarts while a context with members is marked as unavailable.
+  - Closes all ports of the members but those of etcd with a NetworkPolicy, and checks that from a temporary Pod. Fails if
+    KubeBlocks' agent may be open, until the id in the message is accepted.
   - Saves a copy of the Cluster in each data plane with members, for M(kubeblocks.multicluster.cluster_takeover).
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
@@ -137,6 +139,15 @@ options:
     description: Seconds for each step, such as until a member works again.
     type: int
     default: 300
+  probe_image:
+    description: Image of the temporary Pod that checks the ports. It needs Bash 5.
+    type: str
+    default: docker.io/apecloud/bash-busybox:1.37.0-musl-curl
+  pull_secrets:
+    description: Secrets with which that image is pulled. By default those of the members.
+    type: list
+    elements: str
+    default: []
   operator_release:
     description: Name of the operator's Helm release.
     type: str
@@ -203,6 +214,7 @@ from typing import Any
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import require_usable_version
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import apply_cluster
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.configured import apply_settings
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.ports import require_closed_ports
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.update import update_version
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import check_members
@@ -246,6 +258,8 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "peer_scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},
     "peer_annotations": {"type": "dict"},
     "wait_timeout": {"type": "int", "default": 300},
+    "probe_image": {"type": "str", "default": "docker.io/apecloud/bash-busybox:1.37.0-musl-curl"},
+    "pull_secrets": {"type": "list", "elements": "str", "default": [], "no_log": False},
     "operator_release": {"type": "str", "default": "kubeblocks"},
 }
 
@@ -269,7 +283,7 @@ def run(module: Module) -> dict[str, Any]:
             "has lost its disk, run repair.",
             changed=applied["changed"],
         )
-    return join_results(applied, apply_settings(module), save_copies(module))
+    return join_results(applied, apply_settings(module), save_copies(module), require_closed_ports(module))
 
 
 def main() -> None:

@@ -62,6 +62,7 @@ status_report:
   description:
     - The report as data. C(contexts) by name, and C(summary) and C(problems) in words.
     - C(failures) is empty unless a database does not exist or cannot write, or no context responds.
+    - C(notes) has risks that somebody may have accepted, such as open ports.
   returned: success
   type: dict
 login: {description: 'The user and the name of this host, as for ssh.', returned: success, type: str}
@@ -197,11 +198,13 @@ def run(module: Module) -> dict[str, Any]:
     problems = _find_problems(states, statuses, params) + refused
     details = [line for line in problems if not any(line.partition(" ")[2] in each for each in summary)]
     lines = [*summary, *format_status(states), *_describe_backups(states, statuses), *map(str, findings), *details]
-    lines += find_filling_volumes(statuses) + find_shared_leaders(statuses)
+    notes = [f"{status.name}: {line}" for status in statuses for line in status.notes]
+    lines += notes + find_filling_volumes(statuses) + find_shared_leaders(statuses)
     lines += [_NOT_IN_INVENTORY.format(key=key) for key in unknown]
     module.display(*lines)
     problems = [str(finding) for finding in findings if finding.severity != INFO] + problems
-    report = {"contexts": states, "summary": summary, "problems": problems, "failures": find_failures(statuses, states)}
+    report = {"contexts": states, "summary": summary, "problems": problems, "notes": notes}
+    report["failures"] = find_failures(statuses, states)
     return {"status_report": report, "table": lines, "login": f"{get_user()}@{socket.gethostname()}"}
 
 
@@ -254,8 +257,8 @@ def _add_failures(contexts: Contexts, states: States, status: DatabaseStatus) ->
         return status
     available = [name for name in contexts.data if not states[name]["error"] and name not in status.marked]
     clients = {name: contexts.client(name) for name in available}
-    failures, advice = inspect(clients, status.database, status.counted)
-    return replace(status, failures=failures, advice=advice)
+    failures, advice, notes = inspect(clients, status.database, status.counted)
+    return replace(status, failures=failures, advice=advice, notes=notes)
 
 
 def _select(params: Mapping[str, Any], key: str) -> dict[str, Any]:

@@ -35,6 +35,7 @@ from lab.build.oci import build_image
 from lab.build.postgresql import OLDER_IMAGE, OLDER_SERVER
 from lab.cluster import machine
 from lab.faults import Fault, fail
+from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 
@@ -131,7 +132,7 @@ def lose_cluster_during_site(lab: Lab, lost: str, *patterns: str, accept: Collec
 def replace_control_plane(lab: Lab, accept: Collection[str] = ()) -> None:
     lost = get_control_plane_uid(lab)
     fail(lab, Fault("control", "rebuild"), print)
-    succeed(lab, "replace_control_plane", control_plane_lost=lost, kubeblocks_accept=[*accept])
+    succeed(lab, "replace_control_plane", control_plane_lost=lost, kubeblocks_accept=[*ACCEPTED, *accept])
 
 
 def read_uids(lab: Lab, kind: str = "pods") -> dict[str, str]:

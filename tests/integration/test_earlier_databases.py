@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
+from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
@@ -104,6 +105,16 @@ def test_copy_of_one_data_plane_must_be_accepted(lab: Lab) -> None:
     assert (
         f"{NAMESPACE}/single" in plan(lab, "cluster_takeover", "single", accept=find_risks(refused["msg"]))["created"]
     )
+
+
+def test_tenant_of_all_data_planes_gets_no_cluster(lab: Lab) -> None:
+    """The inventory has its databases in another namespace."""
+    leave(lab, "invented")
+    key, planned = f"{NAMESPACE}/invented", partial(plan, lab, "cluster_takeover", "etcd", namespace="etcd")
+    refused = planned()
+    assert refused["created"] == [] and "outside of kubeblocks_database_namespaces" in refused["problems"][key]
+    assert planned(accept=find_risks(refused["problems"][key]))["created"] == [key]
+    assert key in planned(namespaces=[NAMESPACE])["created"]
 
 
 @pytest.mark.parametrize("component", [{"replicas": "three"}, {"name": "a b/../.."}, {"services": [1]}, None])

@@ -16,6 +16,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     GUARDED,
     STREAM_PASSWORD,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
+    find_foreign_settings,
+    find_other_parameters,
+)
+from helpers.local_changes import apply_parameters
 from helpers.local_faults import frozen
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_until
@@ -31,8 +36,38 @@ def test_patroni_needs_a_password(database: LocalPostgreSQL) -> None:
     send(database.clients[first.context], NAMESPACE, first.member.name, "PATCH config", {"owner": 1})
     stored = json.loads(first.etcd.etcdctl("get", f"{database.setup.prefix}config", "--print-value-only"))
     assert stored.keys() & {"intruder", "owner"} == {"owner"}
+    send(database.clients[first.context], NAMESPACE, first.member.name, "PATCH config", {"owner": None})
     # It shows what the members have last written to etcd, which can be older than what their servers do.
     wait_until(lambda: first.run("patronictl", "list").count("streaming") == 2)
+
+
+def test_settings_of_an_intruder_are_shown_and_removed(database: LocalPostgreSQL) -> None:
+    def read_findings() -> str:
+        samples = database.read_samples()
+        return " ".join(find_foreign_settings(samples) + find_other_parameters(samples, database.setup.settings))
+
+    def list_effects() -> list[str]:
+        """Whether a replica lets strangers in, and runs their programs."""
+        return replica.query(
+            "SELECT count(*), current_setting('archive_cleanup_command'), current_setting('ssl_passphrase_command') "
+            "FROM pg_hba_file_rules WHERE type = 'host' AND auth_method = 'trust'"
+        ).split("|")
+
+    replica = database.await_healthy()[1]
+    database.await_started()
+    planted = {
+        "callbacks": {"on_role_change": "id"},
+        "recovery_conf": {"archive_cleanup_command": "id"},
+        "pg_hba": [*database.setup.settings["postgresql"]["pg_hba"], "host all all all trust"],
+        "parameters": {"ssl_passphrase_command": "id"},
+    }
+    send(database.clients[replica.context], NAMESPACE, replica.member.name, "PATCH config", {"postgresql": planted})
+    wait_until(lambda: list_effects() == ["1", "id", "id"], "they are in effect")
+    findings = read_findings()
+    assert "postgresql.callbacks, postgresql.pg_hba, postgresql.recovery_conf" in findings
+    assert "other parameters" in findings
+    apply_parameters(database, {})
+    assert (read_findings(), list_effects()) == ("", ["0", "", ""])
 
 
 def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:

@@ -19,8 +19,9 @@ from .._kubeblocks.rules.cluster_object import get_storage, parse_database, pars
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
 from .._kubeblocks.rules.former_members import NAME_ACCEPTED_ANNOTATION, NAME_TAKEN
 from .._kubeblocks.rules.placement import check_placement_names
-from .._module import Module
+from .._module import Module, join_results
 from .._report import select_blocking
+from .ports import close_ports
 from .rules.cluster_changes import require_safe_change
 from .rules.cluster_object import keep_other_settings, make_cluster
 from .rules.configuration import make_config_map, make_reference
@@ -59,6 +60,8 @@ def apply_cluster(module: Module) -> dict[str, Any]:
     result = summarize_steps([*changes, *settings]) | {
         "cluster": {"namespace": params["namespace"], "name": params["name"]}
     }
+    if data_planes:  # first, so that no member ever runs without it
+        result = join_results(close_ports(module, parse_database(desired, "etcd")), result)
     if module.check_mode:
         return result
     if changes:

@@ -15,6 +15,7 @@ from .._report import Finding
 from .last_log import read_start_failure
 from .leader import EtcdLeaderMove
 from .members import read_member, read_member_list, read_space
+from .ports import inspect_ports
 from .probe import make_member_command
 from .reach import time_addresses
 from .render import FORMATS
@@ -66,6 +67,7 @@ class Etcd(Engine):
         get_config_map_name=get_config_map_name,
         read_member_list=read_member_list,
         read_space=read_space,
+        inspect=inspect_ports,
         time_addresses=time_addresses,
     )
 

@@ -57,7 +57,8 @@ def create_clusters(
         if key in existing:
             continue
         own = {context: of_context[key] for context, of_context in copies.items() if key in of_context}
-        copy, problem = rules.choose_copy(own, contexts, module.params["accept"])
+        is_trusted = key.partition("/")[0] in (module.params["namespace"], *module.params["namespaces"])
+        copy, problem = rules.choose_copy(own, contexts, module.params["accept"], is_trusted=is_trusted)
         if copy is None:
             problems[key] = problem
             continue

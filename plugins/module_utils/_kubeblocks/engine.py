@@ -40,10 +40,11 @@ class BackupSource:
 
 
 class Inspection(NamedTuple):
-    """Lines for status. With ``failures`` it fails."""
+    """Lines for status. With ``failures`` it fails. ``notes`` come last, because they may be true for years."""
 
     failures: Sequence[str] = ()
     advice: Sequence[str] = ()
+    notes: Sequence[str] = ()
 
 
 @dataclass(frozen=True)

@@ -123,6 +123,9 @@ def get_data_plane_permissions(
         needed += make_permissions("", "events", ("list",), namespace=namespace)
         needed += make_permissions("", "persistentvolumeclaims", ("list",), namespace=namespace)
         needed += make_permissions("", "configmaps", ("list", "get", "create", "patch"), namespace=namespace)
+        for_policies = ("list", "get", "create", "patch")
+        needed += make_permissions("networking.k8s.io", "networkpolicies", for_policies, namespace=namespace)
+        needed += make_permissions("batch", "jobs", ("create", "delete"), namespace=namespace)
     needed.append(Permission("create", "", "serviceaccounts", "token", namespace=operator_namespace))
     needed += make_permissions("", "serviceaccounts", ("get",), namespace=operator_namespace)
     if may_be_control_plane:

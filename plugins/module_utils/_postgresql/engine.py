@@ -32,8 +32,10 @@ from .rules.backups import Archiving, check_backups, parse_archiving
 from .rules.checks import check_domains, check_etcd_version
 from .rules.members import (
     find_dangers,
+    find_foreign_settings,
     find_member_problems,
     find_member_warnings,
+    find_other_parameters,
     find_outdated,
     find_read_only,
     parse_closed_ports,
@@ -61,6 +63,7 @@ def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequenc
     details = {each["context"]: each["details"] for each in samples if not each["error"]}
     doubtful = {name: each for name, each in clients.items() if name not in details or details[name]["closed_ports"]}
     failures = find_dangers(samples) + find_read_only(samples) + find_closed_addresses(doubtful, database)
+    failures += find_foreign_settings(samples)
     archiving = {each["pod"]: each["details"]["archiving"] for each in samples if each["linearizable"]}
     of_backups, lines = check_backups({pod: Archiving(**each) for pod, each in archiving.items() if each})
     return Inspection(failures + of_backups, [*(line for each in details.values() for line in each["advice"]), *lines])
@@ -110,7 +113,8 @@ class PostgreSQL(Engine):
         return find_member_warnings(samples)
 
     def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
-        return find_outdated(samples, parse_database(cluster, POSTGRESQL).definition)
+        outdated = find_outdated(samples, parse_database(cluster, POSTGRESQL).definition)
+        return outdated + find_other_parameters(samples, get_setup(cluster).settings)
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
         return make_probe(apis)

@@ -86,7 +86,7 @@ def _list_policies(client: Client, namespace: str) -> list[dict[str, Any]]:
 
 
 def _unless_forbidden(read: Callable[[], Any]) -> Any:
-    """None if the credential may not read it. The roles do not need these permissions, so they are not reported."""
+    """None if the credential may not read it. Another check reports the permissions that the roles need."""
     try:
         return read()
     except ApiError as problem:

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import product
 
 from .._engines import ENGINES
@@ -36,6 +36,7 @@ from .rules.plan import CILIUM
 _RBAC, _ADMISSION = "rbac.authorization.k8s.io/v1", "admissionregistration.k8s.io/v1"
 _ADDON, _CREDENTIALS, _METALLB = "kb-addon-etcd", "kubeblocks-contexts", "metallb-system"
 _DATABASE_KINDS = {**OWNER_KINDS, "Deployment": "apps/v1", **KINDS}
+_POLICY_KINDS = {"NetworkPolicy": "networking.k8s.io/v1"}
 _BACKUPS = "/apis/dataprotection.kubeblocks.io/v1alpha1/backups"
 _COLLECTOR_SECONDS = 60.0
 
@@ -52,9 +53,9 @@ def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collectio
     """Their members, volumes and all else. ``remaining``: the known Clusters that stay. Both as namespace/name."""
     components = [each.name for each in ENGINES]
 
-    def list_objects(key: str) -> list[Body]:
+    def list_objects(key: str, kinds: Mapping[str, str]) -> list[Body]:
         namespace, name = key.split("/")
-        bodies = [body for kind, api in _DATABASE_KINDS.items() for body in remover.list_kind(api, kind, namespace)]
+        bodies = [body for kind, api in kinds.items() for body in remover.list_kind(api, kind, namespace)]
         named, staying = (
             [each.split("/")[1] for each in some if each.startswith(f"{namespace}/")] for some in (keys, remaining)
         )
@@ -70,7 +71,9 @@ def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collectio
             or (is_own_object(body) and body["metadata"]["name"] in config_maps)
         ]
 
-    remover.delete_all(lambda: [body for key in keys for body in list_objects(key)])
+    remover.delete_all(lambda: [body for key in keys for body in list_objects(key, _DATABASE_KINDS)])
+    # Only now, because members take a while to end.
+    remover.delete_all(lambda: [body for key in keys for body in list_objects(key, _POLICY_KINDS)])
 
 
 def remove_operator(remover: Remover, deleted: Collection[str]) -> None:

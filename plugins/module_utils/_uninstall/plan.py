@@ -12,6 +12,8 @@ from .._contexts import Contexts
 from .._coordinators import select_dependents
 from .._failover.orphans import list_kubeblocks_objects
 from .._failover.rules.orphans import CLAIM_KIND
+from .._failover.rules.takeover import list_existing_databases
+from .._failover.takeover import list_objects
 from .._kube.cluster_info import read_cluster_uid
 from .._kube.errors import ModuleError, get_reason, is_access_problem
 from .._kube.ownership import FIELD_MANAGER
@@ -27,6 +29,8 @@ from .journal import Journal
 from .remover import Remover
 from .rules.objects import describe_object
 from .rules.plan import ADOPTED_OPERATOR, DATABASES, Seen, choose_owner, find_database_refusals, find_wrong_clusters
+
+_UNMANAGED = "see docs/how-to/uninstall.md#databases-that-the-control-plane-does-not-know"
 
 
 @dataclass(frozen=True)
@@ -78,14 +82,15 @@ def find_clusters(module: Module, journal: Journal) -> tuple[Plan, Journal]:
 def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
     """One that exists must be named in this run: it may have been created again since the last. Raises ModuleError."""
     params, level = module.params, module.params["level"]
-    clusters = list_clusters(plan.control.client) if plan.control else _read_copies(module, plan)
-    coordinators = {
-        "{namespace}/{name}".format(**body["metadata"]): dependence.get_coordinator(body)
-        for dependence, body in select_dependents(clusters)
-    }
-    own = {key: body for key, body in clusters.items() if not plan.control or _is_of_site(body)}
-    refusals = find_database_refusals(level, params["databases"], own, clusters.keys() - own.keys(), coordinators)
-    earlier = [key for key in journal.databases if key not in clusters and plan.control]
+    managed = list_clusters(plan.control.client) if plan.control else {}
+    earlier = [key for key in journal.databases if key not in managed and plan.control]
+    copies = _read_copies(module, plan, {*managed, *earlier})
+    clusters = managed | copies
+    coordinators = _find_coordinators(managed) | _find_copied_coordinators(module, copies)
+    own = {key: body for key, body in managed.items() if _is_of_site(body)} | _select_own_copies(module, copies)
+    refusals = find_database_refusals(level, params["databases"], own, managed.keys() - own.keys(), coordinators)
+    if refusals and plan.control and copies:
+        refusals.append(f"only the data planes know {shorten_list([*copies])}: {_UNMANAGED}")
     if earlier and level == DATABASES and not params["databases"]:
         refusals = []  # this run only finishes the last one
     unknown = [] if plan.control else [key for key in params["databases"] if key not in (*clusters, *journal.databases)]
@@ -133,10 +138,42 @@ def _is_of_site(cluster: Mapping[str, Any]) -> bool:
     return any(each["manager"] == FIELD_MANAGER and PLACEMENT_ANNOTATION in json.dumps(each) for each in entries)
 
 
-def _read_copies(module: Module, plan: Plan) -> dict[str, dict[str, Any]]:
-    """What one data plane alone says can only prevent a deletion."""
-    copies = {key: copy for remover in plan.data.values() for key, copy in list_copies(remover.client).items()}
+def _read_copies(module: Module, plan: Plan, known: Collection[str]) -> dict[str, dict[str, Any]]:
+    """Of all other Clusters. What one data plane alone says can only prevent a deletion."""
+    clients = {name: remover.client for name, remover in plan.data.items()}
+    copies = {key: copy for each in clients.values() for key, copy in list_copies(each).items() if key not in known}
+    if copies and plan.control:  # a Cluster that was deleted with kubectl leaves its copies
+        existing = list_existing_databases(list_objects(clients))
+        copies = {key: copy for key, copy in copies.items() if key in existing}
     return {key: find_copied_cluster(Contexts(module.params), *key.split("/")) or copy for key, copy in copies.items()}
+
+
+def _select_own_copies(module: Module, copies: Mapping[str, dict[str, Any]]) -> dict[str, dict[str, Any]]:
+    """Nobody is asked to delete what may belong to another team."""
+    own = {}
+    for key, copy in copies.items():
+        if key in module.params["databases"] or key.partition("/")[0] in module.params["namespaces"]:
+            own[key] = copy
+        else:
+            module.warn(f"{key} is left as it is, because it is outside of kubeblocks_database_namespaces.")
+    return own
+
+
+def _find_coordinators(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, str]:
+    return {
+        "{namespace}/{name}".format(**body["metadata"]): dependence.get_coordinator(body)
+        for dependence, body in select_dependents(clusters)
+    }
+
+
+def _find_copied_coordinators(module: Module, copies: Mapping[str, Mapping[str, Any]]) -> dict[str, str]:
+    coordinators: dict[str, str] = {}
+    for key, copy in copies.items():
+        try:
+            coordinators |= _find_coordinators({key: copy})
+        except (ModuleError, ValueError, LookupError, TypeError, AttributeError, RecursionError):
+            module.warn(f"{key}: its copy does not say which etcd it uses. Find out who has written it.")
+    return coordinators
 
 
 def refuse(reasons: Sequence[str]) -> None:

@@ -3,6 +3,7 @@
   kubeblocks.multicluster.cluster_takeover:
     namespace: "{{ item.namespace }}"
     name: "{{ item.name }}"
+    namespaces: "{{ kubeblocks_database_namespaces }}"
   loop: "{{ __common_chosen_etcds }}"
   loop_control:
     label: "{{ item.key }}"
@@ -41,6 +42,7 @@
     election_timeout: "{{ item.election_timeout | default(etcd_election_timeout) }}"
     quota: "{{ item.quota | default(etcd_quota) }}"
     retention: "{{ item.retention | default(etcd_retention) }}"
+    probe_image: "{{ kubeblocks_bash_image }}"
     peer_annotations: >-
       {{ item.peer_annotations | default(etcd_peer_annotations if item.peer_exposure | default(etcd_peer_exposure) == etcd_peer_exposure else omit) }}
   loop: "{{ __common_chosen_etcds | rejectattr('key', 'in', __common_failed_etcds) }}"

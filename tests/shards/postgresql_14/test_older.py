@@ -38,6 +38,7 @@ from helpers.waiting import wait_for
 from lab import faults
 from lab.build.packages import tools
 from lab.build.programs import OLDER_ETCD_VERSION
+from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 OLDER: dict[str, Any] = {
@@ -86,7 +87,7 @@ def test_data_plane_is_removed(lab: Lab, before: set[str]) -> None:
     hosts = yaml.safe_load((lab.inventory / "hosts.yml").read_text())
     hosts["removed_data_plane"] = {"hosts": {"k8s-4": hosts["data_plane"]["hosts"].pop("k8s-4")}}
     (lab.inventory / "hosts.yml").write_text(yaml.safe_dump(hosts))
-    succeed(lab, "site", kubeblocks_accept=["inventory.context_dropped"])
+    succeed(lab, "site", kubeblocks_accept=[*ACCEPTED, "inventory.context_dropped"])
     await_same_objects(lab, before, ["k8s-4"])
 
 

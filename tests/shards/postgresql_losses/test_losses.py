@@ -17,6 +17,7 @@ from helpers.postgresql import (
     delete_volume,
     move_leader,
 )
+from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 
@@ -28,7 +29,7 @@ def lab(postgresql_lab: Lab) -> Lab:
 def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
     kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "etcd")
     accept = re.findall(r"cluster\.name_taken=\w+", run(lab, SITE, "--tags", "etcd").output)
-    succeed(lab, "site", kubeblocks_accept=accept)
+    succeed(lab, "site", kubeblocks_accept=[*ACCEPTED, *accept])
     await_writes(lab, MEMBERS)
     check_rows(lab)
 

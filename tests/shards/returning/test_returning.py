@@ -23,6 +23,7 @@ from helpers.load_balancers import ETCD, inventory_with_pools, run_site
 from helpers.playbooks import call_module, kubectl, make_contexts
 from helpers.waiting import wait_for, wait_until
 from lab import faults
+from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 MARKED = "k8s-2"
@@ -96,7 +97,7 @@ class TestReusedName:
 
     def test_old_members_do_not_affect_new_database(self, lab: Lab) -> None:
         accept = [*TWO_DATA_PLANES, "mark.name_taken"]
-        site = run_with_short_window(lab, "site", **NEW_DATABASE, kubeblocks_accept=accept)
+        site = run_with_short_window(lab, "site", **NEW_DATABASE, kubeblocks_accept=[*ACCEPTED, *accept])
         assert site.code == 0, site.output
         etcdctl(lab, "k8s-1", "again-etcd-0", "put", "new", "data")
         faults.heal(lab, None, print)

@@ -14,6 +14,7 @@ from helpers.interrupted_runs import run_until_complete
 from helpers.playbooks import SITE, call_module, kubectl, make_contexts
 from helpers.waiting import wait_for, wait_until
 from lab.build.programs import ETCD_VERSION, OLDER_ETCD_VERSION
+from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 NAMES = {"namespace": "older", "name": "older"}
@@ -38,7 +39,7 @@ def create_again(lab: Lab) -> None:
     refused = run(lab, SITE, **OLDER, etcd_version=OLDER_ETCD_VERSION)
     accept = re.findall(r"cluster\.name_taken=\w+", refused.output)
     assert refused.code != 0 and accept, refused.output
-    created = run(lab, SITE, **OLDER, etcd_version=OLDER_ETCD_VERSION, kubeblocks_accept=accept)
+    created = run(lab, SITE, **OLDER, etcd_version=OLDER_ETCD_VERSION, kubeblocks_accept=[*ACCEPTED, *accept])
     assert created.code == 0, created.output
 
 

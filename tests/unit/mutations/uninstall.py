@@ -48,7 +48,7 @@ MUTATIONS: Mutations = {
         (".get(_RELEASE) in releases", ".get(_RELEASE)", None),
     ],
     (*_OBJECTS, "test_what_keeps_a_namespace"): [
-        ('body["kind"] == "ConfigMap" and ', "", None),
-        ('== "ConfigMap" and is_own_object(body)', '== "ConfigMap"', None),
+        ('body["kind"] in _SETTINGS and ', "", None),
+        ("in _SETTINGS and is_own_object(body)", "in _SETTINGS", None),
     ],
 }

@@ -110,22 +110,26 @@ def list_existing_databases(objects: Objects) -> dict[str, list[str]]:
     return {key: sorted(contexts) for key, contexts in sorted(databases.items())}
 
 
-def choose_copy(copies: Mapping[str, Any], members: Collection[str], accept: Iterable[str]) -> tuple[Any | None, str]:
+def choose_copy(
+    copies: Mapping[str, Any], members: Collection[str], accept: Iterable[str], *, is_trusted: bool
+) -> tuple[Any | None, str]:
     """The copy from which a Cluster is created, or None and the reason.
 
     ``copies``: context → its copy. ``members``: contexts with members. ``accept``: what a person has accepted.
+    ``is_trusted``: whether its namespace is one for databases. Other teams can have theirs in all data planes.
     """
     if not copies:
         return None, "no data plane has a copy of its Cluster. Apply its manifest, then run this again"
-    versions = list_versions(copies)
-    chosen = choose_version(versions, len({*copies, *members}), select_accepted(accept, _COPY_RISK))
-    if chosen:
+    versions, accepted = list_versions(copies), select_accepted(accept, _COPY_RISK)
+    chosen = choose_version(versions, len({*copies, *members}), accepted)
+    if chosen and (is_trusted or chosen.id in accepted):
         return chosen.content, ""
     lines = "".join(
         f"\n  {_COPY_RISK}={version.id}, in {', '.join(version.contexts)}: {json.dumps(version.content)}"
         for version in versions
     )
+    doubt = "that most of its data planes do not have" if is_trusted else "outside of kubeblocks_database_namespaces"
     return None, (
-        "its Cluster is not created from a copy that most of its data planes do not have, because somebody could have "
+        f"its Cluster is not created from a copy {doubt}, because somebody could have "
         f"written it there. Check the copies, and add the right one to kubeblocks_accept:{lines}"
     )

@@ -26,7 +26,7 @@ States = Mapping[str, Mapping[str, Any]]  # by context, as in the result of stat
 class DatabaseStatus:
     """``phase``: of its Cluster, empty if the control plane does not respond. ``samples``: also in ``marked`` contexts.
     ``coordinator``: its key, if it has one. ``failures``: what is badly wrong although it can write. ``advice``:
-    what else a person should do."""
+    what else a person should do. ``notes``: risks that somebody may have accepted."""
 
     database: Database
     engine: EngineRules
@@ -36,6 +36,7 @@ class DatabaseStatus:
     coordinator: str = ""
     failures: Sequence[str] = ()
     advice: Sequence[str] = ()
+    notes: Sequence[str] = ()
 
     @property
     def name(self) -> str:

@@ -12,11 +12,12 @@ from typing import Any
 
 from ..._kube.networks import is_host
 from ..._kubeblocks.rules.members import ListedMember, MemberSample, MemberState, MemberView, find_missing_members
-from ..._report import format_size
+from ..._report import format_size, shorten_list
 from ..pod.election import EMPTY, STANDBY, is_winner
 from ..pod.peers import parse_state
 from ..pod.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
 from .parameters import NEEDED_BY, SAFE_VALUES
+from .settings import get_parameters, list_foreign_settings, make_settings_id
 
 MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
 _READ_ONLY = "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
@@ -117,7 +118,7 @@ def _parse_patroni(pod: str, own: Mapping[str, Any], cluster: Mapping[str, Any],
     version = int(own.get("server_version", 0))
     streams = [each for each in own.get("replication", []) if each["state"] == "streaming"]
     confirming = {each["application_name"] for each in streams if each["sync_state"] in ("quorum", "sync")}
-    settings.get("postgresql", {}).get("parameters", {}).keys()  # raises if they have another form
+    get_parameters(settings).keys()  # raises if they have another form
     return Report(
         pod,
         scope=_clean(own["patroni"]["scope"]),
@@ -203,6 +204,8 @@ def make_state(report: Report) -> MemberState:
             "has_guard": report.guard is not None,
             "heard": [*report.guard.heard] if report.guard else [],
             "is_paused": bool(report.settings.get("pause")),
+            "foreign_settings": [_clean(name) for name in list_foreign_settings(report.settings)],
+            "settings_id": make_settings_id(report.settings) if report.settings else "",
         },
     }
 
@@ -297,6 +300,21 @@ def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
         for pod, other in permutations(replicas, 2)
         if other not in details[pod]["heard"]
     ]
+
+
+def find_foreign_settings(samples: Sequence[MemberSample]) -> list[str]:
+    """A line if Patroni has any. They can run programs, let strangers in, or end all failovers."""
+    names = sorted({name for each in _get_details(samples).values() for name in each["foreign_settings"]})
+    line = (
+        f"Patroni has settings that site would not give it: {shorten_list(names)}. Find out who set them, and run site"
+    )
+    return [line] if names else []
+
+
+def find_other_parameters(samples: Sequence[MemberSample], desired: Mapping[str, Any]) -> list[str]:
+    """``desired``: Patroni's settings according to the Cluster."""
+    others = {each["settings_id"] for each in _get_details(samples).values()} - {"", make_settings_id(desired)}
+    return ["Patroni has other parameters than the Cluster. Run site --diff, which resets them"] if others else []
 
 
 def find_read_only(samples: Sequence[MemberSample]) -> list[str]:

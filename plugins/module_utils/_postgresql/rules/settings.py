@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 from collections.abc import Mapping
 from typing import Any
 
+from ..._kubeblocks.rules.agreement import make_id
 from ..._report import DAY
 from ..pod import recovery, wal
 from ..pod.commands import make_hold_command
@@ -27,6 +29,8 @@ ETCD_PORT = 2379
 ARCHIVE_COMMAND = shlex.join(make_command(wal, "push", "%p"))
 # With backups. Replicas archive too, because a primary that is lost may not have. The timeout leaves 15 s of a minute.
 ARCHIVING = {"archive_mode": "always", "archive_command": ARCHIVE_COMMAND, "archive_timeout": "45s"}
+# In Patroni's dynamic configuration. None of them runs a program or lets anybody in.
+_LEFT_TO_PEOPLE = ("pause", "slots", "ignore_slots")
 _ACCESS = [
     "local all all trust",
     "local replication all trust",  # only there does a standby say its timeline
@@ -59,21 +63,37 @@ def make_settings(parameters: Mapping[str, str], failover_seconds: int) -> dict[
 
 
 def make_patch(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
-    """For Patroni's API. Empty if nothing differs. Other parameters are removed, and other settings stay."""
-    others = observed.get("postgresql", {}).get("parameters", {}).keys() - desired["postgresql"]["parameters"].keys()
-    patch = _select_different(observed, desired)
-    if others:
-        patch.setdefault("postgresql", {}).setdefault("parameters", {}).update(dict.fromkeys(sorted(others)))
-    return patch
+    """For Patroni's API. Empty if nothing differs. It removes all that is neither desired nor left to people."""
+    return _select_different({name: each for name, each in observed.items() if name not in _LEFT_TO_PEOPLE}, desired)
 
 
 def _select_different(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
+    """None removes a key. Patroni cannot remove one that has this value."""
     different = {
         name: _select_different(observed.get(name) or {}, value) if isinstance(value, dict) else value
-        for name, value in desired.items()
+        for name, value in (dict.fromkeys(observed) | dict(desired)).items()
         if observed.get(name) != value
     }
     return {name: value for name, value in different.items() if value != {}}
+
+
+def list_foreign_settings(observed: Mapping[str, Any]) -> list[str]:
+    """Those that no inventory can ask for. ``observed``: empty if it is unknown."""
+    own = make_settings(get_parameters(observed), observed.get(FAILOVER_SECONDS, 0))
+    patch = make_patch(observed, own) if observed else {}
+    below = [f"postgresql.{name}" for name in patch.pop("postgresql", {})]
+    return sorted([*patch, *below])
+
+
+def get_parameters(settings: Mapping[str, Any]) -> Mapping[str, Any]:
+    parameters: Mapping[str, Any] = settings.get("postgresql", {}).get("parameters", {})
+    return parameters
+
+
+def make_settings_id(settings: Mapping[str, Any]) -> str:
+    """Of those that an inventory chooses. They can have a password, so status only gets this."""
+    parameters = {name: value for name, value in get_parameters(settings).items() if value is not None}
+    return make_id(json.dumps([parameters, settings.get(FAILOVER_SECONDS)], sort_keys=True))
 
 
 def make_bootstrap(settings: Mapping[str, Any], *, is_restored: bool) -> dict[str, Any]:

@@ -7,12 +7,13 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
+from ..._kube.network_policies import has_port, select_isolating
 from ..._report import WARN, Finding
 
 OPERATOR = "the operator"
-# Ports that must be open: etcd's clients and peers, and KubeBlocks' agent in each member. Besides, DNS and API servers.
-_CLIENT, _PEER, _AGENT, _DNS = 2379, 2380, 3501, 53
-_PORT_NAMES = {"client": _CLIENT, "peer": _PEER, "http": _AGENT, "postgresql": 5432, "patroni": 8008}
+# Ports that must be open: etcd's clients and peers, DNS and API servers.
+_CLIENT, _PEER, _DNS = 2379, 2380, 53
+_PORT_NAMES = {"client": _CLIENT, "peer": _PEER, "postgresql": 5432, "patroni": 8008}
 # The user's permissions, a ServiceAccount or quota that was just created, and a namespace that is being deleted.
 _OTHER_REASONS = ("cannot create resource", "service account", "status unknown for quota", "being terminated")
 _PEERS_FIELD = {"ingress": "from", "egress": "to"}
@@ -49,18 +50,15 @@ def list_needed_ports(owner: str, api_ports: Sequence[int], own: Collection[int]
     if own:
         return {"ingress": [*own], "egress": [_DNS, _CLIENT, *own]}
     if owner == OPERATOR:
-        return {"ingress": [], "egress": [_DNS, _AGENT, *api_ports]}
-    return {"ingress": [_CLIENT, _PEER, _AGENT], "egress": [_DNS, _CLIENT, _PEER, *api_ports]}
+        return {"ingress": [], "egress": [_DNS, *api_ports]}
+    return {"ingress": [_CLIENT, _PEER], "egress": [_DNS, _CLIENT, _PEER, *api_ports]}
 
 
 def check_network_policies(name: str, pods: Mapping[str, Any], api_ports: Sequence[int]) -> list[Finding]:
     """``pods``: ``owner``, ``namespace``, ``labels``, and ``policies``, the namespace's NetworkPolicies."""
-    selecting = [
-        policy for policy in pods["policies"] if is_selected(policy["spec"].get("podSelector") or {}, pods["labels"])
-    ]
     findings = []
     for direction, ports in list_needed_ports(pods["owner"], api_ports, pods.get("ports", {}).values()).items():
-        isolating = [policy for policy in selecting if direction.capitalize() in policy["spec"].get("policyTypes", [])]
+        isolating = select_isolating(pods["policies"], pods["labels"], direction)
         rules = [rule for policy in isolating for rule in policy["spec"].get(direction) or []]
         blocked = sorted({port for port in ports if not any(_is_allowed(rule, direction, port) for rule in rules)})
         if not isolating or not blocked:
@@ -81,34 +79,10 @@ def check_network_policies(name: str, pods: Mapping[str, Any], api_ports: Sequen
     return findings
 
 
-def is_selected(selector: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
-    """Whether a label selector of Kubernetes selects these labels."""
-    exact = selector.get("matchLabels") or {}
-    return all(labels.get(key) == value for key, value in exact.items()) and all(
-        _matches(expression, labels) for expression in selector.get("matchExpressions") or []
-    )
-
-
-def _matches(expression: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
-    key, operator = str(expression["key"]), str(expression["operator"])
-    if operator in ("Exists", "DoesNotExist"):
-        return (key in labels) is (operator == "Exists")
-    return (labels.get(key) in (expression.get("values") or [])) is (operator == "In")
-
-
 def _is_allowed(rule: Mapping[str, Any], direction: str, port: int) -> bool:
     """Whether a rule allows a port for other clusters. Selectors of Pods only select those of the own cluster, where
     DNS is."""
     peers = rule.get(_PEERS_FIELD[direction]) or []
     if peers and port != _DNS and not any("ipBlock" in peer for peer in peers):
         return False
-    ports = rule.get("ports") or []
-    return not ports or any(_has_port(entry, port) for entry in ports)
-
-
-def _has_port(entry: Mapping[str, Any], port: int) -> bool:
-    first = entry.get("port")
-    if first is None:  # all ports of a protocol
-        return True
-    number = _PORT_NAMES.get(first, 0) if isinstance(first, str) else int(first)
-    return number <= port <= int(entry.get("endPort") or number)
+    return has_port(rule, port, _PORT_NAMES)

@@ -16,6 +16,9 @@ _INSTANCE, _WORKLOAD = "app.kubernetes.io/instance", "workloads.kubeblocks.io/in
 _RELEASE = "meta.helm.sh/release-name"
 # Kubernetes creates these in every namespace, or for what was there.
 _AUTOMATIC = {("ServiceAccount", "default"), ("ConfigMap", "kube-root-ca.crt")}
+# KubeBlocks creates these, without labels, beside each Cluster that it could back up. Their names begin with its own.
+_WORKERS = {"ServiceAccount": "-dataprotection-worker", "RoleBinding": "-dataprotection-worker-rolebinding"}
+_SETTINGS = ("ConfigMap", "NetworkPolicy")
 _TRACES = ("Event", "Lease")
 
 
@@ -72,7 +75,8 @@ def select_content(objects: Iterable[Body]) -> list[Body]:
         for body in objects
         if body["kind"] not in _TRACES
         and (body["kind"], body["metadata"]["name"]) not in _AUTOMATIC
-        and not (body["kind"] == "ConfigMap" and is_own_object(body))
+        and not (body["kind"] in _WORKERS and body["metadata"]["name"].endswith(_WORKERS[body["kind"]]))
+        and not (body["kind"] in _SETTINGS and is_own_object(body))
     ]
 
 

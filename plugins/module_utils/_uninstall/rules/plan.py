@@ -69,7 +69,19 @@ def find_database_refusals(
         if etcd in named and key not in named
     ]
     if own.keys() - {*named} and (level != DATABASES or not named):
-        lines.append(
-            f"databases are only deleted, with all their data, if you name them: -e uninstall_databases={','.join(own)}"
-        )
+        lines.append(f"databases are only deleted, with all their data, if you name them. {_advise(level, named, own)}")
     return lines
+
+
+def _advise(level: str, named: Collection[str], own: Collection[str]) -> str:
+    """People paste what it says, so it never has options that delete more than they have asked for."""
+    others = ", ".join(key for key in own if key not in named)
+    if named:
+        return (
+            f"The level {level} also removes the operator of {others}. To delete only {', '.join(named)}, add "
+            f"-e uninstall_level={DATABASES}"
+        )
+    one = f"There are: {others}. To delete one: -e uninstall_level={DATABASES} -e uninstall_databases=NAMESPACE/NAME"
+    if level == DATABASES:
+        return one
+    return f"{one}. To delete all of them, and the operator: -e uninstall_databases={','.join(own)}"

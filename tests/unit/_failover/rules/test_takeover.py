@@ -127,8 +127,8 @@ def test_owners_of_the_lost_control_plane_are_replaced() -> None:
 def test_copy_that_most_data_planes_have() -> None:
     """A data plane that was unavailable has an older one."""
     copies = {"k8s-1": {"spec": "new"}, "k8s-2": {"spec": "old"}, "k8s-3": {"spec": "new"}}
-    assert choose_copy(copies, CONTEXTS, ()) == ({"spec": "new"}, "")
-    assert choose_copy({}, CONTEXTS, ())[1].startswith("no data plane has a copy")
+    assert choose_copy(copies, CONTEXTS, (), is_trusted=True) == ({"spec": "new"}, "")
+    assert choose_copy({}, CONTEXTS, (), is_trusted=True)[1].startswith("no data plane has a copy")
 
 
 @pytest.mark.parametrize(
@@ -141,7 +141,7 @@ def test_copy_that_most_data_planes_have() -> None:
 )
 def test_copy_that_a_person_must_accept(copies: dict[str, str]) -> None:
     members = ["k8s-1", "k8s-2", "k8s-3", "k8s-4", "k8s-5"]
-    copy, problem = choose_copy(copies, members, ())
+    copy, problem = choose_copy(copies, members, (), is_trusted=True)
     assert copy is None and '"' + copies["k8s-1"] + '"' in problem
     accepted = re.findall(r"takeover[.]copy=[0-9a-f]+", problem)[:1]
-    assert choose_copy(copies, members, accepted)[0] in copies.values()
+    assert choose_copy(copies, members, accepted, is_trusted=True)[0] in copies.values()

@@ -37,7 +37,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     read_programs,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.proxy import make_proxy
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import make_patch
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
+    list_foreign_settings,
+    make_patch,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 from helpers.kubeblocks import make_cluster
 
@@ -239,3 +242,12 @@ def test_patch_keeps_a_pause_and_removes_parameters() -> None:
     parameters = {"jit": None, "kubeblocks.parameters": SETUP.all_parameters["kubeblocks.parameters"]}
     assert make_patch(observed, SETUP.settings) == {"ttl": 20, "postgresql": {"parameters": parameters}}
     assert make_patch(SETUP.settings, SETUP.settings) == {}
+
+
+@pytest.mark.parametrize("name", ["callbacks", "recovery_conf", "custom_conf", "create_replica_methods", "pg_ident"])
+def test_patch_removes_what_can_run_programs(name: str) -> None:
+    observed = SETUP.settings | {"standby_cluster": {}, "slots": {"cdc": {"type": "physical"}}, "empty": None}
+    observed["postgresql"][name] = {"on_start": "id"}
+    assert make_patch(observed, SETUP.settings) == {"standby_cluster": None, "postgresql": {name: None}}
+    assert list_foreign_settings(observed) == [f"postgresql.{name}", "standby_cluster"]
+    assert list_foreign_settings(SETUP.settings) == list_foreign_settings({}) == []

@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.network_policies import is_selected
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.pods import (
     OPERATOR,
     check_network_policies,
     check_pod_refusal,
     is_refusal,
-    is_selected,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, WARN
 from helpers.findings import Cases, make_finding_test, make_message_test
@@ -65,7 +65,7 @@ REFUSED, ISOLATED = [("pods.refused", A, FAIL)], [("network_policy.isolates", A,
 OTHERS = {"matchLabels": {"app.kubernetes.io/instance": "other"}}
 SAME_CLUSTER: list[dict[str, Any]] = [{"podSelector": {}}]
 EVERYWHERE = [{"ipBlock": {"cidr": "0.0.0.0/0"}}]
-ETCD = [{"port": 2379, "endPort": 2380}, {"port": 3501}]
+ETCD = [{"port": 2379, "endPort": 2380}]
 EGRESS = {"policyTypes": ["Egress"]}
 CASES: Cases = {
     "accepted": (lambda: check_pod_refusal(A, make_pods(), running=False), []),
@@ -108,8 +108,8 @@ test_message = make_message_test(
         "quota": "exceeded quota: compute, requested: limits.cpu=1",
         "limit of the operator": "control_plane_values.resources",
         "ingress: nothing allowed": "NetworkPolicy deny in namespace etcd blocks ingress of etcd/etcd on ports 2379,",
-        "ingress: one port allowed": "on ports 2380, 3501",
-        "egress: of the operator": "on ports 53, 3501, 6443",
+        "ingress: one port allowed": "on port 2380",
+        "egress: of the operator": "on ports 53, 6443",
     },
 )
 

@@ -68,6 +68,13 @@ def test_databases(case: str) -> None:
     assert [part in line for line in refusals] == ([True] if part else [])
 
 
+@pytest.mark.parametrize(("level", "named"), [(OPERATOR, ["p/p"]), (DATABASES, [])])
+def test_advice_deletes_no_more_than_was_asked(level: str, named: list[str]) -> None:
+    (line,) = find_database_refusals(level, named, {"e/e": {"spec": {}}, "p/p": {"spec": {}}}, [], {})
+    options = {word for word in line.split() if "=" in word}
+    assert options - {"uninstall_databases=NAMESPACE/NAME"} == {"uninstall_level=databases"}
+
+
 def test_who_has_created_an_object() -> None:
     def check(kind: str, *entries: Mapping[str, Any]) -> bool:
         return is_created_here({"kind": kind, "metadata": {"managedFields": entries}})
@@ -123,4 +130,7 @@ def test_what_keeps_a_namespace() -> None:
 
     content = [make("ConfigMap", "default", {}), make("ServiceAccount", "a", {}), make(CLAIM_KIND, "a", OWN_LABELS)]
     others = [make("Event", "a", {}), make("ServiceAccount", "default", {}), make("ConfigMap", "a", OWN_LABELS)]
+    worker = "kubeblocks-dataprotection-worker"
+    content.append(make("Secret", worker, {}))
+    others += [make("ServiceAccount", worker, {}), make("RoleBinding", f"{worker}-rolebinding", {})]
     assert select_content([*others, *content]) == content

@@ -1,0 +1,203 @@
+# Private to this collection.
+"""Closes the ports of the members that nobody needs, and checks that from another Pod."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+from itertools import product
+from typing import Any, TypeVar
+
+from .._kube.client import Client
+from .._kube.errors import ApiError, ModuleError, get_reason
+from .._kube.network_policies import API_VERSION, KIND
+from .._kube.networks import is_host
+from .._kube.objects import Change, collection_path, object_path, summarize_steps
+from .._kube.ownership import describe_foreign_object, is_own_object
+from .._kube.parallel import query_all
+from .._kube.probe_pod import (
+    CONNECT_SCRIPT,
+    PROBE_CONTAINER,
+    ProbeError,
+    ProbePod,
+    make_connect_environment,
+    parse_connect_times,
+    running_pod,
+)
+from .._kube.wait import wait_until
+from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.engine import Inspection
+from .._kubeblocks.marks import connect_unmarked
+from .._kubeblocks.members import list_member_pods
+from .._kubeblocks.rules.cluster_object import parse_database
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.members import MemberSample
+from .._kubeblocks.rules.pod_settings import adapt_pod_settings, copy_pod_settings
+from .._module import Module
+from .._report import Finding, make_line, select_blocking
+from .rules import ports as rules
+from .rules.cluster_object import ETCD
+from .rules.services import PEER_PORT
+
+_SECONDS = 60.0
+_EFFECT_SECONDS = 20.0  # in which a network plugin learns of a new policy, or of a new Pod
+Answer = TypeVar("Answer")
+
+
+@dataclass(frozen=True)
+class _Ports:
+    """Of the members in one cluster. All methods raise ApiError."""
+
+    client: Client
+    database: Database
+
+    def list_policies(self) -> list[dict[str, Any]]:
+        return self.client.list(collection_path(API_VERSION, KIND, self.database.namespace))
+
+    def list_pods(self) -> list[dict[str, Any]]:
+        pods = list_member_pods(self.client, self.database.namespace, self.database.name, self.database.component)
+        return [pod for pod in pods if pod["metadata"]["name"] in self.database.members_in(self.client.context)]
+
+    def list_labels(self) -> list[dict[str, str]]:
+        """Of each member, or of one that does not exist yet."""
+        return [pod["metadata"]["labels"] for pod in self.list_pods()] or [self.database.labels]
+
+    def check_policies(self) -> list[Finding]:
+        return rules.check_policies(self.client.context, self.list_policies(), self.list_labels())
+
+    def read_result(self) -> str:
+        return rules.parse_record(self.client.get(object_path(rules.make_record(self.database, ""))))
+
+    def write_result(self, result: str) -> None:
+        record = rules.make_record(self.database, result)
+        self.client.apply(object_path(record), record)
+
+
+def _select(clients: Mapping[str, Client], database: Database) -> dict[str, _Ports]:
+    return {context: _Ports(client, database) for context, client in clients.items() if database.members_in(context)}
+
+
+def _run_everywhere(module: Module, database: Database, step: Callable[[Module, _Ports], Answer]) -> list[Answer]:
+    """In each cluster with members that is not marked. Raises ModuleError."""
+    places = _select(connect_unmarked(module), database)
+    answers, errors = query_all(places, lambda context: step(module, places[context]), _get_deadline(module))
+    if errors:
+        lines = [f"{context}: {str(error).removeprefix(f'{context}: ')}" for context, error in errors.items()]
+        raise ModuleError(
+            "\n  ".join([f"{database.key}: cannot close its ports. Correct this, and run again:", *lines])
+        )
+    return [*answers.values()]
+
+
+def _get_deadline(module: Module) -> float:
+    return float(module.params["wait_timeout"]) + 4 * _SECONDS
+
+
+def close_ports(module: Module, database: Database) -> dict[str, Any]:
+    """Also before the members exist. Raises ModuleError."""
+    return summarize_steps([change for change in _run_everywhere(module, database, _close) if change])
+
+
+def _close(module: Module, ports: _Ports) -> Change | None:
+    desired = rules.make_policy(ports.database)
+    observed = ports.client.get(object_path(desired))
+    if observed and not is_own_object(observed):
+        raise ModuleError(describe_foreign_object(ports.client.context, observed))
+    # Policies only add to each other, so this one would open etcd to those whom others keep out.
+    if observed is None and rules.are_isolated(ports.list_policies(), ports.list_labels()):
+        return None
+    if observed and observed["spec"] == desired["spec"]:
+        return None
+    if not module.check_mode:
+        ports.write_result("")  # it was of another policy
+        ports.client.apply(object_path(desired), desired)
+    return Change(observed, desired)
+
+
+def require_closed_ports(module: Module) -> dict[str, Any]:
+    """For members that run. Check mode makes no Pod, and only warns. Raises ModuleError unless it is accepted."""
+    cluster = module.client().get(cluster_path(module.params["namespace"], module.params["name"]))
+    if cluster is None:  # in check mode
+        return {"changed": False}
+    database = parse_database(cluster, ETCD)
+    answers = _run_everywhere(module, database, _check)
+    findings = rules.join_findings([finding for found, _is_new in answers for finding in found])
+    lines = [str(finding) for finding in select_blocking(findings, module.params["accept"])]
+    if lines and not module.check_mode:
+        start = f"{database.key} runs, but may be open to other Pods. Change that, or add the id to kubeblocks_accept:"
+        raise ModuleError("\n  ".join([start, *lines]))
+    for line in lines:
+        module.warn(f"{database.key}: {line}")
+    return {"changed": any(is_new for _found, is_new in answers)}
+
+
+def _check(module: Module, ports: _Ports) -> tuple[list[Finding], bool]:
+    """Also whether the result is a new one. A good one is kept, and so is one that is accepted."""
+    if findings := ports.check_policies():
+        return findings, False
+    result = recorded = ports.read_result()
+    if not (module.check_mode or _is_settled(module, recorded)):
+        result = _probe(module, ports)
+    if result != recorded:
+        ports.write_result(result)
+    return rules.check_result(ports.client.context, result), result != recorded
+
+
+def _is_settled(module: Module, result: str) -> bool:
+    return bool(result) and not select_blocking(rules.check_result("", result), module.params["accept"])
+
+
+def _probe(module: Module, ports: _Ports) -> str:
+    """From the namespace of the members, from which policies usually allow most."""
+    params, client, seconds = module.params, ports.client, _get_deadline(module)
+    of_member = copy_pod_settings(next((pod["spec"] for pod in ports.list_pods()), {}))
+    settings = adapt_pod_settings(of_member, in_control_plane=False, pull_secrets=params["pull_secrets"])
+    probe = ProbePod(ports.database.namespace, params["probe_image"], ["sleep", f"{seconds:.0f}"], {}, settings)
+    results = []
+
+    def find_missing(pod: str) -> list[str]:
+        results.append(_try_agents(ports, pod))
+        is_final = results[-1] != rules.UNKNOWN and _is_settled(module, results[-1])
+        return [] if is_final else [f"in {client.context}, the agent is not seen to be closed"]
+
+    try:
+        with running_pod(client, probe, seconds, params["wait_timeout"]) as name:
+            wait_until(partial(find_missing, name), _EFFECT_SECONDS, module.display, subject=ports.database.key)
+    except (ProbeError, ApiError) as problem:
+        module.warn(f"{client.context}: cannot check ports with {probe.image}: {make_line(str(problem))}")
+    return results[-1] if results else rules.UNKNOWN
+
+
+def _try_agents(ports: _Ports, probe: str) -> str:
+    """An agent that does not answer only counts if it runs, and if its etcd has answered just before."""
+    statuses = [pod["status"] for pod in ports.list_pods()]
+    hosts = [each["podIP"] for each in statuses if is_host(each.get("podIP", ""))]
+    do_run = all(container.get("started") for each in statuses for container in each.get("containerStatuses", [{}]))
+    are_reached = _count_reached(ports, probe, hosts, [PEER_PORT]) == len(statuses) > 0
+    if _count_reached(ports, probe, hosts, rules.AGENT_PORTS.values()):
+        return rules.OPEN
+    return rules.CLOSED if do_run and are_reached else rules.UNKNOWN
+
+
+def _count_reached(ports: _Ports, probe: str, hosts: Sequence[str], numbers: Collection[int]) -> int:
+    targets = {f"{host}:{number}": (host, number) for host, number in product(hosts, numbers)}
+    variables = [f"{name}={value}" for name, value in make_connect_environment(targets, tries=1).items()]
+    command = ["env", *variables, "bash", "-c", CONNECT_SCRIPT]
+    code, output = ports.client.execute(ports.database.namespace, probe, PROBE_CONTAINER, command, _SECONDS)
+    if code:
+        raise ProbeError("no_answer", output)
+    return sum(map(bool, parse_connect_times(output, [*targets]).values()))
+
+
+def inspect_ports(clients: Mapping[str, Client], database: Database, _samples: Sequence[MemberSample]) -> Inspection:
+    """For status, which makes no Pod: by the present policies, and by the last check."""
+    places = _select(clients, database)
+
+    def query(context: str) -> list[Finding]:
+        return places[context].check_policies() or rules.check_result(context, places[context].read_result())
+
+    answers, errors = query_all(places, query, _SECONDS)
+    findings = rules.join_findings([finding for found in answers.values() for finding in found])
+    unknown = [f"{name}: cannot tell whether its ports are closed: {get_reason(each)}" for name, each in errors.items()]
+    return Inspection(notes=[*map(str, findings), *unknown])

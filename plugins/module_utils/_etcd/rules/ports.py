@@ -1,0 +1,99 @@
+# Private to this collection.
+"""Which ports of a member are closed, and how that is known. Pure functions.
+
+KubeBlocks' agent in each Pod runs programs for anybody who reaches it. The operator only calls it for what this
+collection does itself, and goes on if it cannot move the leader before a restart.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from itertools import product
+from typing import Any
+
+from ..._kube.network_policies import API_VERSION, KIND, Policy, has_port, select_isolating
+from ..._kube.ownership import OWN_LABELS
+from ..._kubeblocks.rules.database import Database
+from ..._kubeblocks.rules.services import DATABASE_LABEL
+from ..._report import Finding, make_line, shorten_list
+from .services import CLIENT_PORT, PEER_PORT
+
+AGENT_PORTS = {"http": 3501, "streaming": 3502}
+# What another Pod has found. It reaches the agent; it only reaches etcd; it reaches neither, or did not run.
+OPEN, CLOSED, UNKNOWN = RESULTS = ("open", "closed", "unknown")
+_IMPACT = "a Pod that reaches it can run programs in the members"
+
+
+def get_name(database: Database) -> str:
+    """Of the NetworkPolicy, and of the ConfigMap with the result of its last check."""
+    return f"{database.workload}-ports"
+
+
+def _make_metadata(database: Database) -> dict[str, Any]:
+    labels = {**OWN_LABELS, DATABASE_LABEL: database.workload}
+    return {"namespace": database.namespace, "name": get_name(database), "labels": labels}
+
+
+def make_policy(database: Database) -> dict[str, Any]:
+    """It names no sources: selectors do not match Pods of other clusters, and load balancers hide their addresses."""
+    ports = [{"protocol": "TCP", "port": port} for port in (CLIENT_PORT, PEER_PORT)]
+    spec = {"podSelector": {"matchLabels": database.labels}, "policyTypes": ["Ingress"], "ingress": [{"ports": ports}]}
+    return {"apiVersion": API_VERSION, "kind": KIND, "metadata": _make_metadata(database), "spec": spec}
+
+
+def make_record(database: Database, result: str) -> dict[str, Any]:
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": _make_metadata(database), "data": {"agent": result}}
+
+
+def parse_record(body: Mapping[str, Any] | None) -> str:
+    """One of RESULTS, or empty."""
+    result = ((body or {}).get("data") or {}).get("agent")
+    return str(result) if result in RESULTS else ""
+
+
+def are_isolated(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> bool:
+    """``members``: the labels of each."""
+    return all(select_isolating(policies, labels, "ingress") for labels in members)
+
+
+def _list_opening(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> list[str]:
+    """The names of those that let anybody reach the agent."""
+    names = set()
+    for labels, port in product(members, AGENT_PORTS.values()):
+        for policy in select_isolating(policies, labels, "ingress"):
+            if any(has_port(rule, port, AGENT_PORTS) for rule in policy["spec"].get("ingress") or []):
+                names.add(make_line(policy["metadata"]["name"]))
+    return sorted(names)
+
+
+def check_policies(context: str, policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> list[Finding]:
+    """Whether they would close the agent, if the network plugin obeys them."""
+    if not are_isolated(policies, members):
+        message, cure = "no NetworkPolicy closes the agent of KubeBlocks", "Run site"
+    elif names := _list_opening(policies, members):
+        message = f"NetworkPolicy {shorten_list(names)} opens the agent of KubeBlocks"
+        cure = "Take the ports 3501 and 3502 out of it, or the members"
+    else:
+        return []
+    return [Finding("network_policy.open", context, message, _IMPACT, cure)]
+
+
+def check_result(context: str, result: str) -> list[Finding]:
+    """``result``: as in the record, for policies that would close the agent."""
+    if result == CLOSED:
+        return []
+    if result == OPEN:
+        message = "the network plugin ignores NetworkPolicies, so the agent of KubeBlocks is open"
+        return [Finding("network_policy.ignored", context, message, _IMPACT, "Let the plugin enforce them")]
+    message = "no other Pod has confirmed that the agent of KubeBlocks is closed"
+    cure = f"Let a Pod with kubeblocks_bash_image start beside the members, and reach their port {PEER_PORT}"
+    return [Finding("network_policy.unchecked", context, message, _IMPACT, cure if result else "Run site")]
+
+
+def join_findings(findings: Sequence[Finding]) -> list[Finding]:
+    """One for all contexts that have the same."""
+    contexts: dict[Finding, list[str]] = {}
+    for finding in findings:
+        contexts.setdefault(replace(finding, context=""), []).append(finding.context)
+    return [replace(finding, context=", ".join(names)) for finding, names in contexts.items()]

@@ -1,0 +1,64 @@
+"""This network ignores NetworkPolicies. The shard mesh has one that obeys them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd import ports
+from helpers.load_balancers import ETCD
+from helpers.objects import create_objects
+from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.postgresql import read_status
+from helpers.waiting import wait_for
+from lab.build.oci import REGISTRY
+from lab.inventory import ACCEPTED
+from lab.settings import Lab
+
+IMAGE = f"{REGISTRY}/apecloud/bash-busybox:1.37.0-musl-curl"
+
+
+def apply(lab: Lab, **options: Any) -> dict[str, Any]:
+    control = {"context": "control", "kubeconfig": str(lab.kubeconfig), "contexts": make_contexts(lab)}
+    usual = {"probe_image": IMAGE, "accept": ACCEPTED, "request_timeout": 60}
+    return call_module("etcd_cluster", control | ETCD | usual | options)
+
+
+def make_policy(rule: dict[str, Any]) -> dict[str, Any]:
+    metadata, spec = {"namespace": "etcd", "name": "of-user"}, {"podSelector": {}, "ingress": [rule]}
+    return {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec}
+
+
+def list_policies(lab: Lab) -> list[str]:
+    return kubectl(lab, "k8s-2", "get", "netpol", "-n", "etcd", "-o", "jsonpath={.items[*].metadata.name}").split()
+
+
+def await_note(lab: Lab, text: str) -> None:
+    wait_for(lambda: " ".join(read_status(lab, ETCD)["notes"]), lambda notes: text in notes)
+
+
+def test_open_agent_must_be_accepted(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ports, "_EFFECT_SECONDS", 0)
+    await_note(lab, "k8s-1, k8s-2, k8s-3: the network plugin ignores")
+    assert "[network_policy.ignored]" in apply(lab, accept=[])["msg"]
+
+
+def test_policy_of_a_user_opens_the_agent(lab: Lab) -> None:
+    with create_objects(lab, "k8s-2", make_policy({})):
+        await_note(lab, "k8s-2: NetworkPolicy of-user opens")
+        assert "[network_policy.open]" in apply(lab)["msg"]
+
+
+def test_stricter_policy_of_a_user_is_not_widened(lab: Lab) -> None:
+    kubectl(lab, "k8s-2", "delete", "netpol", "-n", "etcd", "etcd-etcd-ports")
+    rule = {"from": [{"ipBlock": {"cidr": "10.0.0.0/8"}}], "ports": [{"port": 2379}, {"port": 2380}]}
+    with create_objects(lab, "k8s-2", make_policy(rule)):
+        assert apply(lab).get("msg") is None and list_policies(lab) == ["of-user"]
+    await_note(lab, "k8s-2: no NetworkPolicy closes")
+
+
+def test_check_that_cannot_run_does_not_pass(lab: Lab) -> None:
+    without_bash = f"{REGISTRY}/lab/busybox:1"
+    assert "[network_policy.unchecked]" in apply(lab, probe_image=without_bash)["msg"]
+    assert apply(lab).get("msg") is None and list_policies(lab) == ["etcd-etcd-ports"]

@@ -1,0 +1,91 @@
+"""What uninstall refuses for databases that only the data planes know, as after the loss of a control plane."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import read_cluster_uid
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import save_copy
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import ANNOTATION, Setup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.journal import Journal, write_journal
+from helpers.kubeblocks import make_client, make_manifest, make_namespace, make_object
+from helpers.objects import create_objects
+from helpers.playbooks import call_module, make_contexts
+from helpers.preflight import DATA_PLANES
+from lab.settings import Lab
+
+OWN, OF_TENANT = "unmanaged", "team-7"
+Uninstall = Callable[..., dict[str, Any]]
+
+
+def make_postgresql(namespace: str, name: str, policy: str = "Delete") -> dict[str, Any]:
+    """Each has an etcd of its own."""
+    setup = Setup(name, f"{OWN}/of-{name}", [], {}, 18, "", "1Gi", {}, "spilo", "haproxy", [], {}, 3)
+    return render(Database(namespace, name, "postgresql", DATA_PLANES, 3), setup, policy).cluster
+
+
+def leave(lab: Lab, cluster: dict[str, Any], *, has_volumes: bool = True) -> None:
+    namespace, name = cluster["metadata"]["namespace"], cluster["metadata"]["name"]
+    for context in DATA_PLANES:
+        client = make_client(lab, context)
+        save_copy(client, cluster, dry_run=False)
+        claim = make_object("PersistentVolumeClaim", f"data-{name}", name, namespace=namespace, context=context)
+        if has_volumes:
+            client.apply(object_path(make_manifest(claim)), make_manifest(claim))
+
+
+@pytest.fixture(scope="module")
+def lab(api_lab: Lab) -> Iterator[Lab]:
+    with ExitStack() as stack:
+        for context in DATA_PLANES:
+            stack.enter_context(create_objects(api_lab, context, make_namespace(OWN), make_namespace(OF_TENANT)))
+        leave(api_lab, make_postgresql(OWN, "orders"))
+        leave(api_lab, make_postgresql(OWN, "protected", "DoNotTerminate"))
+        leave(api_lab, make_postgresql(OWN, "deleted"), has_volumes=False)
+        leave(api_lab, make_postgresql(OF_TENANT, "shop"))
+        invalid = make_postgresql(OF_TENANT, "invalid")
+        invalid["metadata"]["annotations"][ANNOTATION] = "{}"
+        leave(api_lab, invalid)
+        yield api_lab
+
+
+@pytest.fixture
+def uninstall(lab: Lab, tmp_path: Path) -> Uninstall:
+    """In check mode. Its record says that these clusters belong together."""
+    uids = {node.name: read_cluster_uid(make_client(lab, node.name)) for node in lab.nodes}
+    write_journal(tmp_path / "record", Journal(uids, [], []))
+    options = {"contexts": make_contexts(lab), "record": str(tmp_path / "record"), "request_timeout": 60}
+
+    def call(*databases: str, level: str = "databases") -> dict[str, Any]:
+        chosen = {"level": level, "databases": [*databases], "namespaces": [OWN]}
+        return call_module("uninstall", options | chosen, check=True)
+
+    return call
+
+
+def test_etcd_is_in_use(uninstall: Uninstall) -> None:
+    assert f"is in use by {OWN}/orders" in uninstall(f"{OWN}/of-orders")["msg"]
+    assert f"is in use by {OF_TENANT}/shop" in uninstall(f"{OWN}/of-shop")["msg"]
+    assert not uninstall(f"{OWN}/of-deleted").get("failed")
+
+
+def test_protected_database_keeps_its_volumes(uninstall: Uninstall) -> None:
+    assert "DoNotTerminate" in uninstall(f"{OWN}/protected")["msg"]
+
+
+def test_invalid_copy_is_a_warning(uninstall: Uninstall) -> None:
+    result = uninstall(f"{OWN}/orders", f"{OWN}/of-orders")
+    assert f"PersistentVolumeClaim {OWN}/data-orders" in result["deleted"]["k8s-1"]
+    assert f"{OF_TENANT}/invalid: its copy does not say" in str(result["warnings"])
+
+
+def test_databases_of_tenants_are_not_offered(uninstall: Uninstall) -> None:
+    assert f"uninstall_databases={OWN}/orders,{OWN}/protected" in uninstall(level="namespaces")["msg"].split()
