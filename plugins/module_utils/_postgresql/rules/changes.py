@@ -15,7 +15,7 @@ from ..pod.election import EMPTY, MEMBERS, STOPPED
 from ..pod.places import DEFINITION_VARIABLE
 from .members import BAD_SOURCE, Report, find_dangers, find_member_problems, split_output
 from .parameters import LOADED, Differences, Setting, compare, get_memory, select_too_large
-from .settings import POSTGRESQL
+from .settings import POSTGRESQL, get_parameters
 from .setup import Setup
 
 READ_SETTINGS = f"""
@@ -166,7 +166,7 @@ def list_restart_parameters(member: Member, members: Members, setup: Setup) -> l
 
 def predict_reason(member: Member, setup: Setup) -> str:
     """Why it will need a restart, when it has read the parameters and its turn has come. Empty if it will not."""
-    present = member.report.settings.get("postgresql", {}).get("parameters", {}) if member.report else {}
+    present = get_parameters(member.report.settings) if member.report else {}
     fixed = {name for name, each in member.settings.items() if each.context == "postmaster"}
     removed = fixed & present.keys() - setup.all_parameters.keys()
     return _describe_restart(sorted({*member.compare(setup).restart, *removed}))

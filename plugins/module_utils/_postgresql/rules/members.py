@@ -17,7 +17,7 @@ from ..pod.election import EMPTY, STANDBY, is_winner
 from ..pod.peers import parse_state
 from ..pod.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
 from .parameters import NEEDED_BY, SAFE_VALUES
-from .settings import get_parameters, list_foreign_settings, make_settings_id
+from .settings import list_foreign_settings, make_settings_id
 
 MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
 _READ_ONLY = "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
@@ -118,7 +118,7 @@ def _parse_patroni(pod: str, own: Mapping[str, Any], cluster: Mapping[str, Any],
     version = int(own.get("server_version", 0))
     streams = [each for each in own.get("replication", []) if each["state"] == "streaming"]
     confirming = {each["application_name"] for each in streams if each["sync_state"] in ("quorum", "sync")}
-    get_parameters(settings).keys()  # raises if they have another form
+    settings.keys()  # raises if they have another form
     return Report(
         pod,
         scope=_clean(own["patroni"]["scope"]),

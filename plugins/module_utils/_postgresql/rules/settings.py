@@ -68,13 +68,13 @@ def make_patch(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[
 
 
 def _select_different(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
-    """None removes a key. Patroni cannot remove one that has this value."""
-    different = {
-        name: _select_different(observed.get(name) or {}, value) if isinstance(value, dict) else value
-        for name, value in (dict.fromkeys(observed) | dict(desired)).items()
-        if observed.get(name) != value
-    }
-    return {name: value for name, value in different.items() if value != {}}
+    """None stands for a key that is not desired."""
+    different: dict[str, Any] = dict.fromkeys(name for name in observed if name not in desired)
+    for name, value in desired.items():
+        if observed.get(name) != value:
+            are_sections = isinstance(value, dict) and isinstance(observed.get(name), dict)
+            different[name] = _select_different(observed[name], value) if are_sections else value
+    return different
 
 
 def list_foreign_settings(observed: Mapping[str, Any]) -> list[str]:
@@ -86,8 +86,13 @@ def list_foreign_settings(observed: Mapping[str, Any]) -> list[str]:
 
 
 def get_parameters(settings: Mapping[str, Any]) -> Mapping[str, Any]:
-    parameters: Mapping[str, Any] = settings.get("postgresql", {}).get("parameters", {})
-    return parameters
+    return _get_section(_get_section(settings, "postgresql"), "parameters")
+
+
+def _get_section(settings: Mapping[str, Any], name: str) -> Mapping[str, Any]:
+    """Empty if it has another form. Patroni stores any JSON."""
+    section = settings.get(name)
+    return section if isinstance(section, dict) else {}
 
 
 def make_settings_id(settings: Mapping[str, Any]) -> str:

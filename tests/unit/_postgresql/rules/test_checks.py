@@ -248,6 +248,6 @@ def test_patch_keeps_a_pause_and_removes_parameters() -> None:
 def test_patch_removes_what_can_run_programs(name: str) -> None:
     observed = SETUP.settings | {"standby_cluster": {}, "slots": {"cdc": {"type": "physical"}}, "empty": None}
     observed["postgresql"][name] = {"on_start": "id"}
-    assert make_patch(observed, SETUP.settings) == {"standby_cluster": None, "postgresql": {name: None}}
-    assert list_foreign_settings(observed) == [f"postgresql.{name}", "standby_cluster"]
+    assert make_patch(observed, SETUP.settings) == {"standby_cluster": None, "empty": None, "postgresql": {name: None}}
+    assert list_foreign_settings(observed) == ["empty", f"postgresql.{name}", "standby_cluster"]
     assert list_foreign_settings(SETUP.settings) == list_foreign_settings({}) == []

@@ -183,7 +183,7 @@ def test_writes_wait_for_a_replica() -> None:
     [
         "cluster []",
         'cluster {"members": [1]}',
-        'config {"postgresql": 1}',
+        "config []",
         "patroni {",
         "patroni null",
         'guard {"vote": 1}',

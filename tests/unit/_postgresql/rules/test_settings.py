@@ -1,0 +1,36 @@
+"""What others can put into the dynamic configuration of Patroni, which stores any JSON."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import parse_state
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import settings
+
+OWN = settings.make_settings({"work_mem": "4MB"}, 3)
+
+
+def change(**below: Any) -> dict[str, Any]:
+    return OWN | {"postgresql": OWN["postgresql"] | below}
+
+
+def read_details(observed: dict[str, Any]) -> dict[str, Any]:
+    own = {"state": "running", "role": "primary", "patroni": {"scope": "db-1"}}
+    state = parse_state("db-0", f"patroni {json.dumps(own)}\nconfig {json.dumps(observed)}")
+    assert state, "the member counts as one that does not respond"
+    return dict(state["details"])
+
+
+@pytest.mark.parametrize("value", [None, 1, "text", [], ["a"], False])
+def test_section_of_another_form(value: Any) -> None:
+    assert read_details(change(parameters=value))["foreign_settings"] == ["postgresql.parameters"]
+    assert settings.make_patch(change(parameters=value), OWN) == {"postgresql": {"parameters": {"work_mem": "4MB"}}}
+    assert "postgresql.use_slots" in read_details(OWN | {"postgresql": value})["foreign_settings"]
+    assert settings.make_patch(OWN | {"postgresql": value}, OWN) == {"postgresql": OWN["postgresql"]}
+
+
+def test_rules_of_access_are_foreign() -> None:
+    assert read_details(change(pg_hba=["host all all all trust"]))["foreign_settings"] == ["postgresql.pg_hba"]
