@@ -7,6 +7,9 @@ import hmac
 import json
 from itertools import product
 from pathlib import Path
+from typing import Any
+
+import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
@@ -68,6 +71,16 @@ def test_settings_of_an_intruder_are_shown_and_removed(database: LocalPostgreSQL
     assert "other parameters" in findings
     apply_parameters(database, {})
     assert (read_findings(), list_effects()) == ("", ["0", "", ""])
+
+
+@pytest.mark.parametrize("planted", [{"ttl": "20"}, {"empty": None}, {"postgresql": {"parameters": None}}], ids=str)
+def test_settings_of_another_form_are_replaced(database: LocalPostgreSQL, planted: dict[str, Any]) -> None:
+    primary, own, key = database.await_healthy()[0], database.setup.settings, f"{database.setup.prefix}config"
+    below = own["postgresql"] | planted.get("postgresql", {})
+    primary.etcd.etcdctl("put", key, json.dumps(own | planted | {"postgresql": below}))
+    wait_until(lambda: all(find_foreign_settings([each]) for each in database.read_samples()), "all have read them")
+    apply_parameters(database, {})
+    assert json.loads(primary.etcd.etcdctl("get", key, "--print-value-only")) == own
 
 
 def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:

@@ -30,7 +30,7 @@ from .rules.changes import (
     must_delay_parameters,
     predict_reason,
 )
-from .rules.settings import POSTGRESQL, make_patch
+from .rules.settings import POSTGRESQL, list_replacements, make_patch
 from .rules.setup import get_setup
 
 _REQUEST_PODS = "let the operator create the Pods and claims that are missing"
@@ -210,8 +210,8 @@ class SetupRoll(MemberRoll):
         """Patroni's dynamic configuration, which reaches all members through etcd. Raises ApiError."""
         report = next((each for each in self.members.reports.values() if each.settings), None)
         if report and (patch := make_patch(report.settings, self.setup.settings)):
-            if not self.module.check_mode:
-                send(self.get_client(report.pod), self.database.namespace, report.pod, "PATCH config", patch)
+            for body in () if self.module.check_mode else list_replacements(report.settings, self.setup.settings):
+                send(self.get_client(report.pod), self.database.namespace, report.pod, "PUT config", body)
             self.patches = self.patches or [{"before": restrict_to(report.settings, patch), "after": patch}]
             self._reloaded = self._patched = time.monotonic()
 

@@ -63,15 +63,30 @@ def make_settings(parameters: Mapping[str, str], failover_seconds: int) -> dict[
 
 
 def make_patch(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
-    """For Patroni's API. Empty if nothing differs. It removes all that is neither desired nor left to people."""
+    """What differs, besides what is left to people. Empty if nothing does."""
     return _select_different({name: each for name, each in observed.items() if name not in _LEFT_TO_PEOPLE}, desired)
 
 
+def list_replacements(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """The bodies for PUT, in their order. A PATCH could not remove a key whose value is null.
+
+    Patroni compares values as text, and does not store 20 in the place of "20" unless something else differs too.
+    """
+    wanted = {name: each for name, each in observed.items() if name in _LEFT_TO_PEOPLE} | dict(desired)
+    return [wanted | {"is_replaced": True}, wanted] if _is_same_text(observed, wanted) else [wanted]
+
+
+def _is_same_text(observed: Any, wanted: Any) -> bool:
+    if isinstance(observed, dict) and isinstance(wanted, dict):
+        return observed.keys() == wanted.keys() and all(_is_same_text(observed[key], wanted[key]) for key in wanted)
+    return str(observed) == str(wanted)
+
+
 def _select_different(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
-    """None stands for a key that is not desired."""
+    """None stands for a key that is not desired. As JSON, because 1.0 equals True for Python, and not for Patroni."""
     different: dict[str, Any] = dict.fromkeys(name for name in observed if name not in desired)
     for name, value in desired.items():
-        if observed.get(name) != value:
+        if json.dumps(observed.get(name), sort_keys=True) != json.dumps(value, sort_keys=True):
             are_sections = isinstance(value, dict) and isinstance(observed.get(name), dict)
             different[name] = _select_different(observed[name], value) if are_sections else value
     return different
@@ -97,8 +112,7 @@ def _get_section(settings: Mapping[str, Any], name: str) -> Mapping[str, Any]:
 
 def make_settings_id(settings: Mapping[str, Any]) -> str:
     """Of those that an inventory chooses. They can have a password, so status only gets this."""
-    parameters = {name: value for name, value in get_parameters(settings).items() if value is not None}
-    return make_id(json.dumps([parameters, settings.get(FAILOVER_SECONDS)], sort_keys=True))
+    return make_id(json.dumps([get_parameters(settings), settings.get(FAILOVER_SECONDS)], sort_keys=True))
 
 
 def make_bootstrap(settings: Mapping[str, Any], *, is_restored: bool) -> dict[str, Any]:

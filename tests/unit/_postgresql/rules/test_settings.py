@@ -34,3 +34,13 @@ def test_section_of_another_form(value: Any) -> None:
 
 def test_rules_of_access_are_foreign() -> None:
     assert read_details(change(pg_hba=["host all all all trust"]))["foreign_settings"] == ["postgresql.pg_hba"]
+
+
+@pytest.mark.parametrize("value", [1.0, 1, "True"])
+def test_value_of_another_type(value: Any) -> None:
+    assert read_details(change(use_slots=value))["foreign_settings"] == ["postgresql.use_slots"]
+
+
+def test_replacement_keeps_what_is_left_to_people() -> None:
+    kept = {"pause": True, "slots": {"cdc": {"type": "physical"}}}
+    assert settings.list_replacements(change(callbacks=None) | kept, OWN) == [OWN | kept]
