@@ -33,6 +33,7 @@ from .rules.checks import check_domains, check_etcd_version
 from .rules.members import (
     find_dangers,
     find_foreign_settings,
+    find_foreign_slots,
     find_member_problems,
     find_member_warnings,
     find_other_parameters,
@@ -66,7 +67,8 @@ def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequenc
     failures += find_foreign_settings(samples)
     archiving = {each["pod"]: each["details"]["archiving"] for each in samples if each["linearizable"]}
     of_backups, lines = check_backups({pod: Archiving(**each) for pod, each in archiving.items() if each})
-    return Inspection(failures + of_backups, [*(line for each in details.values() for line in each["advice"]), *lines])
+    advice = [*(line for each in details.values() for line in each["advice"]), *lines]
+    return Inspection(failures + of_backups, advice, find_foreign_slots(samples))
 
 
 def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:

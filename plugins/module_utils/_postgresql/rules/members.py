@@ -17,7 +17,7 @@ from ..pod.election import EMPTY, STANDBY, is_winner
 from ..pod.peers import parse_state
 from ..pod.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
 from .parameters import NEEDED_BY, SAFE_VALUES
-from .settings import list_foreign_settings, make_settings_id
+from .settings import list_foreign_settings, list_foreign_slots, make_settings_id
 
 MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
 _READ_ONLY = "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
@@ -205,6 +205,7 @@ def make_state(report: Report) -> MemberState:
             "heard": [*report.guard.heard] if report.guard else [],
             "is_paused": bool(report.settings.get("pause")),
             "foreign_settings": [_clean(name) for name in list_foreign_settings(report.settings)],
+            "foreign_slots": [_clean(name) for name in list_foreign_slots(report.settings)],
             "settings_id": make_settings_id(report.settings) if report.settings else "",
         },
     }
@@ -307,6 +308,16 @@ def find_foreign_settings(samples: Sequence[MemberSample]) -> list[str]:
     names = sorted({name for each in _get_details(samples).values() for name in each["foreign_settings"]})
     line = (
         f"Patroni has settings that site would not give it: {shorten_list(names)}. Find out who set them, and run site"
+    )
+    return [line] if names else []
+
+
+def find_foreign_slots(samples: Sequence[MemberSample]) -> list[str]:
+    """A line if Patroni keeps any. site leaves them, because somebody may need them."""
+    names = sorted({name for each in _get_details(samples).values() for name in each["foreign_slots"]})
+    line = (
+        f"Patroni keeps replication slots of others, which hold back WAL: {shorten_list(names)}. If nobody needs them, "
+        "take them out of slots and ignore_slots with patronictl edit-config"
     )
     return [line] if names else []
 

@@ -100,6 +100,13 @@ def list_foreign_settings(observed: Mapping[str, Any]) -> list[str]:
     return sorted([*patch, *below])
 
 
+def list_foreign_slots(observed: Mapping[str, Any]) -> list[str]:
+    """Those that people have told Patroni to create, or not to drop."""
+    ignored = observed.get("ignore_slots") or []
+    matchers = [each if isinstance(each, dict) else {} for each in (ignored if isinstance(ignored, list) else [{}])]
+    return sorted({*_get_section(observed, "slots"), *(str(each.get("name") or "any name") for each in matchers)})
+
+
 def get_parameters(settings: Mapping[str, Any]) -> Mapping[str, Any]:
     return _get_section(_get_section(settings, "postgresql"), "parameters")
 

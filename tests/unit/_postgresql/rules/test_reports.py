@@ -18,6 +18,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     GuardReport,
     Report,
     find_dangers,
+    find_foreign_slots,
     find_member_problems,
     find_member_warnings,
     make_state,
@@ -200,3 +201,9 @@ def test_answers_of_a_hostile_member(more: str) -> None:
 def test_read_only_replica_is_named_unless_the_primary_is_too(is_read_only: bool) -> None:
     samples = make_samples(replace(PRIMARY, is_read_only=is_read_only), replace(REPLICA, is_read_only=True))
     assert any("db-1 would be a read-only primary" in line for line in find_member_warnings(samples)) != is_read_only
+
+
+def test_slots_of_others_are_named() -> None:
+    assert find_foreign_slots(make_samples(PRIMARY, REPLICA)) == []
+    (line,) = find_foreign_slots(make_samples(replace(PRIMARY, settings={"slots": {"cdc": {}}}), REPLICA))
+    assert "hold back WAL: cdc." in line

@@ -44,3 +44,16 @@ def test_value_of_another_type(value: Any) -> None:
 def test_replacement_keeps_what_is_left_to_people() -> None:
     kept = {"pause": True, "slots": {"cdc": {"type": "physical"}}}
     assert settings.list_replacements(change(callbacks=None) | kept, OWN) == [OWN | kept]
+
+
+@pytest.mark.parametrize(
+    ("more", "names"),
+    [
+        ({"slots": {"cdc": {"type": "physical"}}, "ignore_slots": [{"name": "a\nb"}]}, ["a?b", "cdc"]),
+        ({"ignore_slots": [{"type": "logical"}, 1]}, ["any name"]),
+        ({"slots": 1, "ignore_slots": None}, []),
+    ],
+)
+def test_slots_of_others_are_named(more: dict[str, Any], names: list[str]) -> None:
+    details = read_details(OWN | more)
+    assert (details["foreign_slots"], details["foreign_settings"]) == (names, [])
