@@ -11,7 +11,10 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import read_cluster_uid
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import save_copy
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import (
+    delete_copy,
+    save_copy,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import ANNOTATION, Setup
@@ -79,6 +82,20 @@ def test_etcd_is_in_use(uninstall: Uninstall) -> None:
 
 def test_protected_database_keeps_its_volumes(uninstall: Uninstall) -> None:
     assert "DoNotTerminate" in uninstall(f"{OWN}/protected")["msg"]
+
+
+@pytest.mark.parametrize("liar", DATA_PLANES[:2])
+def test_one_of_two_copies_allows_nothing(lab: Lab, uninstall: Uninstall, liar: str) -> None:
+    true, false = make_postgresql(OWN, "protected", "DoNotTerminate"), make_postgresql(OWN, "protected")
+    annotations = false["metadata"]["annotations"]
+    annotations[ANNOTATION] = annotations[ANNOTATION].replace("of-protected", "another")
+    try:
+        delete_copy(make_client(lab, DATA_PLANES[2]), OWN, "protected")
+        save_copy(make_client(lab, liar), false, dry_run=False)
+        assert "DoNotTerminate" in uninstall(f"{OWN}/protected")["msg"]
+        assert f"is in use by {OWN}/protected" in uninstall(f"{OWN}/of-protected")["msg"]
+    finally:
+        leave(lab, true)
 
 
 def test_invalid_copy_is_a_warning(uninstall: Uninstall) -> None:

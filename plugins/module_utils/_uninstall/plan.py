@@ -18,7 +18,7 @@ from .._kube.cluster_info import read_cluster_uid
 from .._kube.errors import ModuleError, get_reason, is_access_problem
 from .._kube.ownership import FIELD_MANAGER
 from .._kube.parallel import query_all
-from .._kubeblocks.cluster_copies import find_copied_cluster, list_copies
+from .._kubeblocks.cluster_copies import list_copies
 from .._kubeblocks.clusters import list_clusters
 from .._kubeblocks.context_record import get_control_plane_uid, read_record
 from .._kubeblocks.operator import get_operator_contexts, list_operator_deployments
@@ -28,7 +28,15 @@ from .._report import shorten_list
 from .journal import Journal
 from .remover import Remover
 from .rules.objects import describe_object
-from .rules.plan import ADOPTED_OPERATOR, DATABASES, Seen, choose_owner, find_database_refusals, find_wrong_clusters
+from .rules.plan import (
+    ADOPTED_OPERATOR,
+    DATABASES,
+    Seen,
+    choose_owner,
+    find_database_refusals,
+    find_wrong_clusters,
+    select_credible,
+)
 
 _UNMANAGED = "see docs/how-to/uninstall.md#databases-that-the-control-plane-does-not-know"
 
@@ -84,9 +92,10 @@ def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
     params, level = module.params, module.params["level"]
     managed = list_clusters(plan.control.client) if plan.control else {}
     earlier = [key for key in journal.databases if key not in managed and plan.control]
-    copies = _read_copies(module, plan, {*managed, *earlier})
+    versions = _read_copies(plan, {*managed, *earlier})
+    copies = {key: each[0] for key, each in versions.items()}
     clusters = managed | copies
-    coordinators = _find_coordinators(managed) | _find_copied_coordinators(module, copies)
+    coordinators = _find_coordinators(managed) | _find_copied_coordinators(module, versions)
     own = {key: body for key, body in managed.items() if _is_of_site(body)} | _select_own_copies(module, copies)
     refusals = find_database_refusals(level, params["databases"], own, managed.keys() - own.keys(), coordinators)
     if refusals and plan.control and copies:
@@ -138,14 +147,17 @@ def _is_of_site(cluster: Mapping[str, Any]) -> bool:
     return any(each["manager"] == FIELD_MANAGER and PLACEMENT_ANNOTATION in json.dumps(each) for each in entries)
 
 
-def _read_copies(module: Module, plan: Plan, known: Collection[str]) -> dict[str, dict[str, Any]]:
-    """Of all other Clusters. What one data plane alone says can only prevent a deletion."""
+def _read_copies(plan: Plan, known: Collection[str]) -> dict[str, list[dict[str, Any]]]:
+    """The credible ones of all other Clusters. What one data plane alone says can only prevent a deletion."""
     clients = {name: remover.client for name, remover in plan.data.items()}
-    copies = {key: copy for each in clients.values() for key, copy in list_copies(each).items() if key not in known}
-    if copies and plan.control:  # a Cluster that was deleted with kubectl leaves its copies
-        existing = list_existing_databases(list_objects(clients))
-        copies = {key: copy for key, copy in copies.items() if key in existing}
-    return {key: find_copied_cluster(Contexts(module.params), *key.split("/")) or copy for key, copy in copies.items()}
+    found = {name: list_copies(client) for name, client in clients.items()}
+    keys = {key for copies in found.values() for key in copies if key not in known}
+    if keys and plan.control:  # a Cluster that was deleted with kubectl leaves its copies
+        keys &= list_existing_databases(list_objects(clients)).keys()
+    return {
+        key: select_credible({name: copies[key] for name, copies in found.items() if key in copies})
+        for key in sorted(keys)
+    }
 
 
 def _select_own_copies(module: Module, copies: Mapping[str, dict[str, Any]]) -> dict[str, dict[str, Any]]:
@@ -166,11 +178,13 @@ def _find_coordinators(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, s
     }
 
 
-def _find_copied_coordinators(module: Module, copies: Mapping[str, Mapping[str, Any]]) -> dict[str, str]:
+def _find_copied_coordinators(module: Module, versions: Mapping[str, Sequence[Mapping[str, Any]]]) -> dict[str, str]:
+    """If the copies of a database differ in that, an etcd that is about to be deleted counts."""
     coordinators: dict[str, str] = {}
-    for key, copy in copies.items():
+    for key, copy in ((key, copy) for key, copies in versions.items() for copy in copies):
         try:
-            coordinators |= _find_coordinators({key: copy})
+            if coordinators.get(key) not in module.params["databases"]:
+                coordinators |= _find_coordinators({key: copy})
         except (ModuleError, ValueError, LookupError, TypeError, AttributeError, RecursionError):
             module.warn(f"{key}: its copy does not say which etcd it uses. Find out who has written it.")
     return coordinators

@@ -19,11 +19,15 @@ MUTATIONS: Mutations = {
     (*_PLAN, "test_databases"): [
         ("if key in others", "if False", "of others"),
         ('== "DoNotTerminate"', '== ""', "protected"),
-        ("if key in named and cluster", "if cluster", "dependent"),
+        ("if key in named and _is_protected", "if _is_protected", "dependent"),
         ("if etcd in named and", "if False and", "in use"),
         (" and key not in named", "", "both"),
         ("level != DATABASES or ", "", "operator"),
         (" or not named", "", "none"),
+    ],
+    (*_PLAN, "test_only_a_majority_of_copies_lifts_a_protection"): [
+        ("reverse=True", "reverse=False", None),
+        ("if common else", "if False else", None),
     ],
     (*_OBJECTS, "test_who_has_created_an_object"): [
         (' if not each.get("subresource")', "", None),

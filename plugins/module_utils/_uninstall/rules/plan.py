@@ -8,6 +8,8 @@ from collections import Counter
 from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 
+from ..._kubeblocks.rules.agreement import choose_version, list_versions
+
 # Each includes those before it.
 DATABASES, OPERATOR, LOAD_BALANCERS, NAMESPACES, CILIUM = LEVELS = (
     "databases",
@@ -48,6 +50,18 @@ def find_wrong_clusters(owner: str, seen: Mapping[str, Seen], known: Mapping[str
     return lines
 
 
+def select_credible(copies: Mapping[str, dict[str, Any]]) -> list[dict[str, Any]]:
+    """``copies``: context → its copy of one Cluster. The one that most have. Without one, each may be the true one and
+    can prevent a deletion, and those that are protected come first."""
+    versions = list_versions(copies)
+    common = choose_version(versions, len(copies), ())
+    return [common.content] if common else sorted((each.content for each in versions), key=_is_protected, reverse=True)
+
+
+def _is_protected(cluster: Mapping[str, Any]) -> bool:
+    return bool(cluster["spec"].get("terminationPolicy") == "DoNotTerminate")
+
+
 def find_database_refusals(
     level: str,
     named: Collection[str],
@@ -61,7 +75,7 @@ def find_database_refusals(
     ]
     lines += [f"{key} was not created by site. Delete it yourself, or do not name it" for key in named if key in others]
     for key, cluster in own.items():
-        if key in named and cluster["spec"].get("terminationPolicy") == "DoNotTerminate":
+        if key in named and _is_protected(cluster):
             lines.append(f"{key} has the termination policy DoNotTerminate. Change it with site first")
     lines += [
         f"{etcd} is in use by {key}, which would lose its primary. Name both, or neither"

@@ -28,6 +28,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall
     choose_owner,
     find_database_refusals,
     find_wrong_clusters,
+    select_credible,
 )
 
 
@@ -73,6 +74,13 @@ def test_advice_deletes_no_more_than_was_asked(level: str, named: list[str]) -> 
     (line,) = find_database_refusals(level, named, {"e/e": {"spec": {}}, "p/p": {"spec": {}}}, [], {})
     options = {word for word in line.split() if "=" in word}
     assert options - {"uninstall_databases=NAMESPACE/NAME"} == {"uninstall_level=databases"}
+
+
+def test_only_a_majority_of_copies_lifts_a_protection() -> None:
+    kept, other = ({"spec": {"terminationPolicy": policy}} for policy in ("DoNotTerminate", "Delete"))
+    assert select_credible({"k8s-1": kept, "k8s-2": other}) == [kept, other]
+    assert select_credible({"k8s-1": other, "k8s-2": kept}) == [kept, other]
+    assert select_credible({"k8s-1": other, "k8s-2": other, "k8s-3": kept}) == [other]
 
 
 def test_who_has_created_an_object() -> None:
