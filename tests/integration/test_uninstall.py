@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -67,8 +67,8 @@ def uninstall(lab: Lab, tmp_path: Path) -> Uninstall:
     write_journal(tmp_path / "record", Journal(uids, [], []))
     options = {"contexts": make_contexts(lab), "record": str(tmp_path / "record"), "request_timeout": 60}
 
-    def call(*databases: str, level: str = "databases") -> dict[str, Any]:
-        chosen = {"level": level, "databases": [*databases], "namespaces": [OWN]}
+    def call(*databases: str, level: str = "databases", accept: Sequence[str] = ()) -> dict[str, Any]:
+        chosen = {"level": level, "accept": [*accept], "databases": [*databases], "namespaces": [OWN]}
         return call_module("uninstall", options | chosen, check=True)
 
     return call
@@ -78,6 +78,13 @@ def test_etcd_is_in_use(uninstall: Uninstall) -> None:
     assert f"is in use by {OWN}/orders" in uninstall(f"{OWN}/of-orders")["msg"]
     assert f"is in use by {OF_TENANT}/shop" in uninstall(f"{OWN}/of-shop")["msg"]
     assert not uninstall(f"{OWN}/of-deleted").get("failed")
+
+
+def test_only_the_copy_of_a_tenant_can_be_passed_over(uninstall: Uninstall) -> None:
+    risk = "uninstall.foreign_database"
+    assert f"uninstall_accept={risk}" in uninstall(f"{OWN}/of-shop")["msg"]
+    assert not uninstall(f"{OWN}/of-shop", accept=[risk]).get("failed")
+    assert f"is in use by {OWN}/orders" in uninstall(f"{OWN}/of-orders", accept=[risk])["msg"]
 
 
 def test_protected_database_keeps_its_volumes(uninstall: Uninstall) -> None:

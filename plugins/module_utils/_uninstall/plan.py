@@ -34,6 +34,7 @@ from .rules.plan import (
     Seen,
     choose_owner,
     find_database_refusals,
+    find_foreign_users,
     find_wrong_clusters,
     select_credible,
 )
@@ -97,7 +98,9 @@ def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
     clusters = managed | copies
     coordinators = _find_coordinators(managed) | _find_copied_coordinators(module, versions)
     own = {key: body for key, body in managed.items() if _is_of_site(body)} | _select_own_copies(module, copies)
+    of_tenants = {key: coordinators.pop(key) for key in copies if key in coordinators and key not in own}
     refusals = find_database_refusals(level, params["databases"], own, managed.keys() - own.keys(), coordinators)
+    refusals += find_foreign_users(params["databases"], of_tenants, params["accept"])
     if refusals and plan.control and copies:
         refusals.append(f"only the data planes know {shorten_list([*copies])}: {_UNMANAGED}")
     if earlier and level == DATABASES and not params["databases"]:

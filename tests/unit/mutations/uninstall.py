@@ -20,7 +20,7 @@ MUTATIONS: Mutations = {
         ("if key in others", "if False", "of others"),
         ('== "DoNotTerminate"', '== ""', "protected"),
         ("if key in named and _is_protected", "if _is_protected", "dependent"),
-        ("if etcd in named and", "if False and", "in use"),
+        ("if etcd in named and key", "if False and key", "in use"),
         (" and key not in named", "", "both"),
         ("level != DATABASES or ", "", "operator"),
         (" or not named", "", "none"),

@@ -19,6 +19,7 @@ DATABASES, OPERATOR, LOAD_BALANCERS, NAMESPACES, CILIUM = LEVELS = (
     "cilium",
 )
 NO_NETWORK, ADOPTED_OPERATOR = "uninstall.no_network", "uninstall.earlier_operator"
+FOREIGN_DATABASE = "uninstall.foreign_database"
 
 
 class Seen(NamedTuple):
@@ -85,6 +86,16 @@ def find_database_refusals(
     if own.keys() - {*named} and (level != DATABASES or not named):
         lines.append(f"databases are only deleted, with all their data, if you name them. {_advise(level, named, own)}")
     return lines
+
+
+def find_foreign_users(named: Collection[str], coordinators: Mapping[str, str], accept: Collection[str]) -> list[str]:
+    """``coordinators``: of the databases that any team can have made up. Nobody is asked to delete these."""
+    return [
+        f"{etcd} is in use by {key}, says a copy outside of kubeblocks_database_namespaces. If that is made up, or may "
+        f"lose its primary: -e uninstall_accept={FOREIGN_DATABASE}"
+        for key, etcd in coordinators.items()
+        if etcd in named and FOREIGN_DATABASE not in accept
+    ]
 
 
 def _advise(level: str, named: Collection[str], own: Collection[str]) -> str:
