@@ -36,6 +36,7 @@ from .._kubeblocks.rules.members import MemberSample
 from .._kubeblocks.rules.pod_settings import adapt_pod_settings, copy_pod_settings
 from .._module import Module
 from .._report import Finding, make_line, select_blocking
+from .etcdctl import ETCD_CONTAINER
 from .rules import ports as rules
 from .rules.cluster_object import ETCD
 from .rules.services import PEER_PORT
@@ -72,6 +73,16 @@ class _Ports:
     def write_result(self, result: str) -> None:
         record = rules.make_record(self.database, result)
         self.client.apply(object_path(record), record)
+
+    def count_reached(self, pod: str, container: str, hosts: Sequence[str], numbers: Collection[int]) -> int:
+        """How many of these ports accept a connection from this container. Also raises ProbeError."""
+        targets = {f"{host}:{number}": (host, number) for host, number in product(hosts, numbers)}
+        variables = [f"{name}={value}" for name, value in make_connect_environment(targets, tries=1).items()]
+        command = ["env", *variables, "bash", "-c", CONNECT_SCRIPT]
+        code, output = self.client.execute(self.database.namespace, pod, container, command, _SECONDS)
+        if code:
+            raise ProbeError("no_answer", output)
+        return sum(map(bool, parse_connect_times(output, [*targets]).values()))
 
 
 def _select(clients: Mapping[str, Client], database: Database) -> dict[str, _Ports]:
@@ -170,24 +181,17 @@ def _probe(module: Module, ports: _Ports) -> str:
 
 
 def _try_agents(ports: _Ports, probe: str) -> str:
-    """An agent that does not answer only counts if it runs, and if its etcd has answered just before."""
-    statuses = [pod["status"] for pod in ports.list_pods()]
-    hosts = [each["podIP"] for each in statuses if is_host(each.get("podIP", ""))]
-    do_run = all(container.get("started") for each in statuses for container in each.get("containerStatuses", [{}]))
-    are_reached = _count_reached(ports, probe, hosts, [PEER_PORT]) == len(statuses) > 0
-    if _count_reached(ports, probe, hosts, rules.AGENT_PORTS.values()):
+    """An agent that does not answer only counts if its etcd does, if it answers within its own Pod, and if nothing has
+    restarted meanwhile. Kubernetes shows a restart late, so neither of the last two is enough."""
+    pods, agent = ports.list_pods(), rules.AGENT_PORTS["http"]
+    hosts = [pod["status"]["podIP"] for pod in pods if is_host(pod["status"].get("podIP", ""))]
+    count_from_outside = partial(ports.count_reached, probe, PROBE_CONTAINER, hosts)
+    are_reached = count_from_outside([PEER_PORT]) == len(pods) > 0
+    if count_from_outside(rules.AGENT_PORTS.values()):
         return rules.OPEN
-    return rules.CLOSED if do_run and are_reached else rules.UNKNOWN
-
-
-def _count_reached(ports: _Ports, probe: str, hosts: Sequence[str], numbers: Collection[int]) -> int:
-    targets = {f"{host}:{number}": (host, number) for host, number in product(hosts, numbers)}
-    variables = [f"{name}={value}" for name, value in make_connect_environment(targets, tries=1).items()]
-    command = ["env", *variables, "bash", "-c", CONNECT_SCRIPT]
-    code, output = ports.client.execute(ports.database.namespace, probe, PROBE_CONTAINER, command, _SECONDS)
-    if code:
-        raise ProbeError("no_answer", output)
-    return sum(map(bool, parse_connect_times(output, [*targets]).values()))
+    names = [pod["metadata"]["name"] for pod in pods]
+    do_listen = are_reached and all(ports.count_reached(name, ETCD_CONTAINER, ["127.0.0.1"], [agent]) for name in names)
+    return rules.CLOSED if do_listen and rules.have_kept_running(pods, ports.list_pods()) else rules.UNKNOWN
 
 
 def inspect_ports(clients: Mapping[str, Client], database: Database, _samples: Sequence[MemberSample]) -> Inspection:

@@ -79,6 +79,19 @@ def check_policies(context: str, policies: Sequence[Policy], members: Sequence[M
     return [Finding("network_policy.open", context, message, _IMPACT, cure)]
 
 
+def have_kept_running(before: Sequence[Mapping[str, Any]], after: Sequence[Mapping[str, Any]]) -> bool:
+    """Whether these are the same Pods, and each of their containers has run all the time."""
+
+    def list_runs(pods: Sequence[Mapping[str, Any]]) -> dict[tuple[str, str], int | None]:
+        return {
+            (pod["metadata"]["uid"], each.get("name", "")): each["restartCount"] if each.get("started") else None
+            for pod in pods
+            for each in pod["status"].get("containerStatuses") or [{}]
+        }
+
+    return list_runs(before) == list_runs(after) and None not in list_runs(after).values()
+
+
 def check_result(context: str, result: str) -> list[Finding]:
     """``result``: as in the record, for policies that would close the agent."""
     if result == CLOSED:
