@@ -115,8 +115,7 @@ def _close(module: Module, ports: _Ports) -> Change | None:
     observed = ports.client.get(object_path(desired))
     if observed and not is_own_object(observed):
         raise ModuleError(describe_foreign_object(ports.client.context, observed))
-    # Policies only add to each other, so this one would open etcd to those whom others keep out.
-    if observed is None and rules.are_isolated(ports.list_policies(), ports.list_labels()):
+    if observed is None and rules.is_replaced(ports.list_policies(), ports.list_labels()):
         return None
     if observed and observed["spec"] == desired["spec"]:
         return None

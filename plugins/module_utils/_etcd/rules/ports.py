@@ -52,9 +52,20 @@ def parse_record(body: Mapping[str, Any] | None) -> str:
     return str(result) if result in RESULTS else ""
 
 
-def are_isolated(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> bool:
+def _are_isolated(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> bool:
     """``members``: the labels of each."""
     return all(select_isolating(policies, labels, "ingress") for labels in members)
+
+
+def is_replaced(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> bool:
+    """Whether others say who may reach etcd itself. Policies only add to each other, so ours would let in those whom
+    they keep out. That is seen from the port of the peers, which one for an exporter or for clients does not name."""
+
+    def names_peer_port(policy: Policy) -> bool:
+        entries = [each for rule in policy["spec"].get("ingress") or [] for each in rule.get("ports") or []]
+        return any("port" in each and has_port({"ports": [each]}, PEER_PORT, {"peer": PEER_PORT}) for each in entries)
+
+    return _are_isolated([*filter(names_peer_port, policies)], members)
 
 
 def _list_opening(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> list[str]:
@@ -69,7 +80,7 @@ def _list_opening(policies: Sequence[Policy], members: Sequence[Mapping[str, str
 
 def check_policies(context: str, policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> list[Finding]:
     """Whether they would close the agent, if the network plugin obeys them."""
-    if not are_isolated(policies, members):
+    if not _are_isolated(policies, members):
         message, cure = "no NetworkPolicy closes the agent of KubeBlocks", "Run site"
     elif names := _list_opening(policies, members):
         message = f"NetworkPolicy {shorten_list(names)} opens the agent of KubeBlocks"

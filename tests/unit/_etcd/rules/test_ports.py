@@ -48,6 +48,21 @@ def test_another_policy_leaves_it_closed(spec: dict[str, Any]) -> None:
     assert ports.check_policies("k8s-1", [OWN, make_policy(**spec)], MEMBERS) == []
 
 
+@pytest.mark.parametrize(
+    ("entries", "is_replaced"),
+    [
+        ([{"port": 2380}], True),
+        ([{"port": "peer"}], True),
+        ([{"port": 2379, "endPort": 2380}], True),
+        ([{"port": 2379}], False),
+        ([{"protocol": "TCP"}], False),
+        ([], False),
+    ],
+)
+def test_only_a_policy_for_the_peers_replaces_ours(entries: list[dict[str, Any]], is_replaced: bool) -> None:
+    assert ports.is_replaced([make_policy(ingress=[{"ports": entries}])], MEMBERS) is is_replaced
+
+
 def test_each_member_needs_a_policy() -> None:
     for policies in ([], [make_policy(podSelector={"matchLabels": {"role": "leader"}})]):
         assert ports.check_policies("k8s-1", policies, MEMBERS)[0].message.startswith("no NetworkPolicy")

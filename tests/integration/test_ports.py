@@ -1,0 +1,58 @@
+"""The NetworkPolicy of an etcd and the record of its check, with API servers that run no Pods."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd import ports
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules import ports as rules
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from helpers.kubeblocks import make_client, make_namespace
+from helpers.objects import create_objects
+from helpers.playbooks import AuditLog
+from lab.settings import Lab
+
+NAMESPACE, CONTEXT = "ports", "k8s-1"
+
+
+@pytest.fixture(scope="module")
+def lab(api_lab: Lab) -> Iterator[Lab]:
+    with create_objects(api_lab, CONTEXT, make_namespace(NAMESPACE)):
+        yield api_lab
+
+
+def make_ports(lab: Lab, name: str) -> ports._Ports:
+    """Each test uses a database with another name."""
+    return ports._Ports(make_client(lab, CONTEXT), Database(NAMESPACE, name, "etcd", [CONTEXT], 1))
+
+
+def make_module(*accept: str) -> Module:
+    return Module({"accept": accept, "wait_timeout": 0, "probe_image": "bash", "pull_secrets": []})
+
+
+def read_spec(of: ports._Ports) -> Any:
+    return (of.client.get(object_path(rules.make_policy(of.database))) or {}).get("spec")
+
+
+def test_policy_for_an_exporter_does_not_replace_ours(lab: Lab) -> None:
+    watched = make_ports(lab, "watched")
+    own = rules.make_policy(watched.database)
+    spec = own["spec"] | {"ingress": [{"ports": [{"port": 9100}]}]}
+    with create_objects(lab, CONTEXT, own | {"metadata": {"namespace": NAMESPACE, "name": "exporter"}, "spec": spec}):
+        ports._close(make_module(), watched)
+    assert read_spec(watched) == own["spec"]
+
+
+@pytest.mark.parametrize(("result", "accept"), [(rules.CLOSED, ""), (rules.OPEN, "network_policy.ignored")])
+def test_second_run_writes_nothing_and_starts_no_pod(lab: Lab, result: str, accept: str) -> None:
+    checked, module = make_ports(lab, result), make_module(accept)
+    ports._close(module, checked)
+    checked.write_result(result)
+    audit = AuditLog(lab)
+    assert ports._close(module, checked) is None and not ports._check(module, checked)[1]
+    assert audit.writes()[CONTEXT] == []
