@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from typing import Any
 
@@ -14,7 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.kubeblocks import make_client, make_namespace
 from helpers.objects import create_objects
-from helpers.playbooks import AuditLog
+from helpers.playbooks import AuditLog, kubectl
 from lab.settings import Lab
 
 NAMESPACE, CONTEXT = "ports", "k8s-1"
@@ -56,3 +57,15 @@ def test_second_run_writes_nothing_and_starts_no_pod(lab: Lab, result: str, acce
     audit = AuditLog(lab)
     assert ports._close(module, checked) is None and not ports._check(module, checked)[1]
     assert audit.writes()[CONTEXT] == []
+
+
+def test_fields_of_others_are_removed(lab: Lab) -> None:
+    edited = make_ports(lab, "edited")
+    own = rules.make_policy(edited.database)
+    ports._close(make_module(), edited)
+    change = {"egress": [{}], "podSelector": {"matchLabels": {"no": "member"}}}
+    kubectl(
+        lab, CONTEXT, "patch", "netpol", "-n", NAMESPACE, own["metadata"]["name"], "-p", json.dumps({"spec": change})
+    )
+    assert ports._close(make_module(), edited)
+    assert read_spec(edited) == own["spec"] and ports._close(make_module(), edited) is None

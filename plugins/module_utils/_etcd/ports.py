@@ -9,7 +9,7 @@ from functools import partial
 from itertools import product
 from typing import Any, TypeVar
 
-from .._kube.client import Client
+from .._kube.client import JSON_PATCH, Client
 from .._kube.errors import ApiError, ModuleError, get_reason
 from .._kube.network_policies import API_VERSION, KIND
 from .._kube.networks import is_host
@@ -121,7 +121,11 @@ def _close(module: Module, ports: _Ports) -> Change | None:
         return None
     if not module.check_mode:
         ports.write_result("")  # it was of another policy
-        ports.client.apply(object_path(desired), desired)
+        if observed:  # to apply it would keep the fields that others have added
+            change = {"op": "replace", "path": "/spec", "value": desired["spec"]}
+            ports.client.patch(object_path(desired), [change], JSON_PATCH)
+        else:
+            ports.client.apply(object_path(desired), desired)
     return Change(observed, desired)
 
 
