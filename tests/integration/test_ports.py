@@ -16,6 +16,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from helpers.kubeblocks import make_client, make_namespace
 from helpers.objects import create_objects
 from helpers.playbooks import AuditLog, kubectl
+from helpers.waiting import wait_until
 from lab.settings import Lab
 
 NAMESPACE, CONTEXT = "ports", "k8s-1"
@@ -69,3 +70,13 @@ def test_fields_of_others_are_removed(lab: Lab) -> None:
     )
     assert ports._close(make_module(), edited)
     assert read_spec(edited) == own["spec"] and ports._close(make_module(), edited) is None
+
+
+def test_check_that_could_not_run_is_tried_again(lab: Lab) -> None:
+    """Even if that is accepted, or status would say it for ever."""
+    unchecked, module = make_ports(lab, "unchecked"), make_module("network_policy.unchecked")
+    ports._close(module, unchecked)
+    unchecked.write_result(rules.UNKNOWN)
+    audit = AuditLog(lab)
+    assert not ports._check(module, unchecked)[1]
+    wait_until(lambda: any("/jobs" in line for line in audit.writes()[CONTEXT]), "a Job", timeout=10)

@@ -147,7 +147,7 @@ def require_closed_ports(module: Module) -> dict[str, Any]:
 
 
 def _check(module: Module, ports: _Ports) -> tuple[list[Finding], bool]:
-    """Also whether the result is a new one. A good one is kept, and so is one that is accepted."""
+    """Also whether the result is a new one. A good one is kept, and so is an open agent that is accepted."""
     if findings := ports.check_policies():
         return findings, False
     result = recorded = ports.read_result()
@@ -159,7 +159,8 @@ def _check(module: Module, ports: _Ports) -> tuple[list[Finding], bool]:
 
 
 def _is_settled(module: Module, result: str) -> bool:
-    return bool(result) and not select_blocking(rules.check_result("", result), module.params["accept"])
+    is_known = result in (rules.OPEN, rules.CLOSED)
+    return is_known and not select_blocking(rules.check_result("", result), module.params["accept"])
 
 
 def _probe(module: Module, ports: _Ports) -> str:
@@ -172,7 +173,7 @@ def _probe(module: Module, ports: _Ports) -> str:
 
     def find_missing(pod: str) -> list[str]:
         results.append(_try_agents(ports, pod))
-        is_final = results[-1] != rules.UNKNOWN and _is_settled(module, results[-1])
+        is_final = _is_settled(module, results[-1])
         return [] if is_final else [f"in {client.context}, the agent is not seen to be closed"]
 
     try:
