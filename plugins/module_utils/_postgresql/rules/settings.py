@@ -72,14 +72,14 @@ def list_replacements(observed: Mapping[str, Any], desired: Mapping[str, Any]) -
 
     Patroni compares values as text, and does not store 20 in the place of "20" unless something else differs too.
     """
-    wanted = {name: each for name, each in observed.items() if name in _LEFT_TO_PEOPLE} | dict(desired)
-    return [wanted | {"is_replaced": True}, wanted] if _is_same_text(observed, wanted) else [wanted]
+    whole = {name: each for name, each in observed.items() if name in _LEFT_TO_PEOPLE} | dict(desired)
+    return [whole | {"is_replaced": True}, whole] if _is_same_text(observed, whole) else [whole]
 
 
-def _is_same_text(observed: Any, wanted: Any) -> bool:
-    if isinstance(observed, dict) and isinstance(wanted, dict):
-        return observed.keys() == wanted.keys() and all(_is_same_text(observed[key], wanted[key]) for key in wanted)
-    return str(observed) == str(wanted)
+def _is_same_text(observed: Any, desired: Any) -> bool:
+    if isinstance(observed, dict) and isinstance(desired, dict):
+        return observed.keys() == desired.keys() and all(_is_same_text(observed[key], desired[key]) for key in desired)
+    return str(observed) == str(desired)
 
 
 def _select_different(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
@@ -101,7 +101,7 @@ def list_foreign_settings(observed: Mapping[str, Any]) -> list[str]:
 
 
 def list_foreign_slots(observed: Mapping[str, Any]) -> list[str]:
-    """Those that people have told Patroni to create, or not to drop."""
+    """Those that Patroni creates for others, or does not drop."""
     ignored = observed.get("ignore_slots") or []
     matchers = [each if isinstance(each, dict) else {} for each in (ignored if isinstance(ignored, list) else [{}])]
     return sorted({*_get_section(observed, "slots"), *(str(each.get("name") or "any name") for each in matchers)})
