@@ -17,7 +17,9 @@ releases:
         - "``site`` installs the operator, connects the clusters with Cilium Cluster Mesh or load balancers, and creates the databases.
           ``preflight`` checks the clusters first, and ``uninstall`` removes it all again."
         - "``site`` closes the agent of KubeBlocks with a NetworkPolicy, and checks that from another Pod. It takes back what others have set
-          in Patroni."
+          in Patroni, and ``status`` shows that."
+        - "``uninstall`` also protects databases that only the data planes know. A new control plane only believes copies in
+          ``kubeblocks_database_namespaces``."
         - "``status`` says what is wrong and what to do, ``endpoints`` shows the addresses, and ``switchover`` moves a primary or a leader."
         - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` rehearses both.
           ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
