@@ -83,6 +83,7 @@ def test_settings_of_another_form_are_replaced(database: LocalPostgreSQL, plante
     wait_until(lambda: all(find_foreign_settings([each]) for each in database.read_samples()), "all have read them")
     apply_parameters(database, {})
     assert json.loads(primary.etcd.etcdctl("get", key, "--print-value-only")) == own
+    assert find_foreign_settings(database.read_samples()) == []
 
 
 def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:

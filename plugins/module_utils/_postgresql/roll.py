@@ -192,7 +192,9 @@ class SetupRoll(MemberRoll):
     def _has_read(self, member: Member) -> bool:
         """If a patch only takes back what somebody has changed in Patroni, it had loaded the same ones before."""
         is_early = time.monotonic() - self._patched < 2 * _RELOAD_SECONDS
-        return member.has_loaded(self.setup) and not (is_early and member.compare(self.setup).overridden)
+        seen = member.report.settings if member.report else {}
+        is_behind = member.compare(self.setup).overridden or (seen and make_patch(seen, self.setup.settings))
+        return member.has_loaded(self.setup) and not (is_early and is_behind)
 
     def adjust(self) -> None:
         super().adjust()
