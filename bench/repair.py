@@ -14,12 +14,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import urllib3
-
 from fault_matrix import testbed
 from fault_matrix.kinds import SHORT
 from figures import RUNS, format_median, machine, warn_if_busy
-from helpers.etcd_clients import Writer
+from helpers.etcd_clients import Writer, request
 from helpers.etcd_repairs import RISKS, lose_disk
 from helpers.load_balancers import ETCD, client_targets, get_endpoints_info
 from helpers.playbooks import kubectl
@@ -65,7 +63,7 @@ def run_until(condition: Callable[[], bool], name: str, inventory: Path, **varia
 def measure(playbook: Callable[[], float]) -> Figures:
     """``playbook``: returns how long it took."""
     addresses = ",".join(client_targets(get_endpoints_info(testbed.LAB)).values())
-    with Writer(addresses, "bench/") as writer:
+    with Writer(addresses, "bench/", lab=testbed.LAB) as writer:
         seconds = playbook()
     return Figures(seconds, writer.get_longest_gap(), len(writer.find_lost(addresses)))
 
@@ -92,7 +90,7 @@ def repair_until_it_votes(inventory: Path) -> float:
 
 def find_voter(address: str) -> str:
     """The ID of the member in the list of the others. Empty if it is missing or a learner."""
-    response = urllib3.request("POST", f"http://{address}/v3/cluster/member/list", json={}, timeout=5, retries=False)
+    response = request(testbed.LAB, "POST", f"{address}/v3/cluster/member/list", json={}, timeout=5)
     members = {member.get("name"): member for member in response.json()["members"]}
     member = members.get(POD, {"isLearner": True})
     return "" if member.get("isLearner") else member["ID"]
@@ -117,7 +115,7 @@ def measure_restore(inventory: Path, _number: int) -> Figures:
     targets = client_targets(get_endpoints_info(testbed.LAB))
     # It continues with one of them, and the other one joins it later.
     addresses = ",".join(targets[name] for name in (SURVIVOR, SECOND_SURVIVOR))
-    with Writer(addresses, "bench/") as writer:
+    with Writer(addresses, "bench/", lab=testbed.LAB) as writer:
         testbed.fail(*((context, "partition", "") for context in LOST))
         run("failover", inventory, failover_window=SHORT, failover_names=list(LOST), failover_accept=RISKS)
         before, lost = len(writer.acknowledged), list(LOST.values())

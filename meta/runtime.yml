@@ -2,6 +2,7 @@
 requires_ansible: ">=2.19.0"
 action_groups:
   kubeblocks:
+    - client_certificates
     - cluster_role_replica
     - cluster_takeover
     - context_health_info
@@ -15,6 +16,7 @@ action_groups:
     - database_restore
     - deleted_clusters
     - endpoints_info
+    - etcd_certificates
     - etcd_cluster
     - etcd_services
     - etcd_write_check

@@ -16,7 +16,7 @@ from lab.build.packages import Packages
 from lab.build.store import Log, build_once, build_path, content_key
 from lab.system import POSTGRESQL, install_packages, run
 
-_SERVERS = tuple(
+SERVERS = tuple(
     Packages(f"postgresql-{major}", (f"postgresql =={major}.{minor}",), f"/usr/lib/postgresql/{major}")
     for major, minor in ((14, 23), (18, 6))
 )
@@ -36,7 +36,7 @@ _KEY = content_key([*_REQUIREMENTS, *_TEXTS.values(), PYTHON.resolve().name, str
 
 def install(log: Log) -> None:
     install_packages(POSTGRESQL)
-    for server in _SERVERS:
+    for server in SERVERS:
         server.install(log)
     build_once("packages", "patroni", _KEY, _install_patroni, log)
 
@@ -71,7 +71,7 @@ def _list_files(folder: Path, target: str, *patterns: str) -> Files:
 
 
 @cache
-def _spilo(servers: tuple[Packages, ...] = _SERVERS) -> Files:
+def _spilo(servers: tuple[Packages, ...] = SERVERS) -> Files:
     glibc = next(Path(path).parent for name, path in libraries(PYTHON.resolve()).items() if name.endswith("/libc.so.6"))
     files = busybox() | python() | {"bin/bash": BASH, "usr/bin/psql": f"{servers[-1].prefix}/bin/psql"}
     files |= with_libraries([Path("/usr/bin/curl"), Path("/usr/sbin/pgbouncer"), *(glibc / name for name in _GLIBC)])

@@ -17,6 +17,6 @@
           - ports | length == 3
           - ports | map(attribute="reached") | map(attribute="host") | select("none") | length == 0
           - ports | map(attribute="reached") | map(attribute="control") | select("none") | length == 0
-          - endpoints_result.rendered.env.count("http://") == 3
+          - endpoints_result.rendered.env.count("https://") == 3
       vars:
         ports: "{{ endpoints_result.endpoints | map(attribute='addresses') | flatten | selectattr('kind', 'eq', 'node_port') }}"

@@ -24,7 +24,7 @@
         namespace: etcd
         pod: etcd-etcd-{{ groups["data_plane"].index(inventory_hostname) }}
         container: etcd
-        command: etcdctl endpoint status -w json
+        command: etcdctl --endpoints=127.0.0.1:2381 endpoint status -w json
       register: verify_status
       changed_when: false
 

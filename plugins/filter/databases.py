@@ -11,10 +11,11 @@ from ansible.errors import AnsibleFilterError
 Entry = dict[str, Any]
 # The variables of each role that an entry can have, without their prefix.
 _OF_ALL = {"name", "namespace", "placement", "version", "storage", "storage_class", "resources", "termination_policy"}
+_OF_ALL |= {"tls_names"}
 KEYS = {
     "etcd": _OF_ALL
     | {"replicas", "definition", "peer_exposure", "peer_clouds", "peer_scope", "peer_annotations"}
-    | {"heartbeat_interval", "election_timeout", "quota", "retention"},
+    | {"heartbeat_interval", "election_timeout", "quota", "retention", "tls"},
     "postgresql": _OF_ALL
     | {"etcd", "parameters", "failover_seconds", "client_exposure", "image", "proxy_image"}
     | {"backup_s3", "backup_key_file", "backup_keep_days", "backup_hour", "backup_image"},

@@ -14,6 +14,7 @@ from ._kubeblocks.clusters import Databases, cluster_path, list_clusters, split_
 from ._kubeblocks.engine import Engine
 from ._kubeblocks.rules.cluster_object import parse_database
 from ._kubeblocks.rules.database import Database
+from ._kubeblocks.rules.tls import Copy
 from ._module import Module
 from ._postgresql.engine import PostgreSQL
 
@@ -40,6 +41,14 @@ def get_engine(definition: str) -> Engine:
 def list_databases(client: Client) -> Databases:
     """All Clusters of the control plane."""
     return split_databases(list_clusters(client), tuple(engine.definition for engine in ENGINES))
+
+
+def list_tls_copies(control: Client) -> list[Copy]:
+    """Of all Clusters in the control plane."""
+    clusters = list_clusters(control)
+    databases = split_databases(clusters, tuple(engine.definition for engine in ENGINES)).supported
+    own = [each for each in databases if each.component == get_engine(each.definition).name]
+    return [copy for each in own for copy in get_engine(each.definition).list_tls_copies(clusters[each.key])]
 
 
 def guess_databases(params: Mapping[str, Any]) -> dict[Engine, Database]:

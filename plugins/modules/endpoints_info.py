@@ -69,6 +69,9 @@ options:
   zone_file:
     description: The previous zone file. Its serial is kept if nothing else has changed.
     type: path
+  directory:
+    description: Where M(kubeblocks.multicluster.client_certificates) writes its files. What is rendered names them.
+    type: path
   bind:
     description: Address on which a rendered proxy listens.
     type: str
@@ -197,6 +200,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "vantage": {"type": "str", "default": ""},
     "zone": {"type": "str", "default": "etcd.internal"},
     "zone_file": {"type": "path"},
+    "directory": {"type": "path"},
     "bind": {"type": "str", "default": "127.0.0.1:2379"},
     "request_timeout": {"type": "float", "default": 5.0},
     "deadline": {"type": "float", "default": 10.0},

@@ -20,6 +20,8 @@ description:
     remove etcd members correctly across clusters.
   - Refuses to create an etcd while one of O(contexts) has a volume or a copy of an earlier Cluster with this name, until
     V(cluster.name_taken=ID) is accepted. The message has the ID.
+  - With O(tls), makes a CA in the Secret C(NAME-ca) unless that exists, and the certificates. Renews them after a year,
+    without a restart. If that Secret has another CA, changes to it when V(tls.new_ca=ID) is accepted.
   - Without O(contexts), only these objects are written. The other steps need the data planes.
   - For another O(version), creates the Pods again one after the other, the leader last. Refuses versions that the data
     does not allow. An interrupted update is continued.
@@ -84,6 +86,15 @@ options:
     type: str
     default: Delete
     choices: [DoNotTerminate, Delete, WipeOut]
+  tls:
+    description: Whether members and clients must use TLS, and show certificates. It cannot be changed for an existing Cluster.
+    type: bool
+    default: true
+  tls_names:
+    description: More host names and addresses for the certificate of the members.
+    type: list
+    elements: str
+    default: []
   peer_exposure:
     description:
       - How the members reach each other across clusters.
@@ -209,12 +220,21 @@ copies:
   elements: str
 """
 
+from functools import partial
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import require_usable_version
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import apply_cluster
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import list_tls_copies
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import (
+    apply_cluster,
+    require_requested_tls,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.configured import apply_settings
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.ports import require_closed_ports
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.tls import (
+    create_certificates,
+    update_certificates,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.update import update_version
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import check_members
@@ -253,6 +273,8 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "storage_class": {"type": "str", "default": ""},
     "resources": {"type": "dict", "default": {}},
     "termination_policy": {"type": "str", "default": "Delete", "choices": ["DoNotTerminate", "Delete", "WipeOut"]},
+    "tls": {"type": "bool", "default": True},
+    "tls_names": {"type": "list", "elements": "str", "default": []},
     "peer_exposure": {"type": "str", "default": MESH, "choices": list(PEER_EXPOSURES)},
     "peer_clouds": {"type": "list", "elements": "str", "default": [], "choices": list(CLOUDS)},
     "peer_scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},
@@ -268,13 +290,16 @@ def run(module: Module) -> dict[str, Any]:
     """The version comes first. If it were changed in the Cluster, KubeBlocks would restart the members itself."""
     params = module.params
     key = f"{params['namespace']}/{params['name']}"
+    require_requested_tls(module)
+    sign = partial(create_certificates, module, list_tls_copies)
     if not params["contexts"]:
         if requested := [option for option in _SETTINGS if params[option]]:
             raise ModuleError(f"{key}: cannot set {', '.join(requested)}: the members are unknown. Set contexts.")
-        return apply_cluster(module)
+        return apply_cluster(module, sign)
     if params["version"]:
         require_usable_version(module.client(), key, params["version"])
-    applied = join_results(update_version(module), apply_cluster(module))
+    applied = join_results(update_version(module), apply_cluster(module, sign))
+    applied = join_results(update_certificates(module, list_tls_copies), applied)
     members = check_members(module, params | _WAIT)
     if not (members["healthy"] or module.check_mode):
         raise ModuleError(

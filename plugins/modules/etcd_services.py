@@ -119,6 +119,7 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules import services as rules
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.cluster_object import has_tls
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
@@ -179,8 +180,8 @@ ARGUMENT_SPEC: dict[str, Any] = {
 def run(module: Module) -> dict[str, Any]:
     """Update the Services for clients in this context, then wait until each has its address."""
     params, client = module.params, module.client()
-    database = read_database(params)
-    exposure = make_exposure(params, several=len(database.members_in(client.context)) > 1)
+    database, is_secure = read_database(params)
+    exposure = make_exposure(params, several=len(database.members_in(client.context)) > 1, has_tls=is_secure)
     desired = rules.make_client_services(database, client.context, exposure)
     more = _plan_peer_changes(module, client, database) + _plan_budget(client, database)
     return apply_client_services(module, client, database, desired, more)
@@ -202,16 +203,17 @@ def _plan_budget(client: Client, database: Database) -> list[Change]:
     return plan_changes([client.get(object_path(body))], [body])
 
 
-def read_database(params: Mapping[str, Any]) -> Database:
-    """The etcd as its Cluster in the control plane describes it. Without members if there is no Cluster."""
+def read_database(params: Mapping[str, Any]) -> tuple[Database, bool]:
+    """The etcd as its Cluster in the control plane describes it, and whether it has TLS. Without a Cluster it has no
+    members, and so nothing to protect."""
     names = (params["namespace"], params["name"], params["component"])
     contexts = Contexts(params)
     if not contexts.control:
         raise ModuleError("cannot find the members: contexts has no control plane.")
     cluster = contexts.client(contexts.control).get(cluster_path(names[0], names[1]))
     if cluster is None or cluster["metadata"].get("deletionTimestamp"):
-        return Database(*names)
-    return parse_database(cluster, params["component"])
+        return Database(*names), True
+    return parse_database(cluster, params["component"]), has_tls(cluster)
 
 
 def _plan_peer_changes(module: Module, client: Client, database: Database) -> list[Change]:

@@ -83,6 +83,14 @@ options:
   client_key:
     description: File with its key, unencrypted. By default the key is read from O(client_cert).
     type: path
+  tls_secret:
+    description: The Secret C(NAME-tls) of this etcd in the control plane, in place of these three files.
+    type: dict
+    suboptions:
+      kubeconfig: {description: As in O(credentials_secret)., type: path}
+      context: {description: Context of its cluster., type: str, required: true}
+      namespace: {description: Its namespace., type: str, required: true}
+      name: {description: Its name., type: str, required: true}
   credentials_secret:
     description:
       - Secret with C(username) and C(password), if etcd has authentication enabled.
@@ -247,6 +255,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "ca_cert": {"type": "path"},
     "client_cert": {"type": "path"},
     "client_key": {"type": "path", "no_log": False},  # a path, not the key itself
+    "tls_secret": CREDENTIALS_SECRET_OPTION,
     "credentials_secret": CREDENTIALS_SECRET_OPTION,
     "clean": {"type": "bool", "default": True},
 }

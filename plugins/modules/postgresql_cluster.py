@@ -48,6 +48,11 @@ options:
     description: How clients outside of the clusters connect. By default as O(contexts) says for each data plane.
     type: str
     choices: [none, node_port, load_balancer, mesh]
+  tls_names:
+    description: More host names and addresses for its certificate, such as a name for its load balancers.
+    type: list
+    elements: str
+    default: []
   load_balancer_class: {description: Class of their load balancers., type: str, default: ""}
   backup:
     description: The members archive their WAL, and take a base backup each day.
@@ -189,6 +194,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "failover_seconds": {"type": "int", "default": 3},
     "termination_policy": {"type": "str", "default": "Delete", "choices": ["DoNotTerminate", "Delete", "WipeOut"]},
     "client_exposure": {"type": "str", "choices": list(CLIENT_EXPOSURES)},
+    "tls_names": {"type": "list", "elements": "str", "default": []},
     "load_balancer_class": {"type": "str", "default": ""},
     "backup": {
         "type": "dict",

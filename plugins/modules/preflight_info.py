@@ -31,6 +31,7 @@ options:
       engine: {description: Its engine., type: str, required: true, choices: [etcd, postgresql]}
       etcd: {description: 'The etcd that a PostgreSQL uses, as namespace/name.', type: str, default: ""}
       replicas: {description: Number of its members., type: int, default: 3}
+      tls: {description: Whether an etcd has TLS., type: bool, default: true}
       peer_exposure: {description: How its members reach each other., type: str, default: mesh, choices: [mesh, load_balancer]}
       peer_clouds: {description: Clouds whose annotations their load balancers get., type: list, elements: str, default: [], choices: [ack, vke, aws, gke, aks]}
       peer_scope: {description: Whether these get internal or public addresses., type: str, default: internal, choices: [internal, internet]}
@@ -228,6 +229,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
             "engine": {"type": "str", "required": True, "choices": [engine.name for engine in ENGINES]},
             "etcd": {"type": "str", "default": ""},
             "replicas": {"type": "int", "default": 3},
+            "tls": {"type": "bool", "default": True},
             "peer_exposure": {"type": "str", "default": MESH, "choices": list(PEER_EXPOSURES)},
             "peer_clouds": {"type": "list", "elements": "str", "default": [], "choices": list(CLOUDS)},
             "peer_scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},

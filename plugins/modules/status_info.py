@@ -96,6 +96,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute i
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
     DatabaseStatus,
     States,
+    find_expiring,
     find_failures,
     find_filling_volumes,
     find_shared_leaders,
@@ -194,8 +195,9 @@ def run(module: Module) -> dict[str, Any]:
         states, statuses, refused = _observe(contexts, params, [*keys, *further])
     statuses = _map_parallel(partial(_add_failures, contexts, states), statuses)
     findings = _check_marks(contexts, states) + _check_former_members(contexts, states) + _check_tokens(states)
-    summary = summarize(statuses, states, contexts.failure_domains)
-    problems = _find_problems(states, statuses, params) + refused
+    expired, expiring = find_expiring(statuses, time.time())
+    summary = expired + summarize(statuses, states, contexts.failure_domains)
+    problems = _find_problems(states, statuses, params) + refused + expired + expiring
     details = [line for line in problems if not any(line.partition(" ")[2] in each for each in summary)]
     lines = [*summary, *format_status(states), *_describe_backups(states, statuses), *map(str, findings), *details]
     notes = [f"{status.name}: {line}" for status in statuses for line in status.notes]
@@ -204,7 +206,7 @@ def run(module: Module) -> dict[str, Any]:
     module.display(*lines)
     problems = [str(finding) for finding in findings if finding.severity != INFO] + problems
     report = {"contexts": states, "summary": summary, "problems": problems, "notes": notes}
-    report["failures"] = find_failures(statuses, states)
+    report["failures"] = find_failures(statuses, states) + [line.partition(". ")[0] for line in expired]
     return {"status_report": report, "table": lines, "login": f"{get_user()}@{socket.gethostname()}"}
 
 

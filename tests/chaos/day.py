@@ -36,7 +36,7 @@ def run_day(testbed: Testbed, seed: int, number: int, log: Log) -> Row:
     log(f"seed {seed}: {', '.join(map(str, steps))}")
     if testbed.has_postgresql:
         start_writers(testbed.lab, _PAUSE)
-    with Writer(addresses, prefix, _PAUSE) as writer:
+    with Writer(addresses, prefix, _PAUSE, testbed.lab) as writer:
         done, problem = _run_steps(testbed, steps, writer, log)
         problem = problem or compare_with_beginning(testbed, beginning)
     lost = writer.find_lost(addresses)
@@ -44,7 +44,7 @@ def run_day(testbed: Testbed, seed: int, number: int, log: Log) -> Row:
     if problem:
         log(f"seed {seed}, step {len(done)}: {problem}")
     else:
-        etcdctl(addresses, "del", "--prefix", prefix)
+        etcdctl(addresses, "del", "--prefix", prefix, lab=testbed.lab)
     return {
         "seed": seed,
         "number": number,

@@ -106,7 +106,7 @@ def compare_histories(testbed: Testbed, state: State) -> str:
 
     def read() -> list[tuple[int, int]] | AssertionError:
         try:
-            return read_hashes([testbed.addresses[pod] for pod in pods])
+            return read_hashes([testbed.addresses[pod] for pod in pods], testbed.lab)
         except AssertionError as error:
             return error
 
@@ -120,12 +120,12 @@ def compare_histories(testbed: Testbed, state: State) -> str:
     return "" if len(set(hashes)) == 1 else f"history: {', '.join(pods)} must be equal, but their hashes are {hashes}"
 
 
-def read_hashes(addresses: Collection[str]) -> list[tuple[int, int]]:
+def read_hashes(addresses: Collection[str], lab: Lab | None = None) -> list[tuple[int, int]]:
     """The hash at the latest revision, and the revision of the last compaction, for each member."""
     endpoints = ",".join(addresses)
-    status = json.loads(etcdctl(endpoints, "endpoint", "status", "-w", "json"))
+    status = json.loads(etcdctl(endpoints, "endpoint", "status", "-w", "json", lab=lab))
     revision = max(entry["Status"]["header"]["revision"] for entry in status)
-    entries = json.loads(etcdctl(endpoints, "endpoint", "hashkv", f"--rev={revision}", "-w", "json"))
+    entries = json.loads(etcdctl(endpoints, "endpoint", "hashkv", f"--rev={revision}", "-w", "json", lab=lab))
     assert len(entries) == len(addresses), entries
     return [(entry["HashKV"]["hash"], entry["HashKV"].get("compact_revision", 0)) for entry in entries]
 
@@ -142,7 +142,7 @@ def read_first_state(testbed: Testbed) -> dict[str, Any]:
 def read_state(testbed: Testbed) -> dict[str, Any]:
     """Everything that a day changes."""
     lab, addresses = testbed.lab, ",".join(testbed.addresses.values())
-    members = json.loads(etcdctl(addresses, "member", "list", "-w", "json"))["members"]
+    members = json.loads(etcdctl(addresses, "member", "list", "-w", "json", lab=lab))["members"]
     words = ("get", "services", "-A", "-l", STAND_IN_LABEL, "-o", "name")
     return {
         "marks": get_marks(lab),

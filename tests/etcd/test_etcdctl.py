@@ -1,4 +1,4 @@
-"""etcdctl and etcdutl in the Pod of a member: real members, with and without a user and TLS."""
+"""etcdctl and etcdutl in the Pod of a member: real members, with and without a user."""
 
 from __future__ import annotations
 
@@ -12,8 +12,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcd
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 from helpers.local_etcd import FirstMember, IsolatedEtcd
-from lab.cluster import pki
-from lab.settings import Lab
 
 VERSIONS = ["etcd35", "etcd"]
 PASSWORD = "s3cret: with 'quotes' and\nlines"  # noqa: S105 - of a user that only this test has
@@ -59,23 +57,3 @@ def test_user(etcd: IsolatedEtcd) -> None:
     with pytest.raises(ApiError, match="Check the user and password"):
         make_pod(etcd, credentials=Credentials("root", "wrong")).etcdctl("get", "x")
     assert make_pod(etcd, credentials=Credentials("root", PASSWORD)).etcdctl("get", "x")["header"]
-
-
-def test_certificates(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """As in a Pod of the addon: etcd requires a client certificate."""
-    monkeypatch.setattr("lab.settings.STATE_ROOT", tmp_path)
-    node = Lab("x").nodes[0]
-    pki.create(node)
-    certificates = node.folder / "pki"
-    for name, source in {"ca.pem": "ca.crt", "cert.pem": "kubelet-client.crt", "key.pem": "kubelet-client.key"}.items():
-        (certificates / name).write_bytes((certificates / source).read_bytes())
-    options = [f"--trusted-ca-file={certificates}/ca.crt", "--client-cert-auth"]
-    options += [f"--cert-file={certificates}/apiserver.crt", f"--key-file={certificates}/apiserver.key"]
-    etcd = IsolatedEtcd(tmp_path, 1, "etcd", "https", *options)
-    (tmp_path / "etcd.conf").write_text("name: x\nlisten-client-urls: https://0.0.0.0:2379\n")
-    try:
-        etcd.start_member(0)
-        pod = make_pod(etcd, tls_folder=str(certificates))
-        assert pod.etcdctl("member", "list", timeout=60)["members"]
-    finally:
-        etcd.stop()

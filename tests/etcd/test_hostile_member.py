@@ -67,7 +67,7 @@ def test_peer_url_is_no_command(etcd: LocalPods, tmp_path: Path) -> None:
     pods = find_member_pods(etcd.clients, etcd.database).reachable
     first, second, _third = pods.values()
     member_id = read_status(first).member_id
-    urls = f"http://{etcd.pods[0].address}:2380,http://a:2380?|;1e touch {tmp_path}/attacked;#"
+    urls = f"https://{etcd.pods[0].address}:2380,https://a:2380?|;1e touch {tmp_path}/attacked;#"
     first.etcdctl("member", "update", f"{int(member_id):x}", f"--peer-urls={urls}", timeout=20)
     listed = [entry for entry in read_status(first).listed if entry["id"] == member_id]
     try:

@@ -59,7 +59,7 @@ def measure_fault(name: str, window: float, inventory: Path) -> Row:
     run.row = {"leader": leader, "observed": None, "served": None, "seconds": {}}
     endpoint = testbed.get_intact_address()
     prefix = f"fault/{time.time_ns()}/"
-    with Writer(endpoint, prefix) as writer:
+    with Writer(endpoint, prefix, lab=testbed.LAB) as writer:
         poll(lambda: len(writer.acknowledged) > 10, timeout=30)
         testbed.fail(*kind.faults)
         try:
@@ -72,7 +72,7 @@ def measure_fault(name: str, window: float, inventory: Path) -> Row:
         before = len(writer.acknowledged)
         poll(lambda: len(writer.acknowledged) > before + 10, timeout=30)
     lost = writer.find_lost(endpoint)
-    etcdctl(endpoint, "del", "--prefix", prefix)
+    etcdctl(endpoint, "del", "--prefix", prefix, lab=testbed.LAB)
     verdicts = run.row.pop("verdicts", {})
     return {
         **make_origin(kind=FAULT, fault=name, window=window),

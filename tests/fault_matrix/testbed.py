@@ -132,7 +132,7 @@ def _request_leader(endpoints: str, pod: str) -> str:
     members = _query_etcd(endpoints, "member", "list", "-w", "json")["members"]
     ids = {member["name"]: int(member["ID"]) for member in members}
     if _get_leaders(endpoints) != {ids[pod]}:
-        etcdctl(endpoints, "move-leader", f"{ids[pod]:x}")
+        etcdctl(endpoints, "move-leader", f"{ids[pod]:x}", lab=LAB)
     leaders = _get_leaders(endpoints)
     return ", ".join(name for name, member_id in ids.items() if member_id in leaders)
 
@@ -142,7 +142,7 @@ def _get_leaders(endpoints: str) -> set[int]:
 
 
 def _query_etcd(endpoints: str, *words: str) -> Any:
-    return json.loads(etcdctl(endpoints, *words))
+    return json.loads(etcdctl(endpoints, *words, lab=LAB))
 
 
 def list_problems() -> list[str]:

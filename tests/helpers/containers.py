@@ -160,6 +160,10 @@ class Container:
                         self._first[process] = pid
         return self._first.get(process, 0)
 
+    def write_file(self, path: str, text: str) -> None:
+        """As root, until the container starts again."""
+        Path(f"/proc/{self._find_first()}/root{path}").write_text(f"{text}\n")
+
     def execute(self, command: Sequence[str], timeout: float, stdin: str) -> tuple[int, str] | None:
         """The exit code and the output. None if the container does not run, or the time is over."""
         if not (first := self._find_first()):
@@ -197,16 +201,18 @@ class Pod:
     def _mount(self, volume: Body) -> Path:
         path: Path = self.folder / "volumes" / volume["name"]
         path.mkdir(parents=True)
+        group = self.body["spec"].get("securityContext", {}).get("fsGroup", 0)
         if source := volume.get("configMap"):
             for name, text in self.objects["ConfigMap", source["name"]]["data"].items():
                 (path / name).write_text(text)
-                (path / name).chmod(source["defaultMode"])
+                (path / name).chmod(source.get("defaultMode", 0o644))
             return path
         if source := volume.get("secret"):
             for name, text in self.objects["Secret", source["secretName"]]["data"].items():
                 (path / name).write_bytes(base64.b64decode(text))
+                (path / name).chmod(source.get("defaultMode", 0o644))
+                os.chown(path / name, 0, group)
             return path
-        group = self.body["spec"].get("securityContext", {}).get("fsGroup", 0)
         options = f"mode=2777,gid={group}"
         if "emptyDir" not in volume:
             claim = self._find_claim(volume)["spec"]

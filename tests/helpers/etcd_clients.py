@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import ssl
 import subprocess
 import threading
 from dataclasses import replace
@@ -11,8 +12,8 @@ from typing import Any
 import urllib3
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway import (
-    Endpoint,
     Gateway,
+    make_tls_context,
     parse_endpoint,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.write_history import (
@@ -23,16 +24,47 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.writ
     NumberedWriter,
     make_unique_prefix,
 )
-from helpers.playbooks import kubectl
+from helpers.etcd_repairs import run_in_member
+from helpers.load_balancers import ETCD
+from helpers.playbooks import call_module, kubectl, make_contexts
 from lab.build.programs import program
 from lab.settings import Lab
 
 NAMESPACE = "etcd"
 
 
-def etcdctl(endpoint: str, *words: str) -> str:
-    """Run etcdctl on this host."""
+def get_client_files(lab: Lab) -> tuple[str, str]:
+    """The paths of the CA, and of the certificate with its key. They are read once, because clusters fail later."""
+    paths = (lab.folder / "etcd-ca.pem", lab.folder / "etcd-client.pem")
+    if not paths[1].exists():
+        written = call_module(
+            "client_certificates",
+            {"contexts": make_contexts(lab), **ETCD, "directory": str(lab.folder), "accept": ["tls.client=etcd/etcd"]},
+        )
+        assert written.get("files") == [*map(str, paths)], written
+    return str(paths[0]), str(paths[1])
+
+
+def make_context(lab: Lab) -> ssl.SSLContext:
+    return make_tls_context(*get_client_files(lab), None)
+
+
+def make_tls_options(lab: Lab) -> list[str]:
+    """For etcdctl."""
+    trusted, client = get_client_files(lab)
+    return [f"--cacert={trusted}", f"--cert={client}", f"--key={client}"]
+
+
+def request(lab: Lab, method: str, address: str, **options: Any) -> urllib3.BaseHTTPResponse:
+    """``address``: without a scheme."""
+    with urllib3.PoolManager(ssl_context=make_context(lab)) as pool:
+        return pool.request(method, f"https://{address}", retries=False, **options)
+
+
+def etcdctl(endpoint: str, *words: str, lab: Lab | None = None) -> str:
+    """Run etcdctl on this host. ``lab``: of this etcd. Without one, it has no TLS."""
     command = [str(program("etcd", "etcdctl")), f"--endpoints={endpoint}", "--command-timeout=30s", *words]
+    command += make_tls_options(lab) if lab else []
     done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == 0, f"{' '.join(command)}: {done.stderr}"
     return done.stdout
@@ -40,9 +72,7 @@ def etcdctl(endpoint: str, *words: str) -> str:
 
 def exec_etcdctl(lab: Lab, context: str, pod: str, *words: str) -> str:
     """Run etcdctl in the Pod of a member."""
-    return kubectl(
-        lab, context, "exec", "-n", NAMESPACE, pod, "-c", "etcd", "--", "etcdctl", "--command-timeout=30s", *words
-    )
+    return run_in_member(lab, context, pod, "etcdctl", "--command-timeout=30s", *words)
 
 
 def get_services(lab: Lab, context: str, namespace: str = NAMESPACE) -> dict[str, dict[str, Any]]:
@@ -55,24 +85,25 @@ def get_metrics(lab: Lab, endpoint: str) -> dict[str, float]:
 
     The number of leader changes is not read: a busy machine can cause a leader change too.
     """
-    text = urllib3.request("GET", f"http://{endpoint}/metrics", timeout=30, retries=False).data.decode()
+    text = request(lab, "GET", f"{endpoint}/metrics", timeout=30).data.decode()
     names = ("etcd_network_disconnected_peers_total", "process_start_time_seconds")
     lines = [line.rsplit(" ", 1) for line in text.splitlines() if line.startswith(names)]
     return {name: float(value) for name, value in lines}
 
 
-def _parse_endpoints(text: str) -> list[Endpoint]:
-    return [parse_endpoint(endpoint) for endpoint in text.split(",")]
-
-
 class Writer:
-    """Writes like the module etcd_write_check, until the ``with`` block ends. ``endpoints``: separated by commas."""
+    """Writes like the module etcd_write_check, until the ``with`` block ends. ``endpoints``: separated by commas.
+    ``lab``: as for etcdctl."""
 
-    def __init__(self, endpoints: str, prefix: str, pause: float = 0.05) -> None:
-        self._pause = pause
-        self._writer = NumberedWriter(Gateway(_parse_endpoints(endpoints), 2.0), make_unique_prefix(prefix))
+    def __init__(self, endpoints: str, prefix: str, pause: float = 0.05, lab: Lab | None = None) -> None:
+        self._pause, self._context = pause, make_context(lab) if lab else None
+        self._writer = NumberedWriter(self._connect(endpoints, 2.0), make_unique_prefix(prefix))
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._write, daemon=True)
+
+    def _connect(self, endpoints: str, timeout: float) -> Gateway:
+        scheme = "https" if self._context else "http"
+        return Gateway([parse_endpoint(f"{scheme}://{each}") for each in endpoints.split(",")], timeout, self._context)
 
     def __enter__(self) -> Writer:
         self._thread.start()
@@ -105,6 +136,6 @@ class Writer:
 
     def find_lost(self, endpoints: str) -> list[int]:
         """Writes that are acknowledged until now, but are missing or have another value."""
-        reader = replace(self._writer, gateway=Gateway(_parse_endpoints(endpoints), 20.0), attempts=self._attempts)
+        reader = replace(self._writer, gateway=self._connect(endpoints, 20.0), attempts=self._attempts)
         history = reader.history(reader.read(180))
         return sorted({*history.lost, *history.altered})

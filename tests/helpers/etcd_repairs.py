@@ -13,6 +13,10 @@ from lab.settings import Lab
 REPAIR = "playbooks/repair.yml"
 # To accept when most clusters are marked.
 RISKS = [f"failover.{name}" for name in ("quorum_lost", "multiple", "majority_marked", "weak_evidence")]
+_WITH_CERTIFICATES = """[ "$TLS_ENABLED" != true ] ||
+  export ETCDCTL_CACERT=/etc/pki/tls/ca.pem ETCDCTL_CERT=/etc/pki/tls/cert.pem ETCDCTL_KEY=/etc/pki/tls/key.pem
+exec "$@"
+"""
 MESH: dict[str, Any] = {"etcd_peer_exposure": "mesh", "endpoints_client_exposure": "none"}
 
 
@@ -27,8 +31,12 @@ def succeed(lab: Lab, playbook: str, *words: str, **variables: Any) -> str:
     return result.joined_output
 
 
-def run_in_member(lab: Lab, context: str, pod: str, *command: str, container: str = "etcd") -> str:
-    return kubectl(lab, context, "exec", "-n", ETCD["namespace"], pod, "-c", container, "--", *command)
+def run_in_member(
+    lab: Lab, context: str, pod: str, *command: str, container: str = "etcd", namespace: str = ETCD["namespace"]
+) -> str:
+    """etcdctl gets the certificates of this member, if it has any."""
+    words = ("bash", "-c", _WITH_CERTIFICATES, "bash", *command)
+    return kubectl(lab, context, "exec", "-n", namespace, pod, "-c", container, "--", *words)
 
 
 def check_write_and_read(lab: Lab) -> None:

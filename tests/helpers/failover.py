@@ -18,6 +18,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     MEMBER_PROBLEM,
     NOT_ALIVE,
 )
+from helpers.etcd_repairs import run_in_member
 from helpers.load_balancers import DATA_PLANES, LOAD_BALANCER_VARIABLES
 from helpers.playbooks import PlaybookResult, call_module, kubectl, make_contexts, run_playbook
 from helpers.waiting import poll, wait_for, wait_until
@@ -55,9 +56,9 @@ def get_object(lab: Lab, kind: str, name: str, namespace: str, context: str = "c
 
 
 def create_etcd(lab: Lab, database: dict[str, str], **options: Any) -> None:
-    """Create an etcd whose peers use ClusterIP Services that the mesh makes available in all clusters."""
+    """Create an etcd without TLS, whose peers use ClusterIP Services that the mesh makes available in all clusters."""
     control: dict[str, Any] = {"kubeconfig": str(lab.kubeconfig), "context": "control"}
-    control |= {"version": LOAD_BALANCER_VARIABLES["etcd_version"], "request_timeout": 60.0}
+    control |= {"version": LOAD_BALANCER_VARIABLES["etcd_version"], "request_timeout": 60.0, "tls": False}
     result = call_module("etcd_cluster", {**control, **database, "placement": DATA_PLANES, **options})
     assert not result.get("failed"), result
 
@@ -102,9 +103,8 @@ def is_healthy(lab: Lab, database: dict[str, str]) -> bool:
 
 def can_read(lab: Lab, context: str, pod: str, namespace: str) -> bool:
     """Whether a member answers a linearizable read. After a network fault TCP needs some time to reconnect."""
-    words = ("exec", "-n", namespace, pod, "-c", "etcd", "--", "etcdctl", "--command-timeout=10s", "get", "nothing")
     try:
-        kubectl(lab, context, *words)
+        run_in_member(lab, context, pod, "etcdctl", "--command-timeout=10s", "get", "nothing", namespace=namespace)
     except AssertionError:
         return False
     return True

@@ -6,6 +6,7 @@ import subprocess
 import sys
 from dataclasses import dataclass
 
+from helpers.etcd_clients import make_tls_options
 from helpers.waiting import wait_for
 from lab.build.programs import program
 from lab.cluster.api import Api
@@ -84,14 +85,16 @@ class Probes:
         return self._inside(node, sys.executable, "-c", code)
 
     def _peer_port(self) -> bool:
-        code = (
-            "import urllib3; print(urllib3.request('GET', "
-            f"'http://{self.pod_address}:2380/version', timeout=2, retries=False).status)"
-        )
-        return self._inside(self.peer, sys.executable, "-c", code) == "200"
+        code = f"import ssl; print(ssl.get_server_certificate(('{self.pod_address}', 2380), timeout=2))"
+        return "CERTIFICATE" in self._inside(self.peer, sys.executable, "-c", code)
 
     def _read(self) -> bool:
-        words = [f"--endpoints=http://{self.pod_address}:2379", "--command-timeout=3s", "get", "nothing", "-w", "json"]
+        secure = [
+            f"--endpoints=https://{self.pod_address}:2379",
+            *make_tls_options(self.lab),
+            "--insecure-skip-tls-verify",
+        ]
+        words = [*secure, "--command-timeout=3s", "get", "nothing", "-w", "json"]
         return "cluster_id" in self._inside(self.node, str(program("etcd", "etcdctl")), *words)
 
     def _datagram(self, sender: Node, receiver: Node) -> bool:

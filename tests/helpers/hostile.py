@@ -160,10 +160,14 @@ def _read_member_pod(lab: Lab, name: str) -> dict[str, Any]:
 
 def _make_impostor(lab: Lab) -> list[dict[str, Any]]:
     """A Pod that forwards everything to the real member, and has its own etcdctl."""
-    address = kubectl(lab, HOSTILE, "get", "service", MEMBER, "-n", _NAMESPACE, "-o", "jsonpath={.spec.clusterIP}")
     pod = _read_member_pod(lab, IMPOSTOR)
     container = next(each for each in pod["spec"]["containers"] if each["name"] == "etcd")
-    container["command"] = ["etcd", "gateway", "start", f"--endpoints={address}:2379", "--listen-addr=0.0.0.0:2379"]
+    container["command"] = ["etcd", "grpc-proxy", "start", f"--endpoints={MEMBER}:2379", "--listen-addr=127.0.0.1:2381"]
+    container["command"] += [
+        "--cacert=/etc/pki/tls/ca.pem",
+        "--cert=/etc/pki/tls/cert.pem",
+        "--key=/etc/pki/tls/key.pem",
+    ]
     container["volumeMounts"].append({"name": "hostile", "mountPath": "/hostile"})
     container["env"] = [{"name": "PATH", "value": "/hostile:/usr/local/bin:/usr/bin:/bin"}]
     pod["spec"]["containers"] = [container]
@@ -180,8 +184,8 @@ def _make_unscheduled_pod(lab: Lab) -> dict[str, Any]:
 
 def _change_peer_urls(lab: Lab) -> None:
     """Any client of etcd may do that. The member's own URL stays."""
-    etcdctl = ("exec", "-n", _NAMESPACE, MEMBER, "-c", "etcd", "--", "etcdctl")
+    etcdctl = ("exec", "-n", _NAMESPACE, MEMBER, "-c", "etcd", "--", "etcdctl", "--endpoints=127.0.0.1:2381")
     members = json.loads(kubectl(lab, HOSTILE, *etcdctl, "member", "list", "-w", "json"))["members"]
     member = next(each for each in members if each["name"] == MEMBER)
-    urls = f"{member['peerURLs'][0]},http://a:2380?|;1e {COMMAND};#"
+    urls = f"{member['peerURLs'][0]},https://a:2380?|;1e {COMMAND};#"
     kubectl(lab, HOSTILE, *etcdctl, "member", "update", f"{member['ID']:x}", f"--peer-urls={urls}")

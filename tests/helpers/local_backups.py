@@ -32,7 +32,7 @@ from lab.build.postgresql import RCLONE_IMAGE
 
 _STORE, _TEMPORARY = 99, 98  # the ends of their addresses
 _ADDRESS = f"10.99.0.{_STORE}"
-_PLAIN = "-c archive_mode=off -c listen_addresses= -c synchronous_standby_names="
+_PLAIN = "-c ssl=off -c archive_mode=off -c listen_addresses= -c synchronous_standby_names="
 
 
 def make_store(folder: Path) -> S3Store:

@@ -165,7 +165,7 @@ def request_new_copy(replica: LocalCluster) -> None:
 
 def _tell_patroni(cluster: LocalCluster, path: str, body: dict[str, Any]) -> None:
     """Without waiting for the result."""
-    script = 'curl -s -m 2 -u "patroni:$PATRONI_RESTAPI_PASSWORD" -d "$0" "127.0.0.1:8008/$1"; true'
+    script = 'curl -sk -m 2 -u "patroni:$PATRONI_RESTAPI_PASSWORD" -d "$0" "https://127.0.0.1:8008/$1"; true'
     cluster.run("sh", "-c", script, json.dumps(body), path)
 
 

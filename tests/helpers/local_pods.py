@@ -20,9 +20,22 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcdctl import MEMBER_FOLDER
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.configuration import make_config_map
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.configuration import (
+    LOCAL_CLIENT_PORT,
+    TLS_FOLDER,
+    make_config_map,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.tls import list_names
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import (
+    CERTIFICATE,
+    KEY,
+    SIGNERS,
+    TRUSTED,
+    Files,
+)
 from helpers.local_etcd import ProcessStream
 from helpers.networks import Network, Switch
 from helpers.processes import list_children
@@ -82,6 +95,7 @@ class LocalPod:
         self.next_module = module  # with which its container starts after the Pod was deleted
         self.environment: dict[str, str] = {}
         self.settings: dict[str, str] = {}  # more variables of the addon's script
+        self.own_port = 0  # for etcdctl, unless that is the usual one
         self.pause = _PAUSE
         # Gets each command that succeeded.
         self.on_command: Callable[[str], None] = lambda _command: None
@@ -108,12 +122,24 @@ class LocalPod:
         """Where the ConfigMap is mounted."""
         return self.folder / "template.conf"
 
+    @property
+    def tls(self) -> Path:
+        """Where the Secret is mounted."""
+        return self.folder / "tls"
+
+    def set_certificates(self, files: Files) -> None:
+        self.tls.mkdir(exist_ok=True)
+        for name, key in {TRUSTED: SIGNERS, CERTIFICATE: CERTIFICATE, KEY: KEY}.items():
+            (self.tls / name).write_text(files[key])
+        self.settings["TLS_ENABLED"], self.own_port = "true", LOCAL_CLIENT_PORT
+
     def start(self, peers: str, replicas: int, configuration: str) -> None:
+        configuration = configuration.replace(TLS_FOLDER, str(self.tls))
         self.template.write_text(configuration.replace("{{ .DATA_DIR }}", str(self.data)))
         replaced = {"/scripts/": f"{self.folder}/", "/etc/etcd/etcd.conf": str(self.template)}
         for name in ("common.sh", "start.sh"):
             text = (SCRIPTS / name).read_text()
-            for path, local_path in {**replaced, "/etc/pki/tls": f"{self.folder}/tls"}.items():
+            for path, local_path in {**replaced, TLS_FOLDER: str(self.tls)}.items():
                 text = text.replace(path, local_path)
             (self.folder / name).write_text(text)
         self.environment = {
@@ -163,20 +189,29 @@ class LocalPod:
         assert self.container
         self.container.kill()
 
+    def make_etcdctl(self, *words: str) -> list[str]:
+        """It asks this member, unless the words have other endpoints."""
+        if not self.own_port:
+            return ["etcdctl", *words]
+        if any(word.startswith("--endpoints") for word in words):
+            files = {"cacert": TRUSTED, "cert": CERTIFICATE, "key": KEY}
+            return ["etcdctl", *(f"--{option}={self.tls / name}" for option, name in files.items()), *words]
+        return ["etcdctl", f"--endpoints=127.0.0.1:{self.own_port}", *words]
+
     def etcdctl(self, *words: str) -> str:
-        done = self._run(["etcdctl", "--command-timeout=20s", *words])
+        done = self._run(self.make_etcdctl("--command-timeout=20s", *words))
         assert done.returncode == 0, done.stderr
         return done.stdout
 
     def try_etcdctl(self, *words: str) -> str:
         """The output with errors. For conditions to wait for, because any command can fail during an election."""
-        done = self._run(["etcdctl", "--command-timeout=5s", *words])
+        done = self._run(self.make_etcdctl("--command-timeout=5s", *words))
         return done.stdout + done.stderr
 
     @contextmanager
     def waiting_client(self) -> Iterator[None]:
         """A client that waits for an answer. Without a quorum, etcd 3.5 does not end before this client does."""
-        command = [*self.enter, "etcdctl", "--command-timeout=1h", "get", "x"]
+        command = [*self.enter, *self.make_etcdctl("--command-timeout=1h", "get", "x")]
         with subprocess.Popen(command, env=self.environment, stderr=subprocess.DEVNULL) as client:
             time.sleep(1)  # until it has asked
             try:
@@ -267,7 +302,7 @@ class LocalPod:
         return ProcessStream([*self.enter, *self._enter_container(container, command)], self.environment, stdin)
 
     def _enter_container(self, container: str, command: Sequence[str]) -> Sequence[str]:
-        paths = {MEMBER_FOLDER: str(self.folder), "/etc/etcd/etcd.conf": str(self.template)}
+        paths = {MEMBER_FOLDER: str(self.folder), "/etc/etcd/etcd.conf": str(self.template), TLS_FOLDER: str(self.tls)}
         words = [reduce(lambda text, path: text.replace(path, paths[path]), paths, word) for word in command]
         if container != "etcd":
             return words
@@ -280,12 +315,14 @@ class LocalPod:
 class LocalPods:
     """An etcd with a member in each of several clusters, and this collection's own configuration."""
 
-    def __init__(self, folder: Path, members: int, module: str = "etcd", **settings: str) -> None:
+    def __init__(
+        self, folder: Path, members: int, module: str = "etcd", *, has_tls: bool = True, **settings: str
+    ) -> None:
         contexts = [f"k8s-{number + 1}" for number in range(members)]
         self.database = Database("db", "one", "etcd", contexts, members)
         self.switch = Switch()
         self.pods: list[LocalPod] = []
-        configuration = make_config_map("db", "one", "one")["data"]["etcd.conf"]
+        configuration = make_config_map("db", "one", "one", has_tls=has_tls)["data"]["etcd.conf"]
         # Long timeouts prevent elections on a busy machine.
         for key, value in {"heartbeat_interval": "500", "election_timeout": "5000", **settings}.items():
             name = key.replace("_", "-")
@@ -295,6 +332,10 @@ class LocalPods:
         for number, (name, context) in enumerate(zip(self.database.pods, contexts, strict=True)):
             (folder / name).mkdir()
             self.pods.append(LocalPod(folder / name, name, context, self.switch.add_network(number + 1), module))
+        self.names = [*list_names(self.database), *(pod.address for pod in self.pods)]
+        self.files = create_authority().make_files(self.names, has_clients=True)
+        for pod in self.pods if has_tls else ():
+            pod.set_certificates(self.files)
 
     @property
     def clients(self) -> dict[str, Any]:
@@ -312,7 +353,7 @@ class LocalPods:
 
     def can_read(self, pod: LocalPod) -> bool:
         """Whether a linearizable read through a member succeeds."""
-        return pod.execute("", "", "kbagent", ["etcdctl", "--command-timeout=2s", "get", "x"], 60)[0] == 0
+        return pod.execute("", "", "kbagent", pod.make_etcdctl("--command-timeout=2s", "get", "x"), 60)[0] == 0
 
     def stop(self) -> None:
         for pod in self.pods:
@@ -322,7 +363,7 @@ class LocalPods:
 
 @contextmanager
 def run_etcd(folder: Path, members: int, module: str = "etcd", **settings: str) -> Iterator[LocalPods]:
-    etcd = LocalPods(folder, members, module, **settings)
+    etcd = LocalPods(folder, members, module, has_tls=True, **settings)
     try:
         etcd.start()
         yield etcd

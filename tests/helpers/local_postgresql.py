@@ -22,8 +22,10 @@ import yaml
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.configuration import make_config_map
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import TRUSTED, make_objects
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import make_setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import (
@@ -48,6 +50,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
     POSTGRESQL,
     make_guard_request,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.tls import (
+    list_copies,
+    list_names,
 )
 from helpers.containers import Body, Pod
 from helpers.local_control_plane import NAMESPACE as OPERATOR
@@ -187,6 +193,7 @@ class LocalPostgreSQL:
         self.cluster, self.secret = self.rendering.cluster, objects.make_secret(self.database, self.passwords)
         self.control.apply(object_path(self.secret), self.secret)
         self.control.apply(cluster_path(NAMESPACE, "db"), self.cluster)
+        self.files = create_authority().make_files(list_names(self.database), has_clients=False)
         self.clusters = [self._make_cluster(number, pod) for number, pod in enumerate(etcd.pods, 1)]
         meshed = {(each.member.name, NAMESPACE): each.member.network.address for each in self.clusters}
         meshed |= {(pod.name, etcd.database.namespace): pod.address for pod in etcd.pods}
@@ -198,7 +205,9 @@ class LocalPostgreSQL:
         context = etcd.context
         (name,) = self.database.members_in(context)
         member, claims = make_member(self.rendering.definition, self.cluster, name)
-        *others, deployment = make_proxy(self.database, self.setup, context)
+        *others, deployment = make_proxy(self.database, self.setup, context, self.files[TRUSTED])
+        own, of_etcd = list_copies(self.cluster)
+        others += [*make_objects(self.database, [own], self.files, context), of_etcd.make_secret(self.etcd.files)]
         proxy = {"metadata": deployment["metadata"], "spec": deployment["spec"]["template"]["spec"]}
 
         store = objects.make_store_secret(self.database, self.make_store_settings() if self.setup.backup_image else "")
@@ -289,7 +298,7 @@ class LocalPostgreSQL:
 
     def move_etcd_leader(self, target: LocalCluster) -> None:
         own = json.loads(target.etcd.etcdctl("endpoint", "status", "-w", "json"))[0]["Status"]["header"]["member_id"]
-        endpoints = ",".join(f"{each.etcd.address}:2379" for each in self.clusters)
+        endpoints = ",".join(f"https://{each.etcd.address}:2379" for each in self.clusters)
         wait_until(
             lambda: (
                 target.etcd.try_etcdctl(f"--endpoints={endpoints}", "move-leader", f"{own:x}")
@@ -354,7 +363,7 @@ def make_postgresql(folder: Path, **options: Any) -> Iterator[LocalPostgreSQL]:
         etcd = LocalPods(folder, MEMBERS)
         stack.callback(etcd.stop)
         # With the collection's own timeouts, because they decide how long a failover takes.
-        etcd.configuration = make_config_map(etcd.database.namespace, etcd.database.name, "first")["data"]["etcd.conf"]
+        etcd.configuration = make_config_map("db", "one", "first", has_tls=True)["data"]["etcd.conf"]
         database = LocalPostgreSQL(folder, etcd, **options)
         stack.callback(database.stop)
         etcd.start()

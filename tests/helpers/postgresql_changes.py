@@ -90,9 +90,9 @@ def change(lab: Lab, accept: Collection[str] = (), **options: Any) -> dict[str, 
     return result
 
 
-def kill_site(lab: Lab, *patterns: str, accept: Collection[str] = ()) -> None:
+def kill_site(lab: Lab, *patterns: str, accept: Collection[str] = (), tag: str = "postgresql") -> None:
     """When it has printed a line for each pattern, in this order."""
-    command = make_command(lab, SITE, "--tags", "postgresql", "-e", f'{{"kubeblocks_accept": {[*accept]}}}')
+    command = make_command(lab, SITE, "--tags", tag, "-e", f'{{"kubeblocks_accept": {[*accept]}}}')
     remaining, lines = list(patterns), []
     environment = make_environment(PYTHONUNBUFFERED="1")
     with subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True) as site:
@@ -124,7 +124,7 @@ def lose_cluster_during_site(lab: Lab, lost: str, *patterns: str, accept: Collec
         assert marked.code == 0, marked.output
         await_writes(lab, MEMBERS.keys() - {lost})
     await_writes(lab, MEMBERS)
-    wait_until(lambda: "streaming" in run_in_postgresql(lab, lost, "curl", "-s", "localhost:8008/patroni"))
+    wait_until(lambda: "streaming" in run_in_postgresql(lab, lost, "curl", "-sk", "https://localhost:8008/patroni"))
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
     return str(stopped["msg"])
 

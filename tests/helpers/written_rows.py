@@ -13,6 +13,7 @@ from lab.build.postgresql import IMAGES
 NAMESPACE = "postgresql"
 LOCAL, POOL = "db.postgresql.svc:5432", "db.postgresql.svc:6432"
 WRITER_LABEL = "lab.invalid/writer"
+WRITER_CA = "/ca/ca.pem"
 CREATE_TABLE = "CREATE TABLE IF NOT EXISTS written (key text PRIMARY KEY)"
 LIST_KEYS = "SELECT key FROM written"
 
@@ -36,8 +37,11 @@ def make_writer(member: str, pause: float = 0.1) -> dict[str, Any]:
     script = Path(__file__).with_name("postgresql_writer.py").read_text()
     password = {"name": "PGPASSWORD", "valueFrom": {"secretKeyRef": {"name": "db-passwords", "key": "postgres"}}}
     command = ["python3", "-uc", script, str(pause), LOCAL, POOL, f"{member}:5432"]
-    container = {"name": "writer", "image": IMAGES[0].reference, "command": command, "env": [password]}
+    verified = [{"name": "PGSSLMODE", "value": "verify-full"}, {"name": "PGSSLROOTCERT", "value": WRITER_CA}]
+    container: dict[str, Any] = {"name": "writer", "image": IMAGES[0].reference, "command": command}
+    container |= {"env": [password, *verified], "volumeMounts": [{"name": "ca", "mountPath": "/ca"}]}
     spec = {"containers": [container], "restartPolicy": "Never", "terminationGracePeriodSeconds": 0}
+    spec["volumes"] = [{"name": "ca", "configMap": {"name": "db-ca"}}]
     metadata = {"namespace": NAMESPACE, "name": "writer", "labels": {WRITER_LABEL: ""}}
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 

@@ -14,6 +14,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
     API_PORT,
+    CA,
     COPY_PASSWORD,
     GUARD_PORT,
     GUARDED,
@@ -29,12 +30,13 @@ from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
 
-STATUS = ("curl", "-so/dev/null", "-w%{http_code}")
+CURL = ("curl", "-s", "--cacert", str(CA))
+STATUS = (*CURL, "-o/dev/null", "-w%{http_code}")
 
 
 def test_patroni_needs_a_password(database: LocalPostgreSQL) -> None:
     first = database.clusters[0]
-    patch = (*STATUS, "-XPATCH", "-d", '{"intruder": 1}', f"http://{first.member.name}:{API_PORT}/config")
+    patch = (*STATUS, "-XPATCH", "-d", '{"intruder": 1}', f"https://{first.member.name}:{API_PORT}/config")
     assert [first.run(*patch), first.run(*patch, "--user", "patroni:wrong")] == ["401", "401"]
     send(database.clients[first.context], NAMESPACE, first.member.name, "PATCH config", {"owner": 1})
     stored = json.loads(first.etcd.etcdctl("get", f"{database.setup.prefix}config", "--print-value-only"))
@@ -88,7 +90,7 @@ def test_settings_of_another_form_are_replaced(database: LocalPostgreSQL, plante
 
 def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:
     _primary, asked, asking = database.await_healthy()
-    before, url = asked.await_role("standby").vote, f"http://{asked.member.name}:{GUARD_PORT}"
+    before, url = asked.await_role("standby").vote, f"https://{asked.member.name}:{GUARD_PORT}"
     vote = json.dumps({"to": asked.member.name, "question": "vote", "number": 999, "candidate": asking.member.name})
     requests = [("-d", vote, url), ("-d", vote, "-H", f"Signature: {64 * '0'}", url), ("-XPOST", f"{url}/alone/1")]
     assert [asking.run(*STATUS, *words) for words in requests] == ["401", "401", "401"]
@@ -107,7 +109,7 @@ def test_guard_reads_only_small_requests(database: LocalPostgreSQL) -> None:
     asked, asking, _other = database.clusters
     for size, is_answered in ((100, True), (3000, False)):
         request = json.dumps({"to": asked.member.name, "question": "state", "nonce": size * "x"})
-        words = ("-d", request, "-H", sign_request(database, request), f"{asked.member.name}:{GUARD_PORT}")
+        words = ("-d", request, "-H", sign_request(database, request), f"https://{asked.member.name}:{GUARD_PORT}")
         assert (asking.run("sh", "-c", '"$@"; true', "sh", *STATUS, *words) == "200") == is_answered
 
 
@@ -124,7 +126,7 @@ def test_recorded_request_for_a_vote_changes_nothing(database: LocalPostgreSQL) 
     for asked, candidate, number in product(clusters, clusters[1:], {1, clusters[0].await_role("primary").number}):
         vote = {"to": asked.member.name, "question": "vote", "number": number, "candidate": candidate.member.name}
         words = ("-d", json.dumps(vote), "-H", sign_request(database, json.dumps(vote)))
-        assert candidate.run("curl", "-s", *words, f"{asked.member.name}:{GUARD_PORT}") == "null"
+        assert candidate.run(*CURL, *words, f"https://{asked.member.name}:{GUARD_PORT}") == "null"
     assert [each.await_role("primary", "standby").vote for each in clusters] == before
 
 

@@ -98,7 +98,7 @@ def matrix_inventory(start_lab: StartLab) -> Path:
 def matrix_writer(matrix_inventory: Path) -> Iterator[Writer]:
     """Writes through a member that is never lost. In the end the database must be healthy and have all its writes."""
     address = testbed.get_intact_address()
-    with Writer(address, "interrupted/", pause=0.25) as writing:
+    with Writer(address, "interrupted/", pause=0.25, lab=testbed.LAB) as writing:
         yield writing
     testbed.heal()
     assert testbed.wait_until_healthy() == []

@@ -48,7 +48,8 @@ def render_formats(
 
 
 def make_render_settings(params: Mapping[str, Any]) -> RenderSettings:
-    return RenderSettings(params["name"], params["namespace"], params["zone"], int(time.time()), params["bind"])
+    folder = str(Path(params["directory"]).absolute()) if params.get("directory") else ""
+    return RenderSettings(params["name"], params["namespace"], params["zone"], int(time.time()), params["bind"], folder)
 
 
 def _find_render_problem(

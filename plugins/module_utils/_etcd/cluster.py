@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from .._contexts import Contexts
@@ -22,15 +22,27 @@ from .._kubeblocks.rules.placement import check_placement_names
 from .._module import Module, join_results
 from .._report import select_blocking
 from .ports import close_ports
-from .rules.cluster_changes import require_safe_change
+from .rules.cluster_changes import require_safe_change, require_same_tls
 from .rules.cluster_object import keep_other_settings, make_cluster
 from .rules.configuration import make_config_map, make_reference
 from .rules.placement import check_replicas
+from .rules.versions import find_tls_problem
 from .update import get_component
 
 
-def apply_cluster(module: Module) -> dict[str, Any]:
-    """Create or update the Cluster, when its ComponentDefinition is available."""
+def require_requested_tls(module: Module) -> None:
+    """Before anything is changed. Raises ModuleError."""
+    params, desired = module.params, make_cluster(module.params)
+    if problem := find_tls_problem(params["version"]) if params["tls"] else "":
+        raise ModuleError(f"{params['namespace']}/{params['name']}: cannot give it TLS: {problem}.")
+    observed = module.client().get(object_path(desired))
+    if observed and any(each["name"] == "etcd" for each in observed["spec"].get("componentSpecs") or []):
+        require_same_tls(observed, desired)
+
+
+def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]], dict[str, Any]]) -> dict[str, Any]:
+    """Create or update the Cluster, when its ComponentDefinition is available. ``create_certificates``: gets a new
+    one with TLS before it is written."""
     params, client = module.params, module.client()
     observed = client.get(object_path(make_cluster(params)))
     data_planes = Contexts(params).data
@@ -62,6 +74,8 @@ def apply_cluster(module: Module) -> dict[str, Any]:
     }
     if data_planes:  # first, so that no member ever runs without it
         result = join_results(close_ports(module, parse_database(desired, "etcd")), result)
+    if observed is None and params["tls"]:
+        result = join_results(create_certificates(desired), result)
     if module.check_mode:
         return result
     if changes:
@@ -114,7 +128,7 @@ def _plan_configuration(
     if make_reference(metadata["name"])["configMap"] not in config_maps:
         return []
     token = f"{metadata['name']}-{secrets.token_hex(8)}"
-    body = make_config_map(metadata["namespace"], metadata["name"], token, params["storage"])
+    body = make_config_map(metadata["namespace"], metadata["name"], token, params["storage"], has_tls=params["tls"])
     existing = client.get(object_path(body))
     return [Change(existing, body)] if observed is None or existing is None else []
 
@@ -138,7 +152,8 @@ def _require_safe_exposure(params: Mapping[str, Any]) -> None:
     if params["peer_exposure"] != LOAD_BALANCER:
         return
     settings = (params["peer_clouds"], params["peer_scope"], params["peer_annotations"] or {})
-    findings = check_load_balancers(f"Cluster {params['namespace']}/{params['name']}", *settings, params["accept"])
+    owner = f"Cluster {params['namespace']}/{params['name']}"
+    findings = check_load_balancers(owner, *settings, params["accept"], has_tls=params["tls"])
     if findings:
         raise ModuleError("\n".join(str(finding) for finding in findings))
 

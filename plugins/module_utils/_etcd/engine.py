@@ -33,6 +33,7 @@ from .rules.services import CLIENT_PORT, PEER_PORT
 from .rules.space import find_space_problems
 from .snapshot import choose_backup_source
 from .store import EtcdStore
+from .tls import list_copies
 from .update import is_unfinished
 
 
@@ -68,6 +69,7 @@ class Etcd(Engine):
         read_member_list=read_member_list,
         read_space=read_space,
         inspect=inspect_ports,
+        list_tls_copies=list_copies,
         time_addresses=time_addresses,
     )
 

@@ -13,7 +13,9 @@ from .._kube.errors import ApiError
 from .._kube.exec_stream import ExecStream
 from .._kube.probe_pod import TIMEOUT_FUNCTION
 from .._kubeblocks.credentials import Credentials
+from .rules.configuration import LOCAL_CLIENT_PORT, LOCAL_PEER_PORT, TLS_FOLDER
 from .rules.etcdctl import find_reason, parse_output, suggest_cure
+from .rules.services import CLIENT_PORT, PEER_PORT
 
 ETCD_CONTAINER = "etcd"
 AGENT_CONTAINER = "kbagent"  # has the same image and the same volume, and runs while etcd restarts again and again
@@ -23,20 +25,18 @@ _MARGIN = 10.0
 _TERMINATED = 128 + 15  # exit code of a command that reached its time limit
 _KILLED = 128 + 9
 
-# Sets options with which etcdctl reaches the member in this Pod. The certificate of the server is not checked, since it
-# is in the same Pod, and the certificate need not contain the loopback address.
-SECURE_OPTIONS = r"""
-secure=()
-while read -r key value; do
-  case "$key $value" in "listen-client-urls: "*https://*)
-    secure=(--endpoints=https://127.0.0.1:2379 --insecure-skip-tls-verify)
-    secure+=(--cacert="$TLS_FOLDER/ca.pem" --cert="$TLS_FOLDER/cert.pem" --key="$TLS_FOLDER/key.pem") ;;
-  esac
-done < <(cat "$FOLDER/etcd.conf" 2>/dev/null)
+# Sets the ports of the member in this Pod, and the options of etcdctl for it (own) and for other addresses (secure).
+ADDRESSES = f"""
+client_port={CLIENT_PORT} peer_port={PEER_PORT} secure=()
+if [ "${{TLS_ENABLED:-}}" = true ]; then
+  client_port={LOCAL_CLIENT_PORT} peer_port={LOCAL_PEER_PORT}
+  secure=(--cacert={TLS_FOLDER}/ca.pem --cert={TLS_FOLDER}/cert.pem --key={TLS_FOLDER}/key.pem)
+fi
+own=--endpoints=127.0.0.1:$client_port
 """
 # The user comes by standard input, because API servers log the command.
 _CONNECT_SCRIPT = (
-    SECURE_OPTIONS
+    ADDRESSES
     + r"""
 if [ "$HAS_USER" ]; then
   IFS= read -r -d '' ETCDCTL_USER
@@ -45,15 +45,15 @@ if [ "$HAS_USER" ]; then
 fi
 """
 )
-_ETCDCTL_SCRIPT = _CONNECT_SCRIPT + 'exec etcdctl "${secure[@]}" "$@"'
+_ETCDCTL_SCRIPT = _CONNECT_SCRIPT + 'exec etcdctl "$own" "$@"'
 # Runs Bash commands one after the other. Each ends its output, its exit code and its error output with a zero byte.
 _COMMANDS_SCRIPT = (
     _CONNECT_SCRIPT
     + r"""
 # ask_etcd SECONDS WORD...: ask the member in this Pod. etcdctl would wait for an etcd that does not run.
 ask_etcd() {
-  (: <>/dev/tcp/127.0.0.1/2379) 2>/dev/null || { echo "Error: etcd does not run" >&2; return 1; }
-  etcdctl "${secure[@]}" --dial-timeout="$1s" --command-timeout="$1s" --write-out=json "${@:2}"
+  (: <>"/dev/tcp/127.0.0.1/$client_port") 2>/dev/null || { echo "Error: etcd does not run" >&2; return 1; }
+  etcdctl "$own" --dial-timeout="$1s" --command-timeout="$1s" --write-out=json "${@:2}"
 }
 for command; do
   (eval "$command")
@@ -81,7 +81,7 @@ SHORT_GRACE = 2
 @dataclass(frozen=True)
 class MemberPod:
     """The Pod of a member. ``container``: where the programs run. ``credentials``: a user with the role root, if etcd
-    has authentication enabled. ``folder`` and ``tls_folder``: where the addon keeps data and certificates."""
+    has authentication enabled. ``folder``: where the addon keeps the data."""
 
     client: Client
     namespace: str
@@ -89,7 +89,6 @@ class MemberPod:
     container: str = ETCD_CONTAINER
     credentials: Credentials | None = None
     folder: str = MEMBER_FOLDER
-    tls_folder: str = "/etc/pki/tls"
 
     def etcdctl(self, *words: str, timeout: float = 5.0) -> Any:
         """Ask this member. Returns the JSON value that etcdctl prints, None if it prints none. Raises ApiError.
@@ -107,7 +106,7 @@ class MemberPod:
     def run_commands(self, purpose: str, *commands: str, timeout: float, stdin: str = "") -> list[tuple[int, str]]:
         """The exit code and output of each Bash command. One request for all of them takes less time than several.
 
-        They have ``FOLDER``, ``TLS_FOLDER`` and the function ``ask_etcd``. ``timeout``: seconds for all. Raises
+        They have ``FOLDER`` and the function ``ask_etcd``. ``timeout``: seconds for all. Raises
         ApiError.
         """
         command, count = _make_command(_COMMANDS_SCRIPT, self._environment, *commands), len(commands)
@@ -122,9 +121,9 @@ class MemberPod:
         return ApiError(self.client.context, f"run {purpose} in", target, reason, hint=suggest_cure(reason))
 
     def run_script(self, purpose: str, script: str, timeout: float = 10.0, **environment: str) -> str:
-        """The output of a Bash script that has ``FOLDER``, ``TLS_FOLDER`` and this environment. ``purpose``: what it
+        """The output of a Bash script that has ``FOLDER`` and this environment. ``purpose``: what it
         does, for the error if it fails. Raises ApiError."""
-        return self._run(purpose, _make_command(script, {**self._folders, **environment}), timeout)
+        return self._run(purpose, _make_command(script, {"FOLDER": self.folder, **environment}), timeout)
 
     def restart_etcd(self, grace: int = 30) -> None:
         """End etcd. Kubernetes starts it again. ``grace``: seconds until it is forced to end, because without a quorum
@@ -134,10 +133,6 @@ class MemberPod:
             container = replace(self, container=ETCD_CONTAINER)
             container.run_script("kill 1", _RESTART_SCRIPT, grace + 10.0, GRACE=str(grace))
 
-    @property
-    def _folders(self) -> dict[str, str]:
-        return {"FOLDER": self.folder, "TLS_FOLDER": self.tls_folder}
-
     def open_script(self, script: str, timeout: float, *, has_input: bool = False, **environment: str) -> ExecStream:
         """Start a Bash script whose output is read while it runs. Raises ApiError.
 
@@ -145,14 +140,14 @@ class MemberPod:
         ``timeout``: seconds without output after which the connection counts as lost. ``has_input``: whether the caller
         will write to its standard input.
         """
-        functions = f'{_CONNECT_SCRIPT}ask_etcd() {{ exec etcdctl "${{secure[@]}}" "$@"; }}\n'
+        functions = f'{_CONNECT_SCRIPT}ask_etcd() {{ exec etcdctl "$own" "$@"; }}\n'
         command = _make_command(functions + script, {**self._environment, **environment})
         stdin = self._user.encode() if self._user or has_input else None
         return self.client.open_exec(self.namespace, self.name, self.container, command, timeout, stdin)
 
     @property
     def _environment(self) -> dict[str, str]:
-        return {**self._folders, "HAS_USER": "yes" if self.credentials else ""}
+        return {"FOLDER": self.folder, "HAS_USER": "yes" if self.credentials else ""}
 
     @property
     def _user(self) -> str:

@@ -7,9 +7,10 @@ from collections.abc import Sequence
 
 from .._kube.client import Client
 from .._kube.errors import ApiError
-from .._kubeblocks.rules.members import ListedMember, MemberState, Space, make_free_script, parse_sizes
+from .._kubeblocks.rules.members import ListedMember, MemberState, Space, make_free_script, parse_expiry, parse_sizes
 from .etcdctl import AGENT_CONTAINER, ETCD_CONTAINER, MEMBER_FOLDER, MemberPod
 from .member_script import MEMBER_FUNCTIONS
+from .rules.configuration import TLS_FOLDER
 from .rules.members import parse_member_list, parse_member_state
 from .rules.space import parse_space
 
@@ -18,14 +19,16 @@ _STATE_SCRIPT = (
     MEMBER_FUNCTIONS
     + make_free_script(MEMBER_FOLDER)
     + r"""
-limited "$LIMIT" ask 2379 /debug/vars '^"raft.status"' &
-limited "$LIMIT" ask 2379 /version '^{' &
+limited "$LIMIT" ask "$client_port" /debug/vars '^"raft.status"' &
+limited "$LIMIT" ask "$client_port" /version '^{' &
 space "$LIMIT" &
-limited "$LIMIT" ask 2379 /health '"reason"' &
+limited "$LIMIT" ask "$client_port" /health '"reason"' &
 reads "$LIMIT" && echo "read yes"
 member_list "$LIMIT"
 wait
 """
+    # etcd reads the first for each connection.
+    + f'[ -z "$secure" ] || echo certificates $(cat {TLS_FOLDER}/cert.pem {TLS_FOLDER}/ca.pem)\n'
 )
 
 
@@ -35,7 +38,7 @@ def read_member(client: Client, namespace: str, pod: str, timeout: float) -> Mem
     state = parse_member_state(output)
     if state:
         state["size"], state["quota"] = parse_space(output)
-    return {**state, **parse_sizes(output)} if state else None
+    return {**state, **parse_sizes(output), **parse_expiry(output)} if state else None
 
 
 def read_space(client: Client, namespace: str, pod: str) -> Space:

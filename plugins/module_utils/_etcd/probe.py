@@ -13,12 +13,17 @@ from .member_script import MEMBER_FUNCTIONS
 _SCRIPT = r"""
 limits="--dial-timeout=2s --command-timeout=2s"
 # If clients cannot reach a member, its peer port still responds, with any message.
-talks() { exec 3<>"/dev/tcp/${1%:*}/${1##*:}" && printf 'GET /version HTTP/1.0\r\n\r\n' >&3 && read -r -n 1 <&3; }
+# With TLS, that is the alert for a record that is too long.
+talks() {
+  local request='GET /version HTTP/1.0\r\n\r\n'
+  [ -z "$secure" ] || request='\26\3\1\377\377'
+  exec 3<>"/dev/tcp/${1%:*}/${1##*:}" && printf "$request" >&3 && read -r -n 1 <&3
+}
 peer() {
   local status
   limited 2 talks "${3##*/}" >/dev/null &
-  status=$(etcdctl $limits --endpoints="$2" endpoint status 2>&1) || [[ $status == *"etcdserver: "* ]] || wait $! &&
-    echo "peer $1 yes" || echo "peer $1 no"
+  status=$(etcdctl $limits "${secure[@]}" --endpoints="$2" endpoint status 2>&1) ||
+    [[ $status == *"etcdserver: "* ]] || wait $! && echo "peer $1 yes" || echo "peer $1 no"
   wait
 }
 api() {
@@ -30,13 +35,13 @@ api() {
 quorum() { reads 2 && echo "read yes" && echo "quorum $(member_list 2)" || echo "read no"; }
 for target in $APIS; do api "${target%%,*}" "${target#*,}" & done
 quorum &
-limited 2 ask 2379 /metrics ^etcd_network_active_peers &
-own=$(member_list 2)
-echo "own $own"
+limited 2 ask "$client_port" /metrics ^etcd_network_active_peers &
+listed=$(member_list 2)
+echo "own $listed"
 # Who was added and never started has no name and no client URL, and cannot be asked.
 pattern='"peerURLs":\["([^"]*)"[^]]*\][^}]*"name":"([^"]+)","clientURLs":\["([^"]*)"'
-while [[ $own =~ $pattern ]]; do
-  own=${own#*"${BASH_REMATCH[0]}"}
+while [[ $listed =~ $pattern ]]; do
+  listed=${listed#*"${BASH_REMATCH[0]}"}
   [ "${BASH_REMATCH[2]}" = "$HOSTNAME" ] || peer "${BASH_REMATCH[2]}" "${BASH_REMATCH[3]}" "${BASH_REMATCH[1]}" &
 done
 wait

@@ -18,6 +18,8 @@ from string import Template
 from typing import Any
 
 from .._kubeblocks.rules.engine import RenderSettings
+from .._kubeblocks.rules.tls import CLIENT, TRUSTED
+from .rules.cluster_object import ETCD
 
 Endpoint = Mapping[str, Any]
 
@@ -38,7 +40,8 @@ def render_env(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
         "# (EnvironmentFile=FILE).",
     ]
     if _uses_tls(endpoints):
-        lines.append("# Set ETCDCTL_CACERT too, and ETCDCTL_CERT and ETCDCTL_KEY if clients need a certificate.")
+        for name, file in (("CACERT", TRUSTED), ("CERT", CLIENT), ("KEY", CLIENT)):
+            lines += [f"ETCDCTL_{name}={shlex.quote(settings.locate(ETCD, file))}", f"export ETCDCTL_{name}"]
     lines += [
         f"# {_get_member_label(endpoint)} ({_make_url(endpoint)}): {NOT_REACHED}."
         for endpoint in ordered
@@ -65,11 +68,16 @@ def render_haproxy(endpoints: Sequence[Endpoint], settings: RenderSettings) -> s
     ]
     for endpoint, server in zip(endpoints, _make_unique(map(_make_server_name, endpoints)), strict=True):
         parameters = ["server", server, _format_host_port(endpoint), "check"]
-        parameters += ["check-ssl", "verify", "none"] if endpoint["scheme"] == "https" else []
+        parameters += _make_haproxy_check(settings) if endpoint["scheme"] == "https" else []
         parameters += [] if _get_ip_version(endpoint["host"]) else ["resolvers", title, "init-addr", "last,libc,none"]
         lines += [f"    # {note}" for note in _make_notes(endpoint)]
         lines.append(f"    {' '.join(parameters)}")
     return _join_lines(lines)
+
+
+def _make_haproxy_check(settings: RenderSettings) -> list[str]:
+    trusted, client = (shlex.quote(settings.locate(ETCD, file)) for file in (TRUSTED, CLIENT))
+    return ["check-ssl", "verify", "required", "ca-file", trusted, "crt", client]
 
 
 _HAPROXY = f"""\
@@ -102,9 +110,7 @@ _HAPROXY_DNS = """\
     hold refused 20d
     hold timeout 20d
 """
-_HAPROXY_TLS = """\
-    # TLS here is only for the checks: clients connect to etcd with their own TLS. To verify etcd in the checks, add
-    # verify required ca-file FILE. If etcd requires client certificates, add crt FILE."""
+_HAPROXY_TLS = "    # TLS here is only for the checks: clients connect to etcd with their own TLS."
 
 
 def render_envoy(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
@@ -121,7 +127,8 @@ def render_envoy(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str
         "port": int(port),
         "kind": kind,
     }
-    lines = [_ENVOY.substitute(values, health=_HEALTH), *([_ENVOY_TLS] if _uses_tls(endpoints) else [])]
+    files = {"trusted": _quote(settings.locate(ETCD, TRUSTED)), "client": _quote(settings.locate(ETCD, CLIENT))}
+    lines = [_ENVOY.substitute(values, health=_HEALTH), *([_ENVOY_TLS.substitute(files)] * _uses_tls(endpoints))]
     lines += ["    load_assignment:", f"      cluster_name: {_quote(title)}", "      endpoints:"]
     lines.append(f"      - lb_endpoints:{'' if endpoints else ' []'}")
     for endpoint in endpoints:
@@ -169,16 +176,19 @@ static_resources:
         path: $health
         retriable_statuses: [{start: 503, end: 504}]""")
 # Clients connect to etcd with their own TLS, so the proxy forwards plain TCP. Only the checks use this transport.
-_ENVOY_TLS = """\
+_ENVOY_TLS = Template("""\
       transport_socket_match_criteria: {check: tls}
     transport_socket_matches:
-    # Only for the checks. To verify etcd in them, add a validation_context with trusted_ca.
     - name: check
       match: {check: tls}
       transport_socket:
         name: envoy.transport_sockets.tls
         typed_config:
-          "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext"""
+          "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
+          common_tls_context:
+            validation_context: {trusted_ca: {filename: $trusted}}
+            tls_certificates:
+            - {certificate_chain: {filename: $client}, private_key: {filename: $client}}""")
 
 
 def render_dns(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:

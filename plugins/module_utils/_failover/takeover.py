@@ -28,6 +28,7 @@ from .._kubeblocks.engine import Parts
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import OWNER_KINDS, Database
 from .._kubeblocks.rules.services import STAND_IN_LABEL
+from .._kubeblocks.tls import recover_files
 from .._module import Module
 from .orphans import list_kubeblocks_objects, retry_on_conflict
 from .rules import takeover as rules
@@ -105,6 +106,8 @@ def _create(
     wait_for_definition(module, control, definition, _OPERATOR_SECONDS)
     if control.get(f"/api/v1/namespaces/{database.namespace}") is None:
         control.create("/api/v1/namespaces", {"metadata": {"name": database.namespace}})
+    if engine and engine.list_tls_copies(cluster):
+        recover_files(control, clients, database)
     config_maps = f"/api/v1/namespaces/{database.namespace}/configmaps"
     name, data = parts.get_config_map_name(database.name) if parts.get_config_map_name else "", copy["configuration"]
     if name and data and control.get(f"{config_maps}/{name}") is None:

@@ -9,7 +9,7 @@ from dataclasses import asdict
 from typing import Any
 
 from .._contexts import Contexts
-from .._engines import ENGINES, prepare_return
+from .._engines import ENGINES, list_tls_copies, prepare_return
 from .._health.control_plane_probe import ControlPlaneProbe
 from .._health.observe import format_verdicts
 from .._health.rules.member_probe import merge_member_views
@@ -20,6 +20,7 @@ from .._kube.wait import wait_until
 from .._kubeblocks.former_members import stop_former_members
 from .._kubeblocks.marks import read_unavailable_contexts, write_marks
 from .._kubeblocks.rules.marks import STATE_UNMARKING
+from .._kubeblocks.tls import update_copies
 from .._module import Module
 from .._report import Finding, select_blocking
 from .admission_policy import update_policy
@@ -137,6 +138,7 @@ def _apply(
     with roll_back_on_error(plan):
         write_marks(client, release.namespace, marks | unmarking)
         _handle_orphans(plan, orphans)
+        update_copies(client, [plan.clients[name] for name in orphans], list_tls_copies(client))
         for name in plan.to_unmark:
             remove_ended_pods(plan, name)
         apply_stand_ins(plan.clients, stand_ins.steps, plan.state.recorded_uids)

@@ -1,12 +1,13 @@
 # Private to this collection.
-"""The CA of a Cilium mesh and the certificates that it signs. Private keys stay in Secrets and never appear in
-output."""
+"""CAs, and the certificates that they sign. Private keys stay in Secrets and never appear in output."""
 
 from __future__ import annotations
 
 import datetime
 import ipaddress
+import re
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -52,7 +53,8 @@ def get_seconds_left(pem: bytes, choose: Callable[[Sequence[float]], float] = mi
 
 
 CA_DAYS = 3650
-_CLOCK_TOLERANCE = datetime.timedelta(minutes=5)  # the clocks of other clusters may be behind
+_CLOCK_TOLERANCE = datetime.timedelta(days=1)  # the clocks of other clusters may be behind
+_PEM = re.compile(r"-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\s]+)-----END CERTIFICATE-----")
 
 
 @dataclass(frozen=True)
@@ -62,6 +64,7 @@ class CertificateSpec:
     secret: str
     common_name: str
     names: Sequence[str] = ()
+    is_client_too: bool = False
 
     @property
     def is_server(self) -> bool:
@@ -107,27 +110,33 @@ def _find_ca_problem(certificate: Any, key: bytes | None) -> str:
         certificate.extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     except x509.ExtensionNotFound as missing:
         return f"its certificate has no {missing.oid._name}"
-    if key is None:
-        return ""
+    return "" if key is None else _find_key_problem(certificate, key)
+
+
+def _find_key_problem(certificate: Any, key: bytes) -> str:
     try:
         private = serialization.load_pem_private_key(key, None)
     except (ValueError, TypeError):
         return "it contains no readable private key"
+    if not isinstance(private, (rsa.RSAPrivateKey, ec.EllipticCurvePrivateKey)):
+        return "its key is neither RSA nor ECDSA"
     if _encode_public_key(private.public_key()) != _encode_public_key(certificate.public_key()):
         return "its key does not match its certificate"
     return ""
 
 
-def sign_certificate(ca: dict[str, bytes], spec: CertificateSpec, days: int) -> dict[str, bytes]:
-    """``tls.crt``, ``tls.key`` and ``ca.crt`` (PEM)."""
+def sign_certificate(ca: dict[str, bytes], spec: CertificateSpec, days: int, own_key: bytes = b"") -> dict[str, bytes]:
+    """``tls.crt``, ``tls.key`` and ``ca.crt`` (PEM). ``own_key``: by default a new one."""
     issuer = x509.load_pem_x509_certificate(ca["ca.crt"])
     signer: Any = serialization.load_pem_private_key(ca["ca.key"], None)
-    key = ec.generate_private_key(ec.SECP256R1())
-    subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, spec.common_name)])
+    key: Any = serialization.load_pem_private_key(own_key, None) if own_key else ec.generate_private_key(ec.SECP256R1())
+    kind = NameOID.COMMON_NAME if spec.common_name else NameOID.ORGANIZATIONAL_UNIT_NAME
+    subject = x509.Name([x509.NameAttribute(kind, spec.common_name or "clients")])
     builder = _builder(subject, issuer.subject, key.public_key(), days)
     builder = builder.add_extension(_make_key_usage(authority=False), critical=True)
-    purpose = ExtendedKeyUsageOID.SERVER_AUTH if spec.is_server else ExtendedKeyUsageOID.CLIENT_AUTH
-    builder = builder.add_extension(x509.ExtendedKeyUsage([purpose]), critical=False)
+    purposes = [ExtendedKeyUsageOID.SERVER_AUTH] if spec.is_server else []
+    purposes += [ExtendedKeyUsageOID.CLIENT_AUTH] if spec.is_client_too or not spec.is_server else []
+    builder = builder.add_extension(x509.ExtendedKeyUsage(purposes), critical=False)
     if spec.is_server:
         names = [_make_general_name(name) for name in spec.names]
         builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
@@ -147,7 +156,7 @@ def find_renewal_reason(
     except (KeyError, ValueError, TypeError):
         return "it is missing or cannot be read"
     reasons = {
-        "another CA signed it": not _is_issued_by(certificate, ca_certificate),
+        "another CA signed it": not is_signed_by(files["tls.crt"], ca_certificate),
         "its Secret has another CA": files.get("ca.crt", b"").strip() != ca_certificate.strip(),
         "its key does not match": _encode_public_key(key.public_key()) != _encode_public_key(certificate.public_key()),
         "it has other names": (_get_common_name(certificate), _get_names(certificate))
@@ -157,12 +166,43 @@ def find_renewal_reason(
     return next((reason for reason, applies in reasons.items() if applies), "")
 
 
-def _is_issued_by(certificate: Any, ca_certificate: bytes) -> bool:
+def is_signed_by(certificate: bytes, ca_certificate: bytes, *, or_same_key: bool = False) -> bool:
     try:
-        certificate.verify_directly_issued_by(x509.load_pem_x509_certificate(ca_certificate))
+        own, issuer = map(x509.load_pem_x509_certificate, (certificate, ca_certificate))
+        if not (or_same_key and own.public_key() == issuer.public_key()):
+            own.verify_directly_issued_by(issuer)
     except (InvalidSignature, ValueError, TypeError):
         return False
     return True
+
+
+def split_certificates(text: str) -> list[str]:
+    """Each one in this text, also if blanks have replaced its line breaks. Keys and all else are left out."""
+    bodies = ["".join(body.split()) for body in _PEM.findall(text)]
+    lines = ["".join(f"{body[start : start + 64]}\n" for start in range(0, len(body), 64)) for body in bodies]
+    return [f"-----BEGIN CERTIFICATE-----\n{each}-----END CERTIFICATE-----\n" for each in lines]
+
+
+def join_certificates(*texts: str) -> str:
+    """Each one once, in their order."""
+    return "".join(dict.fromkeys(split_certificates("".join(texts))))
+
+
+def find_first_expiry(text: str) -> float:
+    """Of the certificates in this text, in seconds since the epoch. 0 if there are none that can be read."""
+    with suppress(NameError, ValueError):
+        found = x509.load_pem_x509_certificates(join_certificates(text).encode())
+        return min(each.not_valid_after_utc.timestamp() for each in found)
+    return 0.0
+
+
+def read_names(certificate: bytes) -> set[str]:
+    return _get_names(x509.load_pem_x509_certificate(certificate))
+
+
+def normalize_name(text: str) -> str:
+    """A host name or address, as ``read_names`` returns it."""
+    return str(_make_general_name(text.lower().rstrip(".")).value)
 
 
 def get_days_left(certificate: bytes) -> float | None:

@@ -113,6 +113,7 @@ def check_load_balancers(
     accepted: Iterable[str] = (),
     *,
     several: bool = True,
+    has_tls: bool = False,
 ) -> list[Finding]:
     """Checks load balancers with one Service per member. ``owner``: shown in findings. ``several``: whether more than
     one member gets these annotations."""
@@ -138,14 +139,14 @@ def check_load_balancers(
                 "Add the annotation with the ID of a subnet",
             )
         )
-    if scope == INTERNET and PLAIN_HTTP not in accepted:
+    if scope == INTERNET and not has_tls and PLAIN_HTTP not in accepted:
         findings.append(
             Finding(
                 PLAIN_HTTP,
                 owner,
                 "etcd would use plain HTTP on addresses that are reachable from the internet",
                 "anybody who finds such an address can read and write the database, or join it",
-                "Use internal addresses or a mesh. If a firewall protects these addresses, accept this finding",
+                "Use etcd_tls, internal addresses or a mesh. If a firewall protects these, accept this finding",
             )
         )
     return findings

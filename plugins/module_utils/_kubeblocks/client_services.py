@@ -47,12 +47,13 @@ def apply_client_services(
     return result
 
 
-def make_exposure(params: Mapping[str, Any], *, several: bool) -> Exposure:
+def make_exposure(params: Mapping[str, Any], *, several: bool, has_tls: bool) -> Exposure:
     """``several``: whether more than one Service gets these annotations. Raises ModuleError if they are unsafe."""
     if params["exposure"] != LOAD_BALANCER:
         return Exposure(params["exposure"])
     settings = (params["clouds"], params["scope"], params["annotations"])
-    findings = check_load_balancers(f"{params['context']}, clients", *settings, params["accept"], several=several)
+    owner = f"{params['context']}, clients"
+    findings = check_load_balancers(owner, *settings, params["accept"], several=several, has_tls=has_tls)
     if findings:
         raise ModuleError("\n".join(str(finding) for finding in findings))
     annotations = {key: str(value) for key, value in make_annotations(*settings).items()}
@@ -112,7 +113,7 @@ def _close_public_services(module: Module, client: Client, database: Database, c
         ending = "was deleted again" if name in created else "still exists, because clients may use it"
         problems.append(
             f"{client.context}: Service {database.namespace}/{name} got the address {', '.join(addresses)}, which is "
-            f"on the internet, where anybody could read and write the database. The Service {ending}."
+            f"on the internet, where anybody reaches the database. The Service {ending}."
         )
     cure = (
         "Name the cloud in endpoints_clouds, or add its annotation for internal load balancers to "

@@ -10,7 +10,7 @@ from typing import Any
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.kubeconfig import make_client_config
-from .._kube.objects import read_secret
+from .._kube.objects import SecretData, read_secret
 
 # A Secret with a user of etcd. The keys are those of Secrets of type kubernetes.io/basic-auth.
 CREDENTIALS_SECRET_OPTION: dict[str, Any] = {
@@ -34,12 +34,17 @@ class Credentials:
     password: str = field(repr=False)
 
 
+def read_named_secret(secret: Mapping[str, Any]) -> SecretData:
+    """``secret``: the value of the option. Empty if it does not exist. Raises ApiError."""
+    client = Client(make_client_config(dict(secret), _SECRET_SECONDS))
+    return read_secret(client, secret["namespace"], secret["name"])
+
+
 def read_credentials(secret: Mapping[str, Any] | None) -> Credentials | None:
     """The user in a Secret, from the value of the option. Raises ModuleError, and ApiError if it cannot be read."""
     if not secret:
         return None
-    client = Client(make_client_config(dict(secret), _SECRET_SECONDS))
-    data = read_secret(client, secret["namespace"], secret["name"])
+    data = read_named_secret(secret)
     if not (data.get("username") and data.get("password")):
         raise ModuleError(
             f"{secret['context']}: cannot log in to etcd: the Secret {secret['namespace']}/{secret['name']} does not "

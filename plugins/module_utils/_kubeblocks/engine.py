@@ -20,6 +20,7 @@ from .leader import LeaderMove
 from .rules.database import Database
 from .rules.engine import EngineRules, Target, Times
 from .rules.members import ListedMember, MemberSample, MemberState, Space
+from .rules.tls import Copy
 from .store import OpenStore, Store
 
 Body = Mapping[str, Any]  # an object of Kubernetes
@@ -98,7 +99,8 @@ class Parts:
     ``read_member_list``: for a database without a leader. ``read_space``: of a member that does not respond.
     ``time_addresses``: where a TCP connection does not show that an address works. ``inspect``: more checks of status
     for a database that can write, with the data planes that respond. ``inspect_member``: status calls it in place of
-    ``read_member``, so that one command also finds out what ``inspect`` needs.
+    ``read_member``, so that one command also finds out what ``inspect`` needs. ``list_tls_copies``: the Secrets with
+    certificates that the Pods of this Cluster mount, its own first. Empty if it has no TLS.
     """
 
     backup: Callable[[Module, Database, Collection[str], Mapping[str, str]], BackupSource] | None = None
@@ -113,6 +115,7 @@ class Parts:
     read_member_list: Callable[[Client, str, str, float], Sequence[ListedMember]] | None = None
     read_space: Callable[[Client, str, str], Space] | None = None
     time_addresses: Callable[[Client, str, str, Sequence[Target]], Times] | None = None
+    list_tls_copies: Callable[[Body], list[Copy]] | None = None
     inspect_member: Callable[[Client, str, str, float], MemberState | None] | None = None
     inspect: Callable[[Clients, Database, Sequence[MemberSample]], Inspection] | None = None
 
@@ -130,6 +133,9 @@ class Engine(EngineRules):
     def get_coordinator(self, cluster: Body) -> str:
         """Its key. Empty without one."""
         return self.parts.dependence.get_coordinator(cluster) if self.parts.dependence else ""
+
+    def list_tls_copies(self, cluster: Body) -> list[Copy]:
+        return self.parts.list_tls_copies(cluster) if self.parts.list_tls_copies else []
 
     def require(self, part: Part | None, database: Database, verb: str) -> Part:
         """Raises ModuleError if this engine does not have that part."""

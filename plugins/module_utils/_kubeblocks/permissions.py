@@ -115,7 +115,8 @@ def get_data_plane_permissions(
         *expand_rules(get_pod_rules()),
     ]
     for namespace in sorted(set(namespaces)):
-        needed += make_permissions("", "pods", ("list",), namespace=namespace)
+        needed += make_permissions("", "pods", ("list", "get", "patch"), namespace=namespace)
+        needed += make_permissions("", "secrets", ("get", "create", "patch"), namespace=namespace)
         needed += [Permission(verb, "", "pods", "exec", namespace=namespace) for verb in ("get", "create")]
         needed += make_permissions("", "services", ("list", "get", "create", "patch", "delete"), namespace=namespace)
         needed.append(Permission("patch", "", "services", "status", namespace=namespace))
@@ -165,6 +166,7 @@ def get_control_plane_permissions(namespace: str, cluster_namespaces: Iterable[s
     for other in sorted(set(cluster_namespaces)):
         needed += make_permissions("apps.kubeblocks.io", "clusters", ("get", "create", "patch"), namespace=other)
         needed += make_permissions("", "configmaps", ("get", "create", "patch"), namespace=other)
+        needed += make_permissions("", "secrets", ("get", "create", "patch"), namespace=other)
     return deduplicate(needed)
 
 

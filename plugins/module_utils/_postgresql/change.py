@@ -11,8 +11,7 @@ from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.exposure import LOAD_BALANCER
-from .._kube.objects import contains, object_path, summarize_steps
-from .._kube.wait import wait_until
+from .._kube.objects import contains, object_path
 from .._kubeblocks.client_services import apply_client_services, make_exposure
 from .._kubeblocks.cluster_copies import save_copies
 from .._kubeblocks.clusters import cluster_path
@@ -22,10 +21,11 @@ from .._kubeblocks.protection import check_protection, finish_deletion
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.store import OpenStore
+from .._kubeblocks.tls import read_files
 from .._module import Module, join_results
 from .._report import Finding
 from .backups import check_store, read_store_settings
-from .cluster import apply_objects, check_request, plan_objects, refuse, replace_options, write_objects
+from .cluster import check_request, make_renewal, refuse, replace_options, update_proxy, write_objects
 from .members import read_members
 from .passwords import read_passwords, set_passwords
 from .remains import delete_unused
@@ -39,12 +39,13 @@ from .rules.checks import (
     check_in_use,
     check_marks,
     check_new_volumes,
+    check_tls,
     explain_older_image,
     get_etcd_version,
 )
 from .rules.members import find_member_warnings, find_read_only, find_unsafe
 from .rules.objects import render
-from .rules.proxy import make_external_services, make_proxy
+from .rules.proxy import make_external_services
 from .rules.settings import POSTGRESQL
 from .rules.setup import Setup, get_setup
 from .trial import try_in_container, try_in_new_pod
@@ -157,6 +158,10 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     """Raises ModuleError if it is refused, or does not work in time."""
     finish_deletion(module, cluster)
     work = Change(module, cluster, lock, connect_unmarked(module))
+    refuse(module, check_tls(work.database.key, get_setup(cluster)), "change")
+    # First, because nothing else works with certificates that have expired.
+    renewal = make_renewal(module, work.clients, cluster, lock)
+    renewed = renewal.update()
     members = read_members(work.clients, work.database)
     if members.unreachable or not members.by_pod:
         reason = "; ".join(members.unreachable) or "all its clusters are marked"
@@ -168,12 +173,12 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     if is_changed and not module.check_mode:
         lock_cluster(module, cluster, lock)
     grown = work.grow(growth, setup.storage)
-    written = write_objects(module, cluster, rendering, None, settings, stores)
+    written = write_objects(module, cluster, rendering, renewal.files, settings, stores)
     roll = SetupRoll(module, work.clients, rendering.cluster, lock)
     roll.known = None if grown["changed"] or written["changed"] else members
     if setup.settings != get_setup(cluster).settings:
         roll.retried = {each.uid for each in members.by_pod.values() if each.is_down}
-    return join_results(grown, written, complete(roll, is_new=False))
+    return join_results(renewed, grown, written, complete(roll, is_new=False))
 
 
 def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
@@ -197,7 +202,11 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
         was_helped |= _set_first_passwords(roll)
         rolled = {"changed": bool(roll.replaced or roll.steps)}
     settings = {"changed": bool(roll.patches), "diff": roll.patches}
-    opened = [_open_to_clients(module, client, database, roll.setup) for client in roll.clients.values()]
+    files = read_files(roll.control, database, roll.clients)
+    opened = [update_proxy(module, client, database, roll.setup, files) for client in roll.clients.values()]
+    opened += [_open_to_clients(module, client, database) for client in roll.clients.values()]
+    if roll.replaced or any(each["changed"] for each in opened):  # its certificate may lack their addresses
+        opened.append(make_renewal(module, roll.clients, roll.cluster, roll.lock).update())
     if not (module.check_mode or roll.members.marked):
         was_helped |= delete_unused(roll.control, roll.clients, database, roll.setup, roll.lock)
     later = [save_copies(module)] if is_new or copies["changed"] else []  # the operator adds to the Cluster
@@ -235,29 +244,11 @@ def _set_first_passwords(roll: SetupRoll) -> bool:
     return bool(missing)
 
 
-def _open_to_clients(module: Module, client: Client, database: Database, setup: Setup) -> dict[str, Any]:
-    """Update the proxies of one data plane and wait for them, and then its Service for clients outside."""
-    params, objects = module.params, make_proxy(database, setup, client.context)
-    steps = plan_objects(client, objects)
-
-    def find_missing() -> list[str]:
-        body = client.get(object_path(objects[-1]), missing_ok=False)
-        counts = {body["status"].get(key) for key in ("replicas", "updatedReplicas", "readyReplicas")}
-        is_seen = body["status"].get("observedGeneration") == body["metadata"]["generation"]
-        name = f"{database.namespace}/{body['metadata']['name']}"
-        return (
-            []
-            if is_seen and counts == {body["spec"]["replicas"]}
-            else [f"{client.context}: Deployment {name} is not ready"]
-        )
-
-    if not module.check_mode:
-        apply_objects(steps)
-        if missing := wait_until(find_missing, params["wait_timeout"], module.display):
-            raise ModuleError(f"{missing[0]} after {params['wait_timeout']} s. Check its Pods, then run again.")
+def _open_to_clients(module: Module, client: Client, database: Database) -> dict[str, Any]:
+    """The Service of one data plane for clients outside."""
+    params = module.params
     of_etcd = Contexts(params)[client.context]["clients"]
     options = {**of_etcd, "exposure": params["client_exposure"] or of_etcd["exposure"], "wait": True, "wait_sleep": 1.0}
     local = replace(module, params={**params, **options, "context": client.context})
-    exposure = make_exposure(local.params, several=of_etcd["exposure"] == LOAD_BALANCER)
-    opened = apply_client_services(local, client, database, make_external_services(database, client.context, exposure))
-    return join_results(opened, summarize_steps([step for _client, step in steps]))
+    exposure = make_exposure(local.params, several=of_etcd["exposure"] == LOAD_BALANCER, has_tls=True)
+    return apply_client_services(local, client, database, make_external_services(database, client.context, exposure))

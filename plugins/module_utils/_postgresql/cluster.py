@@ -4,8 +4,9 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from .._contexts import Contexts
@@ -13,6 +14,7 @@ from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import Change, object_path, plan_changes, summarize_steps
 from .._kube.ownership import describe_foreign_object, is_own_object
+from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import require_unused_name
 from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.definitions import wait_for_definition
@@ -21,12 +23,15 @@ from .._kubeblocks.rules.cluster_object import get_member_service, get_placement
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.placement import check_placement_names
 from .._kubeblocks.rules.quorum import QuorumState
+from .._kubeblocks.rules.tls import TRUSTED, Files
 from .._kubeblocks.store import OpenStore
+from .._kubeblocks.tls import Renewal, plan_writes, read_files
 from .._module import Module, join_results
 from .._report import FatalFinding, Finding, select_blocking
 from .backups import check_store, open_pod, read_key, read_store_settings
 from .passwords import make_passwords, read_passwords
 from .pod.election import MEMBERS
+from .pod.places import API_PORT
 from .remains import delete_remains, has_members, make_record, read_setups
 from .restore import choose_source
 from .rules.backups import check_backup_options, is_requested
@@ -35,6 +40,7 @@ from .rules.objects import Rendering, make_secret, make_store_secret, render
 from .rules.proxy import make_proxy
 from .rules.settings import ETCD_PORT, POSTGRESQL
 from .rules.setup import OPTIONS, Setup, get_setup
+from .rules.tls import list_copies, list_names
 from .trial import try_in_new_pod
 from .volumes import check_claims
 
@@ -51,7 +57,7 @@ def make_setup(params: Mapping[str, Any], etcd: Mapping[str, Any] | None, placem
         hosts = [f"{pod}.{store.namespace}.svc:{ETCD_PORT}" for pod in pods]
         mesh = get_member_service(etcd, "etcd").get("annotations") or {}
     scope = f"{params['name']}-{secrets.token_hex(4)}"
-    return Setup(scope, etcd_hosts=hosts, mesh=mesh, **_select_options(params))
+    return Setup(scope, etcd_hosts=hosts, mesh=mesh, has_tls=True, **_select_options(params))
 
 
 def _select_options(params: Mapping[str, Any]) -> dict[str, Any]:
@@ -116,19 +122,66 @@ def plan_store(module: Module, database: Database, setup: Setup, verb: str) -> t
 def create(module: Module, rendering: Rendering, settings: str, open_store: OpenStore) -> dict[str, Any]:
     key = f"{module.params['namespace']}/{module.params['name']}"
     delete_remains(module, module.client(), open_store, lambda other: other == key)
-    return write_objects(module, None, rendering, make_passwords(), settings, open_store)
+    renewal = make_renewal(module, connect_unmarked(module), rendering.cluster, bool)
+    signed = renewal.create()
+    return join_results(signed, write_objects(module, None, rendering, renewal.files, settings, open_store))
+
+
+def make_renewal(
+    module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
+) -> Renewal:
+    database = parse_database(cluster, POSTGRESQL)
+    load_trust = partial(_replace_proxies, module, clients, cluster)
+    names, copies = list_names(database), list_copies(cluster)[:1]
+    return Renewal(module, clients, database, names, copies, API_PORT, False, load_trust, lock)
+
+
+def _replace_proxies(
+    module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], files: Files, _is_down: bool
+) -> None:
+    for client in clients.values():
+        update_proxy(module, client, parse_database(cluster, POSTGRESQL), get_setup(cluster), files)
+
+
+def update_proxy(module: Module, client: Client, database: Database, setup: Setup, files: Files) -> dict[str, Any]:
+    """Of one data plane, and wait for it. Raises ModuleError."""
+    timeout, objects = module.params["wait_timeout"], make_proxy(database, setup, client.context, files[TRUSTED])
+    steps = plan_objects(client, objects)
+
+    def find_missing() -> list[str]:
+        body = client.get(object_path(objects[-1]), missing_ok=False)
+        counts = {body["status"].get(key) for key in ("replicas", "updatedReplicas", "readyReplicas")}
+        is_seen = body["status"].get("observedGeneration") == body["metadata"]["generation"]
+        line = f"{client.context}: Deployment {database.namespace}/{body['metadata']['name']} is not ready"
+        return [] if is_seen and counts == {body["spec"]["replicas"]} else [line]
+
+    if not module.check_mode:
+        apply_objects(steps)
+        if missing := wait_until(find_missing, timeout, module.display):
+            raise ModuleError(f"{missing[0]} after {timeout} s. Check its Pods, then run again.")
+    return summarize_steps([step for _client, step in steps])
+
+
+def _plan_etcd_client(control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> Steps:
+    """The etcd renews it."""
+    copy = list_copies(cluster)[1]
+    namespace, _slash, name = copy.source.partition("/")
+    secret = copy.make_secret(read_files(control, Database(namespace, name, "etcd")))
+    with_members = [client for context, client in clients.items() if copy.database.members_in(context)]
+    return [(client, step) for client in with_members for step in plan_writes(client, [secret])]
 
 
 def write_objects(
     module: Module,
     observed: dict[str, Any] | None,
     rendering: Rendering,
-    passwords: Mapping[str, str] | None,
+    files: Files | None,
     settings: str,
     open_store: OpenStore,
 ) -> dict[str, Any]:
     """Write the Cluster, and before it all that its members need. Of the proxies only what is missing: they are
-    changed last. ``observed``: the existing Cluster. ``passwords``: None for the existing ones. ``settings``: of
+    changed last. ``observed``: the existing Cluster. ``files``: its certificates, by default those
+    in the control plane. ``settings``: of
     its backups, empty to leave them as they are."""
     params, control, clients = module.params, module.client(), connect_unmarked(module)
     database, setup = parse_database(rendering.cluster, POSTGRESQL), get_setup(rendering.cluster)
@@ -137,14 +190,17 @@ def write_objects(
         raise ModuleError(
             f"{database.key}: its etcd {setup.etcd} does not exist. Add it to the inventory, and run site."
         )
-    passwords = passwords or read_passwords(control, clients, database)
+    passwords = read_passwords(control, clients, database) if observed else make_passwords()
+    trusted = (files or read_files(control, database))[TRUSTED]
     secret, user = make_secret(database, passwords), Credentials(setup.scope, passwords["etcd"])
     record = make_record(namespace, read_setups(control, namespace) | {f"{database.namespace}/{database.name}": setup})
     steps = plan_objects(control, [record, secret, *list_missing(control, [rendering.definition])])
     of_members = [secret, *([make_store_secret(database, settings)] if settings else []), *rendering.config_maps]
+    steps += _plan_etcd_client(control, clients, rendering.cluster)
     for context, client in clients.items():
         steps += plan_objects(client, of_members) if database.members_in(context) else []
-        steps += [step for step in plan_objects(client, make_proxy(database, setup, context)) if not step[1].observed]
+        proxy = make_proxy(database, setup, context, trusted)
+        steps += [step for step in plan_objects(client, proxy) if not step[1].observed]
     last, has_user = plan_changes([observed], [rendering.cluster]), store.has_user(user)
     if not module.check_mode:
         apply_objects(steps)

@@ -13,7 +13,7 @@ from .._kube.errors import ApiError
 from .._kubeblocks.engine import Dependence, Engine, Inspection, Parts, Takeover
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
+from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView, parse_expiry
 from .._kubeblocks.rules.quorum import quorum
 from .._report import Finding
 from .addresses import find_closed_addresses
@@ -29,7 +29,7 @@ from .remains import delete_remains
 from .repair import repair
 from .rules.accounts import parse_roles
 from .rules.backups import Archiving, check_backups, parse_archiving
-from .rules.checks import check_domains, check_etcd_version
+from .rules.checks import check_domains, check_etcd_version, check_tls
 from .rules.members import (
     find_dangers,
     find_foreign_settings,
@@ -46,6 +46,7 @@ from .rules.objects import CONTAINER_PORTS, CONTAINER_SECURITY, POD_SECURITY
 from .rules.proxy import render_urls
 from .rules.settings import POSTGRESQL
 from .rules.setup import DEFINITION, get_setup
+from .rules.tls import list_copies
 
 
 def _inspect_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
@@ -57,7 +58,7 @@ def _inspect_member(client: Client, namespace: str, pod: str, timeout: float) ->
         with suppress(ApiError):  # the credential may not read the Secret
             advice = find_changed_passwords(client, Database(namespace, get_database_name(pod), POSTGRESQL), verifiers)
     more = {"advice": advice, "closed_ports": parse_closed_ports(output), "archiving": parse_archiving(output)}
-    return {**state, "details": {**state["details"], **more}}
+    return {**state, **parse_expiry(output), "details": {**state["details"], **more}}
 
 
 def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
@@ -72,6 +73,8 @@ def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequenc
 
 
 def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
+    if findings := check_tls("PostgreSQL", get_setup(cluster)):
+        return [f"{findings[0].message}. Use that version"]
     scope, reports = get_setup(cluster).scope, read_reports(clients, parse_database(cluster, POSTGRESQL))
     scopes = {pod: report.scope for pod, report in reports.items() if report.scope}
     others = [f"{pod} has {other}" for pod, other in scopes.items() if other != scope]
@@ -98,6 +101,7 @@ class PostgreSQL(Engine):
             delete_remains=delete_remains,
         ),
         takeover=Takeover(_check_takeover, prepare_takeover),
+        list_tls_copies=list_copies,
         inspect_member=_inspect_member,
         inspect=_inspect,
     )

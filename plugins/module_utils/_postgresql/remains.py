@@ -17,7 +17,9 @@ from .._kubeblocks.cluster_copies import delete_copy
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.credentials import read_credentials
 from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.tls import TRUSTED, make_labels
 from .._kubeblocks.store import OpenStore
+from .._kubeblocks.tls import read_files
 from .._module import Module
 from .._run_lock import hold_lock
 from .rules.objects import LABEL, make_secret, make_store_secret, render
@@ -86,13 +88,11 @@ def _delete(
         accounts = collection_path("v1", "ServiceAccount", database.namespace)
         for path in _list_named(client, accounts, f"kb-{setup.definitions}"):
             client.delete(path)
-        for path in (collection_path(*kind, database.namespace) for kind in _KINDS):
-            for body in client.list(
-                path, metadata_only=True, labels=make_selector({**OWN_LABELS, LABEL: database.name})
-            ):
-                client.delete(f"{path}/{body['metadata']['name']}", uid=body["metadata"]["uid"])
+        _delete_labelled(client, database, _KINDS, {**OWN_LABELS, LABEL: database.name})
+        _delete_labelled(client, database, _KINDS[2:], make_labels(database))
         delete_copy(client, database.namespace, database.name)
     control.delete(object_path(make_secret(database, {})))
+    _delete_labelled(control, database, [("v1", "Secret")], make_labels(database))
     for path in _list_named(control, _DEFINITIONS, setup.definitions):
         control.delete(path)
     record = make_record(namespace, others)
@@ -100,6 +100,14 @@ def _delete(
         control.apply(object_path(record), record)
     else:
         control.delete(object_path(record))
+
+
+def _delete_labelled(
+    client: Client, database: Database, kinds: Sequence[tuple[str, str]], labels: Mapping[str, str]
+) -> None:
+    for path in (collection_path(*kind, database.namespace) for kind in kinds):
+        for body in client.list(path, metadata_only=True, labels=make_selector(labels)):
+            client.delete(f"{path}/{body['metadata']['name']}", uid=body["metadata"]["uid"])
 
 
 def _list_named(client: Client, path: str, prefix: str) -> list[str]:
@@ -117,7 +125,8 @@ def delete_unused(
 ) -> bool:
     """The definitions, files and keys of earlier renderings, when all Pods are of this one. Returns whether it had
     any."""
-    files = [(client, path) for client in clients.values() for path in _list_other_files(client, database, setup)]
+    trusted = read_files(control, database)[TRUSTED]
+    files = [(each, path) for each in clients.values() for path in _list_other_files(each, database, setup, trusted)]
     definitions = _list_named(control, _DEFINITIONS, setup.definitions)
     unused = [*files, *((control, path) for path in definitions if path != f"{_DEFINITIONS}/{database.definition}")]
     if not unused:
@@ -130,8 +139,8 @@ def delete_unused(
     return True
 
 
-def _list_other_files(client: Client, database: Database, setup: Setup) -> list[str]:
-    rendered = [*render(database, setup, "").config_maps, *make_proxy(database, setup, client.context)]
+def _list_other_files(client: Client, database: Database, setup: Setup, trusted: str) -> list[str]:
+    rendered = [*render(database, setup, "").config_maps, *make_proxy(database, setup, client.context, trusted)]
     path, labels = collection_path("v1", "ConfigMap", database.namespace), {**OWN_LABELS, LABEL: database.name}
     names = {each["metadata"]["name"] for each in client.list(path, metadata_only=True, labels=make_selector(labels))}
     paths = [f"{path}/{name}" for name in sorted(names - {each["metadata"]["name"] for each in rendered})]

@@ -47,6 +47,7 @@ class MemberRoll(Roll):
     ) -> None:
         super().__init__(module, parse_database(cluster, POSTGRESQL), clients, lock)
         self.control, self.setup, self.members = module.client(), get_setup(cluster), Members({})
+        self.cluster = cluster
         self.steps: list[str] = []
 
     @property

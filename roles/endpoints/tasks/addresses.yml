@@ -11,6 +11,7 @@
     zone: "{{ endpoints_zone }}"
     zone_file: "{{ (__endpoints_directory ~ '/' ~ __endpoints_files.dns) if endpoints_directory else omit }}"
     bind: "{{ endpoints_bind }}"
+    directory: "{{ __endpoints_directory if endpoints_directory else omit }}"
   run_once: true
   register: endpoints_result
 
@@ -19,6 +20,14 @@
     path: "{{ __endpoints_directory }}"
     state: directory
     mode: "0755"
+  run_once: true
+  when: endpoints_directory | length > 0
+
+- name: Write the files for TLS
+  kubeblocks.multicluster.client_certificates:
+    namespace: "{{ __endpoints_database.namespace }}"
+    name: "{{ __endpoints_database.name }}"
+    directory: "{{ __endpoints_directory }}"
   run_once: true
   when: endpoints_directory | length > 0
 

@@ -15,3 +15,18 @@
   register: __endpoints_opened
   ignore_errors: "{{ __common_goes_on }}"
   tags: [endpoints]
+
+- name: Add their addresses to the certificates
+  kubeblocks.multicluster.etcd_certificates:
+    kubeconfig: "{{ __common_control_plane.kubeconfig | default(omit) }}"
+    context: "{{ __common_control_plane.context }}"
+    namespace: "{{ item.namespace }}"
+    name: "{{ item.name }}"
+  loop: "{{ __common_chosen_etcds | rejectattr('key', 'in', __common_failed_etcds) }}"
+  loop_control:
+    label: "{{ item.key }}"
+  when: __common_contexts | map(attribute='clients.exposure', default='none') | intersect(['load_balancer', 'node_port']) | length > 0
+  run_once: true
+  register: __endpoints_signed
+  ignore_errors: "{{ __common_goes_on }}"
+  tags: [endpoints]

@@ -12,6 +12,8 @@ etcd_resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {cpu: "1", memory: 1Gi}
 etcd_termination_policy: Delete
+etcd_tls: true
+etcd_tls_names: []
 etcd_peer_exposure: mesh
 etcd_peer_clouds: []
 etcd_peer_scope: internal

@@ -55,6 +55,15 @@ argument_specs:
         type: str
         default: Delete
         choices: [DoNotTerminate, Delete, WipeOut]
+      etcd_tls:
+        description: Whether members and clients must use TLS, and show certificates. It cannot be changed later. A PostgreSQL needs it.
+        type: bool
+        default: true
+      etcd_tls_names:
+        description: More host names and addresses for the certificate of the members, such as C(*.etcd.internal).
+        type: list
+        elements: str
+        default: []
       etcd_peer_exposure:
         description: How members reach each other. C(mesh) uses global Services of a Cluster Mesh, C(load_balancer) a
           load balancer for each member. This cannot be changed for an existing Cluster.

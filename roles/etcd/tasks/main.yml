@@ -35,6 +35,8 @@
     storage_class: "{{ item.storage_class | default(etcd_storage_class) }}"
     resources: "{{ item.resources | default(etcd_resources) }}"
     termination_policy: "{{ item.termination_policy | default(etcd_termination_policy) }}"
+    tls: "{{ item.tls | default(etcd_tls) }}"
+    tls_names: "{{ item.tls_names | default(etcd_tls_names) }}"
     peer_exposure: "{{ item.peer_exposure | default(etcd_peer_exposure) }}"
     peer_clouds: "{{ item.peer_clouds | default(etcd_peer_clouds) }}"
     peer_scope: "{{ item.peer_scope | default(etcd_peer_scope) }}"

@@ -23,6 +23,7 @@
 - name: Drill | Check that etcd responds
   kubeblocks.multicluster.etcd_write_check:
     endpoints: "{{ __failover_remaining_endpoints }}"
+    tls_secret: "{{ __failover_tls_secret if __failover_has_tls else omit }}"
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
   check_mode: true
 
@@ -66,6 +67,7 @@
 - name: Drill | Start test writes
   kubeblocks.multicluster.etcd_write_check:
     endpoints: "{{ __failover_remaining_endpoints }}"
+    tls_secret: "{{ __failover_tls_secret if __failover_has_tls else omit }}"
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
     seconds: "{{ __failover_drill_limit + __failover_undo_limit }}"
     stop_file: "{{ __failover_status_dir.path }}/stop"

@@ -8,7 +8,9 @@ __failover_reachable_addresses: >-
      | selectattr('reached.host', 'defined') | rejectattr('reached.host', 'none') }}
 __failover_remaining_endpoints: >-
   {{ __failover_reachable_addresses | map(attribute='host') | zip(__failover_reachable_addresses | map(attribute='port')) | map('join', ':')
-     | unique }}
+     | unique | map('regex_replace', '^', 'https://' if __failover_has_tls else '') }}
+__failover_has_tls: "{{ 'https' in __failover_reachable_addresses | map(attribute='scheme') }}"
+__failover_tls_secret: "{{ __common_secret | combine({'namespace': __common_database.namespace, 'name': __common_database.name ~ '-tls'}) }}"
 # Seconds for a drill to check, mark and wait, and then to check again, unmark and wait. After that, the watchdog undoes it.
 __failover_drill_limit: "{{ (2 * failover_window + failover_drill_seconds) | int }}"
 __failover_undo_limit: "{{ (4 * failover_window + failover_drill_seconds + failover_members_timeout) | int }}"

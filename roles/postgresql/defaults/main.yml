@@ -14,6 +14,7 @@ postgresql_parameters: {}
 postgresql_failover_seconds: 3
 postgresql_termination_policy: Delete
 postgresql_client_exposure: ""
+postgresql_tls_names: []
 postgresql_image: "{{ kubeblocks_image_registry or 'ghcr.io' }}/zalando/spilo-18:4.1-p2"
 postgresql_proxy_image: "{{ __common_docker }}/library/haproxy:3.2-alpine"
 postgresql_backup_s3: "{{ backup_s3 | default({}) }}"

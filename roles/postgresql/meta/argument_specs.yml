@@ -63,6 +63,11 @@ argument_specs:
         type: str
         default: ""
         choices: ["", none, node_port, load_balancer]
+      postgresql_tls_names:
+        description: More host names and addresses for its certificate, such as your name for its load balancers.
+        type: list
+        elements: str
+        default: []
       postgresql_image:
         description: Image with PostgreSQL, Patroni and PgBouncer. Another one updates the members and the proxies.
         type: str

@@ -16,6 +16,7 @@
     image: "{{ item.image | default(postgresql_image) }}"
     proxy_image: "{{ item.proxy_image | default(postgresql_proxy_image) }}"
     client_exposure: "{{ item.client_exposure | default(postgresql_client_exposure) or omit }}"
+    tls_names: "{{ item.tls_names | default(postgresql_tls_names) }}"
     load_balancer_class: "{{ load_balancer_class | default(omit) }}"
     backup:
       s3: "{{ item.backup_s3 | default(postgresql_backup_s3) or omit }}"

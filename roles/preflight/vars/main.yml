@@ -8,6 +8,7 @@ __preflight_defaults:
     replicas: "{{ etcd_replicas | default(__preflight_etcd.etcd_replicas) }}"
     resources: "{{ etcd_resources | default(__preflight_etcd.etcd_resources) }}"
     storage_class: "{{ etcd_storage_class | default('') }}"
+    tls: "{{ etcd_tls | default(__preflight_etcd.etcd_tls) }}"
     peer_exposure: "{{ etcd_peer_exposure | default(__preflight_etcd.etcd_peer_exposure) }}"
     peer_clouds: "{{ etcd_peer_clouds | default([]) }}"
     peer_scope: "{{ etcd_peer_scope | default(__preflight_etcd.etcd_peer_scope) }}"

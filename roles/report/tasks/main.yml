@@ -58,7 +58,8 @@
     msg: "site has not finished {{ __report_failed | join(', ') }}. The errors above say why."
   vars:
     __report_opened: "{{ groups.data_plane | map('extract', hostvars, ['__endpoints_opened', 'results']) | select('defined') | flatten }}"
-    __report_results: "{{ [__report_opened, postgresql_result.results | default([])] | flatten }}"
+    __report_signed: "{{ groups.data_plane | map('extract', hostvars, ['__endpoints_signed', 'results']) | select('defined') | flatten }}"
+    __report_results: "{{ [__report_opened, __report_signed, postgresql_result.results | default([])] | flatten }}"
     __report_failed: "{{ [__common_failed_etcds, __report_results | select('failed') | map(attribute='item.key')] | flatten | unique }}"
   when: __report_failed | length > 0
   tags: [always]

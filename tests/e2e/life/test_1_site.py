@@ -58,6 +58,10 @@ def test_output_has_no_secrets(lab: Lab, site: PlaybookResult) -> None:
     assert set(credentials["data"]) == {"kubeconfig", "token-k8s-1", "token-k8s-2", "token-k8s-3"}
     assert "eyJ" not in site.output  # how each token begins
     assert "SCRAM-SHA-256$" not in site.output
+    assert "PRIVATE KEY" not in site.output
+    for name in ("db-ca", "db-tls"):
+        data = get_object(lab, "secrets", name, NAMESPACE)["data"]
+        assert [key for key, value in data.items() if value and value in site.output] == []
     for secret in (credentials, get_object(lab, "secrets", "db-passwords", NAMESPACE)):
         values = [*secret["data"].values(), *decode_secret(secret).values()]
         assert [value for value in values if value in site.output] == []

@@ -9,7 +9,9 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import SIGNERS
 from demo import failover as demo
+from helpers.certificates import BOTH, apply_both, await_clients, find_ca_risks, read_secret
 from helpers.etcd_repairs import MESH, run
 from helpers.failover import (
     get_marks,
@@ -67,7 +69,7 @@ def test_cluster_of_the_primary_is_lost_and_returns(lab: Lab) -> None:
         assert status.code == 0 and f" on {socket.gethostname()} for failure (fire)" in status.output, status.output
         assert get_marks(lab)[lost]["run"] not in status.output
     await_writes(lab, MEMBERS)
-    wait_until(lambda: "streaming" in run_in_postgresql(lab, lost, "curl", "-s", "localhost:8008/patroni"))
+    wait_until(lambda: "streaming" in run_in_postgresql(lab, lost, "curl", "-sk", "https://localhost:8008/patroni"))
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
     assert await_leader(lab) != lost
     check_rows(lab)
@@ -122,3 +124,16 @@ def test_new_control_plane(lab: Lab) -> None:
     assert await_leader(lab) != "k8s-1"
     await_writes(lab, MEMBERS)
     check_rows(lab)
+
+
+def test_new_cas(lab: Lab) -> None:
+    """The keys of the earlier ones were lost with the control plane."""
+    before = [read_secret(lab, each)[SIGNERS] for each in BOTH]
+    risks = find_ca_risks(json.dumps(apply_both(lab)))
+    assert len(risks) == 2 and before == [read_secret(lab, each)[SIGNERS] for each in BOTH]
+    await_clients(lab)
+    with watching(lab):
+        assert find_ca_risks(json.dumps(apply_both(lab, *risks))) == []
+    assert [read_secret(lab, each, context="k8s-1")[SIGNERS] for each in BOTH] == [
+        read_secret(lab, each, "ca")["tls.crt"] for each in BOTH
+    ]

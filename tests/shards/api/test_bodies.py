@@ -107,6 +107,8 @@ WRITERS = (
 TESTED_ELSEWHERE = {
     "metallb_configuration": "tests/shards/balancers/test_2_metallb.py",
     "etcd_write_check": "tests/shards/etcd/test_write_check.py",
+    "client_certificates": "tests/integration/test_tls.py",
+    "etcd_certificates": "tests/integration/test_tls.py",
     "mesh_certificates": "tests/integration/test_mesh_certificates.py",
     "mesh_connectivity": "tests/shards/mesh/test_2_connectivity.py",
 }

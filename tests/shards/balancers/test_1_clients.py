@@ -12,7 +12,8 @@ from typing import Any
 
 import pytest
 
-from helpers.etcd_clients import Writer, etcdctl, exec_etcdctl, get_metrics, get_services
+from helpers.capture import capturing_lab
+from helpers.etcd_clients import Writer, etcdctl, exec_etcdctl, get_metrics, get_services, make_tls_options
 from helpers.labs import inject_faults
 from helpers.load_balancers import (
     DATA_PLANES,
@@ -38,7 +39,7 @@ def test_peer_urls_are_load_balancer_addresses(lab: Lab, site: PlaybookResult) -
         peer = get_services(lab, context)[PODS[number]]
         (ingress,) = peer["status"]["loadBalancer"]["ingress"]
         member = next(member for member in members if member["name"] == PODS[number])
-        assert member["peerURLs"] == [f"http://{ingress['ip']}:2380"]
+        assert member["peerURLs"] == [f"https://{ingress['ip']}:2380"]
         assert is_in_pool(lab, context, ingress["ip"])
         assert PODS[(number + 1) % 3] not in get_services(lab, context), "a peer Service exists only with its member"
 
@@ -46,9 +47,9 @@ def test_peer_urls_are_load_balancer_addresses(lab: Lab, site: PlaybookResult) -
 def test_writes_through_each_client_address(lab: Lab, site: PlaybookResult) -> None:
     targets = client_targets(await_endpoints_info(lab, lambda result: sorted(client_targets(result)) == PODS))
     for member, target in targets.items():
-        etcdctl(target, "put", f"through/{member}", target)
+        etcdctl(target, "put", f"through/{member}", target, lab=lab)
     for target in targets.values():
-        assert etcdctl(target, "get", "--prefix", "through/", "--print-value-only").split() == [
+        assert etcdctl(target, "get", "--prefix", "through/", "--print-value-only", lab=lab).split() == [
             targets[member] for member in PODS
         ]
 
@@ -134,7 +135,7 @@ def test_client_exposure_can_be_changed_without_affecting_members(
         lab.node(context).address for context in DATA_PLANES
     }
     for member, target in targets.items():
-        etcdctl(target, "put", f"port/{member}", target)
+        etcdctl(target, "put", f"port/{member}", target, lab=lab)
     closed = run_with_load_balancers(lab, inventory, *only_endpoints, endpoints_client_exposure="none")
     assert closed.code == 0, closed.output
     assert list_services(lab) == {
@@ -145,6 +146,17 @@ def test_client_exposure_can_be_changed_without_affecting_members(
     assert restored.code == 0, restored.output
     assert list_services(lab) == services_before
     assert {peer: get_metrics(lab, peer) for peer in peers} == metrics_before
+
+
+def test_network_shows_no_key(lab: Lab, site: PlaybookResult) -> None:
+    """The addresses of these peers were only known after their first certificate."""
+    targets = client_targets(await_endpoints_info(lab, lambda result: result["problems"] == []))
+    with capturing_lab(lab, "planted-key", "planted-in-the-open") as capture:
+        for host, _colon, port in (target.rpartition(":") for target in targets.values()):
+            with socket.create_connection((host, int(port)), 10) as plain:
+                plain.sendall(b"planted-in-the-open")
+            etcdctl(f"{host}:{port}", "put", "planted-key", host, lab=lab)
+    assert capture.found == {"planted-in-the-open"}
 
 
 def list_services(lab: Lab) -> dict[str, list[str]]:
@@ -158,7 +170,9 @@ def test_rendered_service_in_the_control_plane(lab: Lab, site: PlaybookResult, i
     kubectl(lab, "control", "apply", "-f", str(tmp_path / "kubernetes.yaml"))
     address = get_services(lab, "control")["etcd"]["spec"]["clusterIP"]
     health = [str(program("etcd", "etcdctl")), f"--endpoints={address}:2379", "endpoint", "health", "-w", "json"]
-    command = ["ip", "netns", "exec", lab.node("control").namespace, *health]
+    # A Pod would use the name of this Service. Its address is in no certificate.
+    secure = [*make_tls_options(lab), "--insecure-skip-tls-verify"]
+    command = ["ip", "netns", "exec", lab.node("control").namespace, *health, *secure]
     wait_until(lambda: '"health":true' in subprocess.run(command, capture_output=True, text=True, check=False).stdout)
     # The files name the leader, so the first run after an election changes them, and the second does not.
     repeated = [run_with_load_balancers(lab, inventory, ENDPOINTS, **options) for _try in range(2)]
@@ -175,7 +189,7 @@ def proxy(lab: Lab, site: PlaybookResult, inventory: Path, tmp_path: Path) -> It
     def has_all_members() -> bool:
         result = run_with_load_balancers(lab, inventory, ENDPOINTS, **options)
         assert result.code == 0, result.output
-        return (tmp_path / "etcd.env").read_text().count("http://") == 3
+        return (tmp_path / "etcd.env").read_text().count("https://") == 3
 
     wait_until(has_all_members)
     command = ["/usr/sbin/haproxy", "-db", "-f", str(tmp_path / "haproxy.cfg")]
@@ -196,7 +210,7 @@ def test_writes_through_haproxy_while_the_leader_is_disconnected(
 ) -> None:
     result = await_endpoints_info(lab, lambda result: any(endpoint["leader"] for endpoint in result["endpoints"]))
     leader = next(endpoint["context"] for endpoint in result["endpoints"] if endpoint["leader"])
-    with Writer(proxy, "write-check/") as writer:
+    with Writer(proxy, "write-check/", lab=lab) as writer:
         wait_until(lambda: len(writer.acknowledged) > 20)
         with inject_faults(lab, faults.Fault(leader, "partition")):
             before = len(writer.acknowledged)

@@ -21,7 +21,7 @@ def create(tmp_path: Path) -> Iterator[Create]:
     created: list[LocalPods] = []
 
     def create_etcd(members: int, module: str = "etcd") -> LocalPods:
-        created.append(LocalPods(tmp_path, members, module))
+        created.append(LocalPods(tmp_path, members, module, has_tls=False))
         return created[-1]
 
     yield create_etcd

@@ -50,7 +50,7 @@ def lab(failover_lab: Lab) -> Lab:
 def write_continuously(lab: Lab, prefix: str) -> Iterator[Writer]:
     """Write through a member that stays available. No acknowledged write may be lost."""
     targets = client_targets(await_endpoints_info(lab, lambda result: "etcd-etcd-0" in client_targets(result)))
-    with Writer(targets["etcd-etcd-0"], prefix, pause=0.25) as writer:
+    with Writer(targets["etcd-etcd-0"], prefix, pause=0.25, lab=lab) as writer:
         wait_until(lambda: len(writer.acknowledged) > 10)
         yield writer
         before = len(writer.acknowledged)

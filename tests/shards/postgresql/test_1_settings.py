@@ -95,7 +95,8 @@ def test_patroni_needs_a_password(lab: Lab, call: str) -> None:
         method,
         "-d",
         '{"ttl": 99}',
-        f"db-postgresql-1:8008/{path}",
+        "-k",
+        f"https://db-postgresql-1:8008/{path}",
     )
     assert [run_in_postgresql(lab, "k8s-1", *curl, *user) for user in ((), ("-u", "patroni:wrong"))] == ["401", "401"]
 

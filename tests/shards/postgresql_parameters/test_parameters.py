@@ -98,7 +98,7 @@ def test_limits_are_too_low_for_what_exists(tuned: LocalPostgreSQL) -> None:
     primary = tuned.await_healthy()[0]
     ignore = "ignore_slots=[{name: own}]"  # or Patroni drops it
     primary.run("patronictl", "edit-config", "--force", "--quiet", "--set", ignore)
-    wait_until(lambda: "ignore_slots" in primary.run("curl", "-s", "127.0.0.1:8008/config"), "the setting")
+    wait_until(lambda: "ignore_slots" in primary.run("curl", "-sk", "https://127.0.0.1:8008/config"), "the setting")
     primary.query("SELECT pg_create_logical_replication_slot('own', 'pgoutput')")
     primary.run("psql", "-c", "BEGIN", "-c", "CREATE TABLE prepared ()", "-c", "PREPARE TRANSACTION 'open'")
     assert check(enough) == [] and check({}) == ["max_prepared_transactions", "wal_level"]

@@ -187,7 +187,7 @@ def test_member_starts_while_its_etcd_member_hangs(database: LocalPostgreSQL) ->
     with frozen(replica.etcd, "etcd"):
         restart(replica.member)
         database.await_healthy()
-    own = f"Selected new etcd server http://{replica.etcd.name}."
+    own = f"Selected new etcd server https://{replica.etcd.name}."
     wait_until(
         lambda: own in re.findall(r"Selected new etcd server .*", replica.read_log())[-1], "it returns to its own"
     )

@@ -65,7 +65,7 @@ def test_alarm_is_a_problem_until_it_is_repaired(lab: Lab) -> None:
     """As after the quota was raised: there is room, but etcd still refuses writes."""
     body = json.dumps({"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": get_leader(lab)["member_id"]})
     request = f"POST /v3/maintenance/alarm HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n{body}"
-    script = 'exec 3<>/dev/tcp/127.0.0.1/2379; printf %s "$0" >&3; cat <&3'
+    script = 'exec 3<>/dev/tcp/127.0.0.1/2381; printf %s "$0" >&3; cat <&3'
     assert "NOSPACE" in run_in_member(lab, BROKEN, POD, "bash", "-c", script, request)
     status, site, repaired = (run(lab, playbook) for playbook in ("playbooks/status.yml", SITE, REPAIR))
     assert site.code != 0 and status.code != 0, "they are green"

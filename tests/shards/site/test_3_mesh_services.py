@@ -20,7 +20,7 @@ OPERATOR = ("deployment", "-n", "kb-system", "kubeblocks")
 def test_advertised_urls_work_in_every_cluster(lab: Lab) -> None:
     for context, pod in zip(DATA_PLANES, PODS, strict=True):
         statuses = json.loads(exec_etcdctl(lab, context, pod, "endpoint", "status", "--cluster", "-w", "json"))
-        assert sorted(entry["Endpoint"] for entry in statuses) == [f"http://{member}:2379" for member in PODS]
+        assert sorted(entry["Endpoint"] for entry in statuses) == [f"https://{member}:2379" for member in PODS]
         assert len({entry["Status"]["header"]["member_id"] for entry in statuses}) == 3
 
 
@@ -41,7 +41,7 @@ def test_services_for_clients_in_the_mesh(lab: Lab) -> None:
 def is_any_member_healthy(lab: Lab, context: str, pod: str) -> bool:
     """Through the Service of all members. A new Service has no backends at first."""
     try:
-        health = exec_etcdctl(lab, context, pod, "--endpoints=http://etcd-etcd-any:2379", "endpoint", "health")
+        health = exec_etcdctl(lab, context, pod, "--endpoints=https://etcd-etcd-any:2379", "endpoint", "health")
     except AssertionError:
         return False
     return "is healthy" in health

@@ -12,7 +12,7 @@ from ..._kube.errors import ModuleError, get_reason
 from ..._kube.parallel import query_all
 from ..._kube.wait import wait_until
 from ..._kubeblocks.rules.members import ListedMember
-from ..etcdctl import ETCD_CONTAINER, SECURE_OPTIONS, MemberPod, choose_container
+from ..etcdctl import ADDRESSES, ETCD_CONTAINER, MemberPod, choose_container
 from .rules.disk import Disk, parse_disk
 
 _READ_SECONDS = 10.0
@@ -88,7 +88,7 @@ echo "$kept"
 # because it knows them only then when it starts again. The addon's container cannot use the ports meanwhile, and tries
 # again.
 _START_SCRIPT = (
-    SECURE_OPTIONS
+    ADDRESSES
     + _UNBLOCK_SCRIPT
     + r"""
 while IFS= read -r line; do
@@ -97,7 +97,7 @@ while IFS= read -r line; do
 done <"$FOLDER/etcd.conf" >"$FOLDER/join.conf"
 has_joined() {
   local status
-  status=$(etcdctl "${secure[@]}" --command-timeout=1s endpoint status -w json 2>/dev/null)
+  status=$(etcdctl "$own" --command-timeout=1s endpoint status -w json 2>/dev/null)
   [[ $status =~ \"raftAppliedIndex\":([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -ge "$INDEX" ]
 }
 end=$((SECONDS + LIMIT))

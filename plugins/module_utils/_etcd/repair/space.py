@@ -65,7 +65,7 @@ def _has_room(pod: MemberPod) -> bool:
 
 
 def _read_quota(pod: MemberPod) -> int:
-    """In bytes. With TLS, only the configuration can be read."""
+    """In bytes."""
     output = pod.run_script("a script that reads the quota", _QUOTA_SCRIPT, LIMIT="5")
     return parse_space(output)[1] or get_quota(read_settings(output))
 

@@ -26,10 +26,8 @@ _COPY_SECONDS = 600.0
 _WITHOUT_QUORUM = ("context deadline exceeded", "no leader", "request timed out")
 _NOT_FOR_LEARNERS = "not supported for learner"
 _READ_COMMAND = "ask_etcd 5 get kubeblocks.multicluster/nothing"  # long enough for an election
-# The member list as this member has it. Other members get it also without a quorum. With TLS, a script cannot read it.
-_LIST_COMMAND = (
-    MEMBER_FUNCTIONS + 'grep -q "^listen-peer-urls: *https" "$FOLDER/etcd.conf" && echo encrypted || member_list 2'
-)
+# The member list as this member has it. Other members get it also without a quorum.
+_LIST_COMMAND = MEMBER_FUNCTIONS + "member_list 2"
 # The file that etcd has open is locked, so a copy is read. The next run deletes what a killed one has left.
 _REVISION_SCRIPT = r"""
 copy=$FOLDER/kubeblocks-multicluster-copy
@@ -67,7 +65,7 @@ def read_state(pod: MemberPod) -> MemberState:
     status = parse_status(parse_output(answer))
     state, reason = _find_state(*results[2])
     members = parse_member_list(listed).members
-    if state == ALONE and listed.strip() != "encrypted":
+    if state == ALONE:
         entry = next((each for each in members if each["id"] == log.member_id), None)
         if entry is None and status is None:
             state, reason = UNCLEAR, "it may still be loading its data"

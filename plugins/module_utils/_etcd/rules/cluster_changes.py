@@ -8,6 +8,7 @@ from typing import Any
 
 from ..._kube.errors import ModuleError
 from ..._kubeblocks.rules.database import PLACEMENT_ANNOTATION
+from .cluster_object import has_tls
 
 
 def require_safe_change(context: str, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> None:
@@ -49,9 +50,29 @@ def require_safe_change(context: str, observed: Mapping[str, Any] | None, desire
             "members know each other by these addresses, so all would lose contact at once. Set "
             "etcd_peer_exposure to the current value."
         )
-
     if service_types[0] == "LoadBalancer":
         _require_same_annotations(prefix, observed, desired)
+
+
+def require_same_tls(observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> None:
+    """Raises ModuleError. The members know each other by their URLs, which have the scheme."""
+    if observed is None or _get_issuer(observed) == _get_issuer(desired):
+        return
+    if not has_tls(observed):
+        state, cure = "no TLS, so whoever reaches it can read and change it", "set etcd_tls to false"
+    elif has_tls(desired):
+        state, cure = "certificates that this collection has not made", "remove it from the inventory"
+    else:
+        state, cure = "TLS", "set etcd_tls to true"
+    raise ModuleError(
+        f"{observed['metadata']['namespace']}/{observed['metadata']['name']} is left as it is: it has {state}, and "
+        f"that cannot be changed. To keep it, {cure}. Or move its data to a new etcd with backup and restore."
+    )
+
+
+def _get_issuer(cluster: Mapping[str, Any]) -> Any:
+    issuers = [each.get("issuer") for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == "etcd"]
+    return issuers[0] if has_tls(cluster) else None
 
 
 def _require_same_annotations(prefix: str, observed: Mapping[str, Any], desired: Mapping[str, Any]) -> None:

@@ -9,6 +9,7 @@ from typing import Any
 from ..._kube.exposure import GLOBAL_SERVICE, LOAD_BALANCER, MESH, make_annotations
 from ..._kubeblocks.rules.cluster_object import get_storage, make_claim, make_placed_cluster, parse_size
 from ..._kubeblocks.rules.database import UNIQUE, UNIQUE_KEY
+from ..._kubeblocks.rules.tls import CERTIFICATE, KEY, SIGNERS, get_files_name
 
 ETCD = "etcd"  # name of the engine, and prefix of its ComponentDefinitions
 # The Service only exists in the cluster of its member. KubeBlocks would copy it, and take the address from any of the
@@ -30,8 +31,16 @@ def make_cluster(params: Mapping[str, Any]) -> dict[str, Any]:
         component["serviceVersion"] = params["version"]
     if params["resources"]:
         component["resources"] = params["resources"]
+    if params["tls"]:
+        secret = {"namespace": params["namespace"], "name": get_files_name(params["name"])}
+        keys = {"ca": SIGNERS, "cert": CERTIFICATE, "key": KEY}
+        component |= {"tls": True, "issuer": {"name": "UserProvided", "secretRef": secret | keys}}
     names = (params["namespace"], params["name"])
     return make_placed_cluster(*names, params["placement"], params["termination_policy"], component)
+
+
+def has_tls(cluster: Mapping[str, Any]) -> bool:
+    return any(each.get("tls") for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == ETCD)
 
 
 def _make_peer_service(params: Mapping[str, Any]) -> dict[str, Any]:
@@ -52,7 +61,7 @@ def _make_peer_service(params: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def keep_other_settings(observed: Mapping[str, Any] | None, desired: dict[str, Any]) -> None:
-    """Add what the existing Cluster has and this collection does not set, such as TLS, other components, or the version
+    """Add what the existing Cluster has and this collection does not set, such as other components, or the version
     that the operator has chosen. The API server replaces the whole list of components."""
     if observed is None:
         return

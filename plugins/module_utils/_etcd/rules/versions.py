@@ -34,6 +34,14 @@ def find_update_problem(formats: Collection[str], requested: str) -> str:
     return ""
 
 
+def find_tls_problem(requested: str) -> str:
+    """Why this version cannot have TLS. Empty if it can, or is the default."""
+    version = parse_version(requested)
+    if version is None or version >= (3, 5, 15):
+        return ""
+    return f"etcd {requested} would take each client as a member. Use 3.5.15 or newer, or set etcd_tls to false"
+
+
 def needs_saved_lists(running: Collection[str], requested: str) -> bool:
     """Whether all members must save a snapshot of the member list before the update."""
     new, (first, fixed) = parse_version(requested), _INCOMPLETE_LISTS

@@ -13,7 +13,8 @@ from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import EngineRules
 from ..._kubeblocks.rules.members import MemberSample, list_voters
 from ..._kubeblocks.rules.quorum import LOST, QuorumState, add_coordinator, calculate_quorum
-from ..._report import format_size, format_table, shorten
+from ..._kubeblocks.rules.tls import WARNING_DAYS
+from ..._report import DAY, format_size, format_table, shorten
 
 _HEADER = ("CONTEXT", "OPERATOR", "MEMBER", "STATE", "SIZE", "FREE")
 _COLUMNS = 100
@@ -160,6 +161,19 @@ def find_filling_volumes(statuses: Sequence[DatabaseStatus]) -> list[str]:
                 cure = f"Raise {status.engine.name}_storage, and run site"
                 lines.append(f"{status.name}: the volume of {each['pod']} is {100 * share:.0f} % full. {cure}")
     return lines
+
+
+def find_expiring(statuses: Sequence[DatabaseStatus], now: float) -> tuple[list[str], list[str]]:
+    """The databases whose certificates have expired, and those where they will soon, a line each. ``now``: seconds
+    since the epoch."""
+    expired, soon = [], []
+    for status in statuses:
+        ends = [each["expires"] for each in status.counted if "expires" in each]
+        if ends and min(ends) <= now:
+            expired.append(f"{status.name}: a certificate has expired. Run site, which renews it")
+        elif ends and (days := (min(ends) - now) / DAY) < WARNING_DAYS:
+            soon.append(f"{status.name}: a certificate expires in {days:.1f} days. Run site, which renews it")
+    return expired, soon
 
 
 def find_shared_leaders(statuses: Sequence[DatabaseStatus]) -> list[str]:

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import posixpath
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -11,6 +12,7 @@ from typing import Any
 
 from ..._report import Finding
 from .members import MemberSample, MemberView
+from .tls import get_client_file_name
 
 Target = Mapping[str, Any]  # an address with host, port and scheme
 Times = dict[str, "float | None"]  # address → milliseconds, None if it was not reached
@@ -19,13 +21,17 @@ Times = dict[str, "float | None"]  # address → milliseconds, None if it was no
 @dataclass(frozen=True)
 class RenderSettings:
     """Names of a database: Cluster, namespace and DNS zone (``serial``: of its SOA record), and the address on which a
-    proxy listens."""
+    proxy listens. ``folder``: of the files for TLS, empty if they are not written."""
 
     name: str
     namespace: str
     zone: str
     serial: int
     bind: str
+    folder: str = ""
+
+    def locate(self, engine: str, file: str) -> str:
+        return posixpath.join(self.folder, get_client_file_name(engine, file))
 
 
 # Makes a file for clients. Each endpoint has member, context, leader, host, port, scheme and reached.

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NotRequired, TypedDict, cast
 
+from ..._kube.certificates import find_first_expiry
 from .database import Database
 from .quorum import Member
 
@@ -36,8 +37,8 @@ class MemberState(TypedDict):
     the format of the data, which only changes when all members have a new version. ``alarm``: the first active one,
     because of which writes are refused. ``size`` and ``quota``: of its database in bytes, 0 if unknown. ``free`` and
     ``capacity``: bytes in its volume. ``role``: in words, if leader or follower is
-    not enough. ``details``: for its engine. All IDs are
-    decimal numbers."""
+    not enough. ``details``: for its engine. ``expires``: when the first of its certificates does, in seconds since the
+    epoch. All IDs are decimal numbers."""
 
     cluster_id: str
     member_id: str
@@ -52,6 +53,7 @@ class MemberState(TypedDict):
     free: NotRequired[int]
     capacity: NotRequired[int]
     role: NotRequired[str]
+    expires: NotRequired[float]
     details: NotRequired[Mapping[str, Any]]
 
 
@@ -134,6 +136,16 @@ def parse_sizes(output: str) -> Space:
         "Space",
         {name: int(value) for name, value in re.findall(r"^(free|capacity|size) (\d{1,20})$", output, re.MULTILINE)},
     )
+
+
+class Expiry(TypedDict, total=False):
+    expires: float
+
+
+def parse_expiry(output: str) -> Expiry:
+    """From the line ``certificates PEM…`` of a script. Empty without one."""
+    first = find_first_expiry(" ".join(re.findall(r"^certificates (.*)$", output, re.MULTILINE)))
+    return {"expires": first} if first else {}
 
 
 class MemberView(TypedDict):

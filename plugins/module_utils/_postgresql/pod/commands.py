@@ -7,14 +7,12 @@ come by standard input, because API servers log the command.
 
 from __future__ import annotations
 
-import base64
 import json
 import os
 import re
 import shutil
 import signal
 import socket
-import ssl
 import subprocess
 import sys
 import threading
@@ -28,7 +26,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from . import places
+from . import places, tls
+from .patroni_api import make_authorization
 from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, STOP, VOLUME
 
 _REACH_SECONDS = 2.0
@@ -64,9 +63,13 @@ def _say_rows(connection: Any, statement: str) -> None:
         _say(*row)
 
 
+def _connect_to_patroni(seconds: float) -> HTTPConnection:
+    return HTTPSConnection("127.0.0.1", API_PORT, timeout=seconds, context=tls.make_unverified_context())
+
+
 def _get(path: str, seconds: float) -> str:
     """From Patroni, or ``state`` from the guard."""
-    with closing(HTTPConnection("127.0.0.1", API_PORT, timeout=seconds)) as connection:
+    with closing(_connect_to_patroni(seconds)) as connection:
         if path == "state":
             connection.sock = socket.socket(socket.AF_UNIX)
             connection.sock.connect(str(GUARD_SOCKET))
@@ -77,8 +80,7 @@ def _get(path: str, seconds: float) -> str:
 
 def _reach(url: str) -> str:
     """Any response counts. Nothing secret is sent, so the certificate does not matter."""
-    parts, context = urlsplit(url), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    parts, context = urlsplit(url), tls.make_unverified_context()
     connect = partial(HTTPSConnection, context=context) if parts.scheme == "https" else HTTPConnection
     with closing(connect(parts.netloc, timeout=_REACH_SECONDS)) as connection:
         connection.request("GET", parts.path)
@@ -186,10 +188,20 @@ def _describe_archiving() -> dict[str, Any]:
     return {**notes, "ages": {name: time.time() - seconds for name, seconds in times.items()}}
 
 
+def _say_certificates() -> None:
+    """Those that its servers show, and those that are read for each connection."""
+    found = [each for path in (places.CA, places.ETCD_CA, places.ETCD_CLIENT) for each in tls.read_certificates(path)]
+    for port in (places.PORT, API_PORT):
+        with suppress(OSError):
+            found.append(tls.read_shown(port))
+    _say("certificates", *" ".join([*found, *tls.read_certificates(places.CERTIFICATE)]).split())
+
+
 def inspect(seconds: str, *queries: str) -> None:
     """All that status needs. Starting a command takes longer than any of this."""
     report(seconds, *queries)
     try_ports(str(_REACH_SECONDS))
+    _say_certificates()
     if places.MEMBER_VARIABLE in os.environ:
         _say("archiving", json.dumps(_describe_archiving()))
 
@@ -199,7 +211,7 @@ def probe(*apis: str) -> None:
     servers = dict(each.split(",", 1) for each in apis)
     targets = {f"api {context}": f"{url}/livez" for context, url in servers.items()}
     for peer in {*places.list_siblings(places.get_name())} - {places.get_name()}:
-        targets[f"peer {peer}"] = f"http://{places.get_host(peer)}:{API_PORT}/liveness"
+        targets[f"peer {peer}"] = f"https://{places.get_host(peer)}:{API_PORT}/liveness"
     _say_state(_REACH_SECONDS, targets)
 
 
@@ -218,10 +230,9 @@ def run_sql() -> None:
 
 def send(method: str, path: str, seconds: str) -> None:
     """To Patroni. It reads a line with the body, and prints the response, and its status in the last line."""
-    login = "{PATRONI_RESTAPI_USERNAME}:{PATRONI_RESTAPI_PASSWORD}".format(**os.environ)
-    headers = {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"}
+    headers = {"Authorization": make_authorization()}
     with suppress(OSError, HTTPException):
-        connection = HTTPConnection("127.0.0.1", API_PORT, timeout=float(seconds))
+        connection = _connect_to_patroni(float(seconds))
         connection.request(method, f"/{path}", sys.stdin.readline().encode(), headers)
         response = connection.getresponse()
         sys.stdout.write(f"{response.read().decode(errors='replace')}\n{response.status}")

@@ -26,16 +26,16 @@ from io import BufferedReader, RawIOBase
 from pathlib import Path
 from typing import Any
 
-from . import election
+from . import election, patroni_api, tls
 from .candidacy import Candidacy
 from .keys import Etcd
 from .member import Member
 from .peers import PROBE_SECONDS, SIGNATURE, Peers, format_state, is_signed, sign
-from .places import GUARD_PORT, GUARD_SOCKET, get_name
+from .places import API_PORT, CERTIFICATE, GUARD_PORT, GUARD_SOCKET, PORT, get_name
 from .server import ServerError
 
 _REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
-_STEP_SECONDS = 0.15
+_STEP_SECONDS, _CERTIFICATE_SECONDS = 0.15, 2.0
 _logger = logging.getLogger(__name__)
 
 
@@ -45,6 +45,7 @@ class Guard:
         self.member, self.etcd = Member(self.peers), Etcd(self.peers)
         self.candidacy = Candidacy(self.member, self.peers, self.etcd)
         self._problems: dict[str, str] = {}
+        self._shown = ""  # the certificate when Patroni and PostgreSQL were last seen to have it
 
     def attempt(self, step: Callable[..., Any], *arguments: Any) -> Any:
         """None if it fails, as steps do while PostgreSQL or etcd are away. The same problem is logged once."""
@@ -58,6 +59,17 @@ class Guard:
             return None
         self._problems.pop(step.__name__, None)
         return result
+
+    def renew_certificate(self) -> None:
+        """A server that does not listen yet may have read the old one already, so Patroni must have answered."""
+        certificate = CERTIFICATE.read_text()
+        if certificate == self._shown or not patroni_api.is_alive():
+            return
+        if tls.are_current([PORT, API_PORT]):
+            self._shown = certificate if tls.read_shown(PORT) else ""
+        else:
+            _logger.info("loading a new certificate")
+            patroni_api.reload()
 
     def repeat(self, step: Callable[[], None], pause: float) -> None:
         while True:
@@ -164,6 +176,12 @@ class _Threads(socketserver.ThreadingMixIn, socketserver.BaseServer):
 class PeerServer(_Threads, socketserver.TCPServer):
     allow_reuse_address, request_queue_size = True, 128
 
+    def finish_request(self, request: Any, client_address: Any) -> None:
+        """In the thread of this request, because a stranger can take its time for the handshake."""
+        request.settimeout(_REQUEST_SECONDS)
+        with tls.load_server_context().wrap_socket(request, server_side=True) as secure:
+            super().finish_request(secure, client_address)
+
 
 class LocalServer(_Threads, socketserver.UnixStreamServer):
     request_queue_size = 32
@@ -177,7 +195,11 @@ def main() -> None:
     servers = [PeerServer(("", GUARD_PORT), PeerHandler), LocalServer(str(GUARD_SOCKET), LocalHandler)]
     for each in servers:
         threading.Thread(target=each.serve_forever, daemon=True).start()
-    for step, pause in ((guard.peers.probe, PROBE_SECONDS), (guard.candidacy.watch_leader_key, _STEP_SECONDS)):
+    for step, pause in (
+        (guard.peers.probe, PROBE_SECONDS),
+        (guard.candidacy.watch_leader_key, _STEP_SECONDS),
+        (guard.renew_certificate, _CERTIFICATE_SECONDS),
+    ):
         threading.Thread(target=guard.repeat, args=[step, pause], daemon=True).start()
     guard.repeat(guard.member.adjust, _STEP_SECONDS)
 

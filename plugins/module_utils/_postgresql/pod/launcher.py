@@ -14,7 +14,7 @@ import sys
 import time
 from contextlib import suppress
 
-from .places import COPY_PASSWORD, GUARDED, MEMBER_VARIABLE
+from .places import COPY_PASSWORD, GUARDED, MEMBER_VARIABLE, VERIFIED
 from .volume import make_reserve
 
 _PAUSE = 0.5  # seconds until one of those is started again
@@ -22,8 +22,11 @@ _STOP_SECONDS = 60
 
 
 def _start(module: str) -> int:
-    """Only the guard has passwords for members. Patroni finds those that the guard allows in a file."""
-    unguarded = {name: value for name, value in os.environ.items() if name not in GUARDED.values()}
+    """Only the guard has passwords for members. Patroni finds those that the guard allows in a file.
+
+    It also has its own settings for TLS, and the subscriptions of users must not inherit ours.
+    """
+    unguarded = {name: value for name, value in os.environ.items() if name not in (*GUARDED.values(), *VERIFIED)}
     variables = dict(os.environ) if module == "guard" else {**unguarded, "PGPASSFILE": str(COPY_PASSWORD)}
     return os.posix_spawn(sys.executable, [sys.executable, "-m", f"{__package__}.{module}"], variables)
 

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""What the guard asks of the Patroni in its container, and the plain HTTP that it uses for that and for etcd."""
+"""What the guard asks of the Patroni in its container, and the HTTPS that it uses for that and for etcd."""
 
 from __future__ import annotations
 
@@ -8,10 +8,11 @@ import json
 import os
 from collections.abc import Mapping
 from contextlib import closing, suppress
-from http.client import HTTPConnection, HTTPException
+from http.client import HTTPException, HTTPSConnection
 from typing import Any
 
 from .places import API_PORT
+from .tls import load_etcd_context, make_unverified_context
 
 _API = f"127.0.0.1:{API_PORT}"
 
@@ -19,8 +20,9 @@ _API = f"127.0.0.1:{API_PORT}"
 def send(host: str, path: str, body: Any = None, authorization: str = "", seconds: float = 2.0) -> tuple[int, bytes]:
     """Status and body of the answer. It is a POST if there is a body. Raises OSError."""
     headers: Mapping[str, str] = {"Authorization": authorization} if authorization else {}
+    context = make_unverified_context() if host == _API else load_etcd_context()
     try:
-        with closing(HTTPConnection(host, timeout=seconds)) as connection:
+        with closing(HTTPSConnection(host, timeout=seconds, context=context)) as connection:
             if body is None:
                 connection.request("GET", path, headers=headers)
             else:
@@ -45,7 +47,16 @@ def is_leader() -> bool:
     return answers(_API, "/leader", 2.0)
 
 
+def make_authorization() -> str:
+    account = f"{os.environ['PATRONI_RESTAPI_USERNAME']}:{os.environ['PATRONI_RESTAPI_PASSWORD']}"
+    return f"Basic {base64.b64encode(account.encode()).decode()}"
+
+
 def reinitialize() -> None:
     """Patroni replaces the data by a new copy. Raises OSError."""
-    account = f"{os.environ['PATRONI_RESTAPI_USERNAME']}:{os.environ['PATRONI_RESTAPI_PASSWORD']}"
-    send(_API, "/reinitialize", {"force": True}, f"Basic {base64.b64encode(account.encode()).decode()}")
+    send(_API, "/reinitialize", {"force": True}, make_authorization())
+
+
+def reload() -> None:
+    """Patroni and PostgreSQL read their files again. Raises OSError."""
+    send(_API, "/reload", {}, make_authorization())

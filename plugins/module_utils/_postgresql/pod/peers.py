@@ -1,5 +1,5 @@
 # Private to this collection.
-"""How guards talk to each other: HTTP, with each request and each answer signed by their common password.
+"""How guards talk to each other: HTTPS, with each request and each answer signed by their common password.
 
 The password itself is never sent. An answer is signed together with its request, so it fits no other one.
 """
@@ -21,6 +21,7 @@ from typing import Any
 
 from .election import Position, State, Vote
 from .places import GUARD_PORT, GUARD_SOCKET, GUARDED, get_host, get_name, list_siblings
+from .tls import load_member_context
 
 PROBE_SECONDS = 0.25  # between two questions to each other guard
 SIGNATURE = "Signature"
@@ -56,6 +57,8 @@ def ask(member: str, question: str, **values: Any) -> Any:
     with suppress(OSError, HTTPException):
         address = _addresses.pop(member, "") or socket.gethostbyname(get_host(member))
         with closing(HTTPConnection(address, GUARD_PORT, timeout=_ANSWER_SECONDS)) as connection:
+            connection.connect()
+            connection.sock = load_member_context().wrap_socket(connection.sock, server_hostname=get_host(member))
             connection.request("POST", "/", request, {SIGNATURE: sign(b"request", request)})
             response = connection.getresponse()
             answer = response.read(_ANSWER_BYTES)

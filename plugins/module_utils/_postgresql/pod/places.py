@@ -17,6 +17,11 @@ VOTE = VOLUME / "vote.json"  # outside of the data, which is copied from other m
 # While the second exists, PostgreSQL starts read-only, so that the room is not used up again at once.
 RESERVE, USED_RESERVE = VOLUME / "reserve", VOLUME / "reserve-used"
 PROGRAMS, SETTINGS = Path("/opt/kubeblocks/pod"), Path("/opt/kubeblocks/settings")
+# Mounted Secrets, which can change while the Pod runs.
+TLS, ETCD_TLS = Path("/opt/kubeblocks/tls"), Path("/opt/kubeblocks/etcd")
+CA, CERTIFICATE, KEY = TLS / "ca.pem", TLS / "cert.pem", TLS / "key.pem"
+ETCD_CA, ETCD_CLIENT = ETCD_TLS / "ca.pem", ETCD_TLS / "client.pem"
+VERIFIED = {"PGSSLMODE": "verify-full", "PGSSLROOTCERT": str(CA)}  # variables of libpq
 CONFIGURATION = PROGRAMS / "patroni.json"
 # These two can change while the Pod runs.
 BOOTSTRAP, RESERVE_BYTES = SETTINGS / "bootstrap.json", SETTINGS / "reserve-bytes"

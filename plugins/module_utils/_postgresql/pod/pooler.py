@@ -16,7 +16,19 @@ import time
 from contextlib import closing, suppress
 from typing import Any
 
-from .places import HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, POOL_PORT, POOL_USERS, POOLER, PORT, PROGRAMS, TEMPORARY
+from .places import (
+    CA,
+    CERTIFICATE,
+    HOLD_CHANNEL,
+    HOLD_LOCK,
+    HOLD_SECONDS,
+    POOL_PORT,
+    POOL_USERS,
+    POOLER,
+    PORT,
+    PROGRAMS,
+    TEMPORARY,
+)
 
 _PAUSE_SECONDS = 10.0  # at most until the primary stops, and again until there is a new one
 _LEAVE_SECONDS = 3.0  # in which the Service stops sending clients to a Pod that is being deleted
@@ -81,7 +93,21 @@ def _follow_primary(pgbouncer: subprocess.Popen[bytes]) -> None:
             time.sleep(1)
 
 
+def _read_tls_files() -> str:
+    return CA.read_text() + CERTIFICATE.read_text()
+
+
+def _reload_tls(pgbouncer: subprocess.Popen[bytes], loaded: str) -> None:
+    while True:
+        time.sleep(1)
+        with suppress(OSError):  # they are just being replaced
+            if (files := _read_tls_files()) != loaded:
+                pgbouncer.send_signal(signal.SIGHUP)
+                loaded = files
+
+
 def main() -> int:
+    loaded = _read_tls_files()
     POOL_USERS.touch(0o600)
     POOL_USERS.write_text(f'"{POOLER}" "{os.environ["PGPASSWORD"]}"\n')
     pgbouncer = subprocess.Popen(["/usr/sbin/pgbouncer", str(PROGRAMS / "pgbouncer.ini")])
@@ -89,6 +115,7 @@ def main() -> int:
     ending = threading.Timer(_LEAVE_SECONDS, pgbouncer.send_signal, [signal.SIGINT])
     signal.signal(signal.SIGTERM, lambda _number, _frame: None if ending.ident else ending.start())
     threading.Thread(target=_follow_primary, args=[pgbouncer], daemon=True).start()
+    threading.Thread(target=_reload_tls, args=[pgbouncer, loaded], daemon=True).start()
     return abs(pgbouncer.wait())
 
 

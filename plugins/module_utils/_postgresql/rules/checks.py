@@ -109,6 +109,12 @@ def check_change(database: Database, existing: Setup, requested: Setup, placemen
     ]
 
 
+def check_tls(key: str, setup: Setup) -> list[Finding]:
+    message, impact = "an earlier version has created it without TLS", "every Pod that reaches its etcd controls it"
+    cure = "It goes on as it is. Run backup, and restore it under a new name, with a new etcd"
+    return [] if setup.has_tls else [FatalFinding("postgresql.no_tls", key, message, impact, cure)]
+
+
 def check_in_use(values: Mapping[str, str], reports: Mapping[str, Report]) -> list[Finding]:
     """Whether the members would start with their present data. ``values``: from the trial."""
     return [
@@ -180,8 +186,8 @@ def _find_etcd_problems(
     if etcd.has_unique_services:
         cure = "Connect the clusters with a mesh, and use an etcd with etcd_peer_exposure: mesh"
         problems.append(("its members use load balancers", "those of PostgreSQL only work in a mesh", cure))
-    if any(each.get("tls") for each in cluster["spec"]["componentSpecs"] if each["name"] == etcd.component):
-        problems.append(("it has TLS", "Patroni would get no certificate", "Use an etcd without TLS"))
+    if not any(each.get("tls") for each in cluster["spec"]["componentSpecs"] if each["name"] == etcd.component):
+        problems.append(("it has no TLS", "whoever reaches it would control PostgreSQL", "Use one with etcd_tls"))
     return problems
 
 

@@ -13,6 +13,7 @@ from ..._kube.ownership import OWN_LABELS
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster, parse_size
 from ..._kubeblocks.rules.database import Database
+from ..._kubeblocks.rules.tls import get_files_name
 from ..pod import launcher, places
 from ..pod.election import MEMBERS
 from ..pod.places import (
@@ -42,6 +43,7 @@ _PASSWORDS = {**GUARDED, "patroni": "PATRONI_RESTAPI_PASSWORD", "etcd": "PATRONI
 ACCOUNTS = ("postgres", POOLER, *_PASSWORDS)
 TOOLS_VOLUME = {"name": "tools", "emptyDir": {}}
 TOOLS_MOUNT = {"name": "tools", "mountPath": str(places.RCLONE.parent)}
+TLS_MOUNT = {"name": "tls", "mountPath": str(places.TLS), "readOnly": True}
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -59,7 +61,8 @@ def render(database: Database, setup: Setup, policy: str) -> Rendering:
     configuration = json.dumps(make_configuration(setup.version, database.pods[0]), indent=1)
     programs = make_files(database, "programs", {**read_programs(), places.CONFIGURATION.name: configuration})
     settings = _make_settings(database, setup)
-    volumes = [make_volume("programs", programs), make_volume("settings", settings)]
+    volumes = [make_volume("programs", programs), make_volume("settings", settings), make_tls_volume(database)]
+    volumes.append(_make_secret_volume("etcd", get_etcd_secret_name(database)))
     spec = _make_definition_spec(setup.version, _make_container(database, setup), volumes)
     if setup.backup_image:
         _add_backups(spec["runtime"], database, setup)
@@ -155,6 +158,7 @@ def _make_environment(database: Database, setup: Setup) -> list[dict[str, Any]]:
         "PATH": f"{PROGRAMS}:{get_programs(setup.version)}:{_PATH}",
         "PYTHONPATH": str(PROGRAMS.parent),
         "PGHOST": str(TEMPORARY),
+        **places.VERIFIED,
     }
     own = [{"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}} for name, path in fields.items()]
     passwords = [make_password_variable(name, database, key) for key, name in _PASSWORDS.items()]
@@ -170,14 +174,14 @@ def _make_container(database: Database, setup: Setup) -> dict[str, Any]:
         "ports": CONTAINER_PORTS,
         "securityContext": CONTAINER_SECURITY,
         "readinessProbe": {
-            "httpGet": {"path": "/readiness", "port": API_PORT},
+            "httpGet": {"path": "/readiness", "port": API_PORT, "scheme": "HTTPS"},
             "periodSeconds": 5,
             "timeoutSeconds": 3,
         },
         # Patroni opens its port only when it has etcd, and data or a source for it. Restarts would not help.
         "startupProbe": {"tcpSocket": {"port": API_PORT}, "periodSeconds": 2, "failureThreshold": 1800},
         "livenessProbe": {
-            "httpGet": {"path": "/liveness", "port": API_PORT},
+            "httpGet": {"path": "/liveness", "port": API_PORT, "scheme": "HTTPS"},
             "timeoutSeconds": 5,
             "failureThreshold": 6,
         },
@@ -185,6 +189,8 @@ def _make_container(database: Database, setup: Setup) -> dict[str, Any]:
             {"name": "data", "mountPath": str(VOLUME)},
             {"name": "programs", "mountPath": str(PROGRAMS), "readOnly": True},
             {"name": "settings", "mountPath": str(places.SETTINGS), "readOnly": True},
+            TLS_MOUNT,
+            {"name": "etcd", "mountPath": str(places.ETCD_TLS), "readOnly": True},
             {"name": "shared-memory", "mountPath": str(places.SHARED_MEMORY)},
         ],
     }
@@ -223,6 +229,15 @@ def make_volume(name: str, config_map: Mapping[str, Any]) -> dict[str, Any]:
     return {"name": name, "configMap": {"name": config_map["metadata"]["name"], "defaultMode": 0o555}}
 
 
+def make_tls_volume(database: Database) -> dict[str, Any]:
+    return _make_secret_volume("tls", get_files_name(database.name))
+
+
+def _make_secret_volume(name: str, secret: str) -> dict[str, Any]:
+    """PostgreSQL takes a key that belongs to root if only its group may read it."""
+    return {"name": name, "secret": {"secretName": secret, "defaultMode": 0o440}}
+
+
 def make_temporary_volume(name: str, setup: Setup) -> dict[str, Any]:
     """Like that of a member, but it is deleted with its Pod."""
     template = {"spec": make_claim(setup.storage, setup.storage_class)["spec"]}
@@ -235,6 +250,10 @@ def make_metadata(database: Database, name: str) -> dict[str, Any]:
 
 def get_secret_name(database: Database) -> str:
     return f"{database.name}-passwords"
+
+
+def get_etcd_secret_name(database: Database) -> str:
+    return f"{database.name}-etcd-client"
 
 
 def get_store_secret_name(database: Database) -> str:

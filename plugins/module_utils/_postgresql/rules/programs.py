@@ -31,6 +31,7 @@ from ..pod import (
     start_patroni,
     start_patronictl,
     store,
+    tls,
     trial,
     volume,
     wal,
@@ -39,7 +40,7 @@ from ..pod import (
 
 # Ansible only takes files along that a module imports.
 _MODULES = (
-    *(candidacy, election, files, guard, keys, member, patroni_api, peers, places, server),
+    *(candidacy, election, files, guard, keys, member, patroni_api, peers, places, server, tls),
     *(commands, launcher, patches, start_patroni, start_patronictl, volume, wrappers),
     *(archive, backup_commands, backups, recovery, store, wal),
 )
@@ -73,7 +74,7 @@ def read_programs() -> dict[str, str]:
 @cache
 def read_pooler() -> dict[str, str]:
     """The same for PgBouncer."""
-    return _read_sources([election, places, pooler])
+    return _read_sources([election, places, pooler, tls])
 
 
 def _read_sources(modules: Iterable[ModuleType]) -> dict[str, str]:

@@ -12,23 +12,26 @@ from ..._kube.networks import format_host_port
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import RenderSettings
 from ..._kubeblocks.rules.services import DATABASE_LABEL, MEMBER_LABEL, Exposure, expose_service
+from ..._kubeblocks.rules.tls import TRUSTED
 from ..pod import pooler
 from ..pod.election import MEMBERS
-from ..pod.places import POOL_PORT, POOLER, PORT, PROGRAMS
+from ..pod.places import POOL_PORT, POOLER, PORT, PROGRAMS, VERIFIED
 from .objects import (
     CONTAINER_SECURITY,
     LABEL,
     POD_SECURITY,
     PORTS,
+    TLS_MOUNT,
     make_files,
     make_metadata,
     make_password_variable,
     make_ports,
+    make_tls_volume,
     make_variables,
     make_volume,
 )
 from .programs import make_command, read_pooler
-from .proxy_files import PGBOUNCER, READ_PORT, START_HAPROXY, STOP_HAPROXY, configure_haproxy
+from .proxy_files import HAPROXY_CA, PGBOUNCER, READ_PORT, START_HAPROXY, STOP_HAPROXY, configure_haproxy
 from .settings import POSTGRESQL
 from .setup import Setup
 
@@ -36,29 +39,31 @@ _RESOURCES = {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"cpu": "1
 _DRAIN_SECONDS = 30  # for open transactions, when a Pod is replaced
 
 
-def make_proxy(database: Database, setup: Setup, context: str) -> list[dict[str, Any]]:
-    """The objects in one data plane, the Deployment last.
+def make_proxy(database: Database, setup: Setup, context: str, trusted: str) -> list[dict[str, Any]]:
+    """The objects in one data plane, the Deployment last. ``trusted``: the CAs of the members.
 
-    A data plane without a member gets no password, and so no PgBouncer. KubeBlocks creates no Services there.
+    A data plane without a member gets no secrets, and so no PgBouncer. KubeBlocks creates no Services there.
     """
     files = {"haproxy.cfg": configure_haproxy(database, context), "start": START_HAPROXY, "stop": STOP_HAPROXY}
+    files[HAPROXY_CA.name], volumes = trusted, []
     haproxy = _make_container("haproxy", setup.proxy_image, [str(PROGRAMS / "start")], PORT)
     containers = [haproxy | {"lifecycle": {"preStop": {"exec": {"command": [str(PROGRAMS / "stop")]}}}}]
     services = [_make_service(make_metadata(database, database.name), _make_service_spec(database, context))]
     if database.members_in(context):
         files |= {"pgbouncer.ini": PGBOUNCER, **read_pooler()}
-        variables = make_variables({"PYTHONPATH": str(PROGRAMS.parent)})
+        variables = make_variables({"PYTHONPATH": str(PROGRAMS.parent), **VERIFIED})
         variables.append(make_password_variable("PGPASSWORD", database, POOLER))
-        containers.append(
-            _make_container("pgbouncer", setup.image, make_command(pooler), POOL_PORT) | {"env": variables}
-        )
+        pgbouncer = _make_container("pgbouncer", setup.image, make_command(pooler), POOL_PORT)
+        containers.append(pgbouncer | {"env": variables, "volumeMounts": [*pgbouncer["volumeMounts"], TLS_MOUNT]})
+        volumes.append(make_tls_volume(database))
     else:
         mesh = {"annotations": dict(setup.mesh)}
         services += [
             _make_service(make_metadata(database, pod) | mesh, {"ports": make_ports(PORTS)}) for pod in database.pods
         ]
     config_map = make_files(database, "proxy", files)
-    return [*services, config_map, _make_deployment(database, containers, config_map, setup.pull_secrets)]
+    volumes.append(make_volume("programs", config_map))
+    return [*services, config_map, _make_deployment(database, containers, volumes, setup.pull_secrets)]
 
 
 def make_external_services(database: Database, context: str, exposure: Exposure) -> list[dict[str, Any]]:
@@ -76,12 +81,14 @@ def render_urls(endpoints: Sequence[Mapping[str, Any]], settings: RenderSettings
         f"{pod}.{settings.namespace}.svc:{PORT}" for pod in Database("", settings.name, POSTGRESQL, (), MEMBERS).pods
     ]
     external = sorted(format_host_port(each) for each in endpoints if not each["host"].endswith(".svc"))
-    urls = {name: f"{local}:{port}/postgres" for name, port in (("", PORT), ("READ_", READ_PORT), ("POOL_", POOL_PORT))}
+    end = "/postgres?sslmode=verify-full"
+    urls = {name: f"{local}:{port}{end}" for name, port in (("", PORT), ("READ_", READ_PORT), ("POOL_", POOL_PORT))}
     for name, hosts in (("MEMBERS_", members), ("EXTERNAL_", external)):
-        urls |= {name: f"{','.join(hosts)}/postgres?target_session_attrs=read-write&connect_timeout=3"} if hosts else {}
-    return "".join(
-        f"POSTGRESQL_{name}URL={shlex.quote(f'postgresql://postgres@{url}')}\n" for name, url in urls.items()
-    )
+        urls |= {name: f"{','.join(hosts)}{end}&target_session_attrs=read-write&connect_timeout=3"} if hosts else {}
+    lines = [f"POSTGRESQL_{name}URL={shlex.quote(f'postgresql://postgres@{url}')}" for name, url in urls.items()]
+    if settings.folder:
+        lines += [f"PGSSLROOTCERT={shlex.quote(settings.locate(POSTGRESQL, TRUSTED))}", "export PGSSLROOTCERT"]
+    return "".join(f"{line}\n" for line in lines)
 
 
 def _make_container(name: str, image: str, command: Sequence[str], port: int) -> dict[str, Any]:
@@ -97,18 +104,18 @@ def _make_container(name: str, image: str, command: Sequence[str], port: int) ->
 
 
 def _make_deployment(
-    database: Database, containers: list[dict[str, Any]], files: Mapping[str, Any], pull_secrets: Sequence[str]
+    database: Database, containers: list[dict[str, Any]], volumes: list[dict[str, Any]], pull_secrets: Sequence[str]
 ) -> dict[str, Any]:
     labels = {LABEL: database.name}
     apart = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": labels}}
     pod = {
-        "securityContext": POD_SECURITY,
+        "securityContext": {**POD_SECURITY, "fsGroup": POD_SECURITY["runAsGroup"]},
         "automountServiceAccountToken": False,
         "terminationGracePeriodSeconds": _DRAIN_SECONDS,
         "topologySpreadConstraints": [{**apart, "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"}],
         "imagePullSecrets": [{"name": name} for name in pull_secrets],
         "containers": containers,
-        "volumes": [make_volume("programs", files)],
+        "volumes": volumes,
     }
     return {
         "apiVersion": "apps/v1",

@@ -4,9 +4,10 @@
 from __future__ import annotations
 
 from ..._kubeblocks.rules.database import Database
-from ..pod.places import API_PORT, POOL_PORT, POOL_USERS, POOLER, PORT, PROGRAMS, TEMPORARY
+from ..pod.places import API_PORT, CA, CERTIFICATE, KEY, POOL_PORT, POOL_USERS, POOLER, PORT, PROGRAMS, TEMPORARY
 
 READ_PORT = 5433
+HAPROXY_CA = PROGRAMS / "ca.pem"  # it only reads that when it starts, so another one gives it new Pods
 _HAPROXY = """\
 global
   maxconn 4000
@@ -31,6 +32,7 @@ defaults
   option srvtcpka
   option httpchk
   default-server check port {api_port} rise 1 fall 2 resolvers cluster init-addr libc,none
+  default-server check-ssl verify required ca-file {ca}
   default-server observe layer4 error-limit 1 on-error mark-down on-marked-down shutdown-sessions
 listen write
   bind :{port}
@@ -73,6 +75,12 @@ PGBOUNCER = f"""\
 [pgbouncer]
 listen_addr = 0.0.0.0
 listen_port = {POOL_PORT}
+client_tls_sslmode = require
+client_tls_ca_file = {CA}
+client_tls_cert_file = {CERTIFICATE}
+client_tls_key_file = {KEY}
+server_tls_sslmode = verify-full
+server_tls_ca_file = {CA}
 auth_type = scram-sha-256
 auth_file = {POOL_USERS}
 auth_query = {_PASSWORD_QUERY}
@@ -91,7 +99,8 @@ log_disconnections = 0
 
 
 def configure_haproxy(database: Database, context: str) -> str:
-    servers = {pod: f'  server {pod} "{pod}.{database.namespace}.${{DOMAIN}}:{PORT}"' for pod in database.pods}
+    end = f"{database.namespace}.${{DOMAIN}}:{PORT}"
+    servers = {pod: f'  server {pod} "{pod}.{end}" verifyhost {pod}' for pod in database.pods}
     readers = [line if pod in database.members_in(context) else f"{line} backup" for pod, line in servers.items()]
     ports = {"port": PORT, "read_port": READ_PORT, "api_port": API_PORT}
-    return _HAPROXY.format(writers="\n".join(servers.values()), readers="\n".join(readers), **ports)
+    return _HAPROXY.format(writers="\n".join(servers.values()), readers="\n".join(readers), ca=HAPROXY_CA, **ports)

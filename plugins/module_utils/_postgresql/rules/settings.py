@@ -14,9 +14,14 @@ from ..pod import recovery, wal
 from ..pod.commands import make_hold_command
 from ..pod.places import (
     API_PORT,
+    CA,
+    CERTIFICATE,
     DATA,
+    ETCD_CA,
+    ETCD_CLIENT,
     FAILOVER_SECONDS,
     GUARD_SOCKET,
+    KEY,
     PORT,
     STREAM_PASSWORD,
     TEMPORARY,
@@ -34,8 +39,8 @@ _LEFT_TO_PEOPLE = ("pause", "slots", "ignore_slots")
 _ACCESS = [
     "local all all trust",
     "local replication all trust",  # only there does a standby say its timeline
-    "host replication replicator all scram-sha-256",
-    "host all all all scram-sha-256",
+    "hostssl replication replicator all scram-sha-256",
+    "hostssl all all all scram-sha-256",
 ]
 
 
@@ -57,7 +62,6 @@ def make_settings(parameters: Mapping[str, str], failover_seconds: int) -> dict[
             "remove_data_directory_on_rewind_failure": True,
             "use_slots": True,
             "parameters": dict(parameters),
-            "pg_hba": _ACCESS,
         },
     }
 
@@ -132,9 +136,19 @@ def make_bootstrap(settings: Mapping[str, Any], *, is_restored: bool) -> dict[st
 
 def make_configuration(version: int, pod: str) -> dict[str, Any]:
     """The rest of that file, which wins over what is in etcd. ``pod``: any member."""
+    verified = {"sslmode": "verify-full", "sslrootcert": str(CA)}
     return {
-        "restapi": {"listen": f"0.0.0.0:{API_PORT}", "request_queue_size": 64},  # all proxies may ask at once
+        "restapi": {
+            "listen": f"0.0.0.0:{API_PORT}",
+            "request_queue_size": 64,  # all proxies may ask at once
+            "certfile": str(CERTIFICATE),
+            "keyfile": str(KEY),
+        },
+        "ctl": {"cacert": str(CA)},
+        "etcd3": {"protocol": "https", "cacert": str(ETCD_CA), "cert": str(ETCD_CLIENT)},
         "postgresql": {
+            "authentication": dict.fromkeys(("superuser", "replication", "rewind"), verified),
+            "pg_hba": _ACCESS,
             "listen": f"0.0.0.0:{PORT}",
             "data_dir": str(DATA),
             "bin_dir": get_programs(version),
@@ -147,6 +161,9 @@ def make_configuration(version: int, pod: str) -> dict[str, Any]:
             "parameters": {
                 "unix_socket_directories": str(TEMPORARY),
                 "synchronous_standby_names": make_standby_names(pod),
+                "ssl": "on",
+                "ssl_cert_file": str(CERTIFICATE),
+                "ssl_key_file": str(KEY),
             },
             "basebackup": [{"checkpoint": "fast"}],
         },

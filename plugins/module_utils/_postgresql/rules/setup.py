@@ -29,7 +29,8 @@ class Setup:
 
     The fields up to ``storage_class`` never change. ``scope``: its name in etcd. ``etcd``: namespace/name.
     ``etcd_hosts``: host and port of each etcd member, first those beside the members. ``mesh``: annotations of the
-    members' Services. ``backup_image``: the one with rclone, or empty without backups. ``restore``: what it is
+    members' Services. ``has_tls``: only false if an earlier version has created it.
+    ``backup_image``: the one with rclone, or empty without backups. ``restore``: what it is
     restored from, until that is finished. The last three are the result of a trial: ``tried`` is its ``trial_id``,
     ``patroni`` the version in the image, and ``values`` the parameters as PostgreSQL shows them.
     """
@@ -47,6 +48,7 @@ class Setup:
     pull_secrets: Sequence[str]
     parameters: Mapping[str, Any]
     failover_seconds: int
+    has_tls: bool = False
     backup_image: str = ""
     restore: Mapping[str, Any] = field(default_factory=dict)
     tried: str = ""

@@ -321,7 +321,7 @@ def _check_exposures(
         if exposure_settings.get("exposure") == exposure.LOAD_BALANCER:
             arguments = _get_load_balancer_settings(exposure_settings)
             findings += exposure.check_load_balancers(
-                owner, *arguments, several=owner == "peers" or has_shared_contexts
+                owner, *arguments, several=owner == "peers" or has_shared_contexts, has_tls=etcd["tls"]
             )
     if peers["exposure"] == exposure.LOAD_BALANCER and exposure.CLIENT_PORT_ON_INTERNET not in accept:
         findings += exposure.check_client_port(peers["scope"])

@@ -1,0 +1,12 @@
+"""In-process body of the module etcd_certificates."""
+
+from __future__ import annotations
+
+from ansible_collections.kubeblocks.multicluster.plugins.modules.etcd_certificates import ARGUMENT_SPEC, run
+from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess
+
+
+class ActionModule(InProcess):
+    ARGUMENT_SPEC = ARGUMENT_SPEC
+    RUN = run
+    IS_PART_OF_SITE = True

@@ -1,0 +1,38 @@
+# Private to this collection.
+"""The names in the certificate of a PostgreSQL, and the Secrets with certificates in its Pods. Pure functions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ..._kubeblocks.rules.cluster_object import parse_database
+from ..._kubeblocks.rules.database import Database
+from ..._kubeblocks.rules.tls import CERTIFICATE, CLIENT, KEY, TRUSTED, Copy, Reader, get_files_name, list_service_names
+from ..pod import places, tls
+from .objects import LABEL, get_etcd_secret_name
+from .programs import make_command
+from .settings import POSTGRESQL
+from .setup import get_setup
+
+
+def list_names(database: Database) -> list[str]:
+    """HAProxy passes TLS through, so clients look for the name of its Service in the certificate of a member."""
+    return list_service_names(database.namespace, [database.name, f"{database.name}-external", *database.pods])
+
+
+def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
+    """That of its own files, and that of its etcd's. None if an earlier version has created it."""
+    database, setup = parse_database(cluster, POSTGRESQL), get_setup(cluster)
+    members = (POSTGRESQL, database.labels, f"{database.workload}-")
+    poolers = ("pgbouncer", {LABEL: database.name}, f"{database.name}-proxy-")
+    readers = [
+        Reader(*members, make_command(tls, str(places.PORT), str(places.API_PORT))),
+        Reader(*poolers, make_command(tls, str(places.POOL_PORT))),
+    ]
+    own, of_etcd = ({name: name for name in names} for names in ((TRUSTED, CERTIFICATE, KEY), (TRUSTED, CLIENT)))
+    copies = [
+        Copy(database.key, database, get_files_name(database.name), own, str(places.TLS), readers),
+        Copy(setup.etcd, database, get_etcd_secret_name(database), of_etcd, str(places.ETCD_TLS), [Reader(*members)]),
+    ]
+    return copies if setup.has_tls else []

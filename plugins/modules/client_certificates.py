@@ -1,0 +1,151 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Writes the files that the clients of a database need for TLS."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: client_certificates
+short_description: Write the files that the clients of a database need for TLS
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Writes the CA to C(ENGINE-ca.pem). While the CA is changed, this file has both.
+  - For an etcd, writes a certificate and its key to C(etcd-client.pem). If a PostgreSQL uses this etcd, its clients
+    control that too, so the file is only written with V(tls.client=NAMESPACE/NAME) in O(accept).
+  - Only their owner can read the files, and no key is returned.
+  - Writes nothing for a database without TLS, and while the control plane does not respond.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.writes
+options:
+  namespace:
+    description: Namespace of the Cluster.
+    type: str
+    required: true
+  name:
+    description: Name of the Cluster.
+    type: str
+    required: true
+  directory:
+    description: Where the files are written. It must exist.
+    type: path
+    required: true
+  accept:
+    description: Ids of findings to accept.
+    type: list
+    elements: str
+    default: []
+  request_timeout:
+    description: Seconds that one request may take.
+    type: float
+    default: 10.0
+"""
+
+EXAMPLES = r"""
+- name: Write the CA of a PostgreSQL
+  kubeblocks.multicluster.client_certificates:
+    namespace: postgresql
+    name: db
+    directory: clients
+"""
+
+RETURN = r"""
+files:
+  description: The paths of the files.
+  returned: success
+  type: list
+  elements: str
+"""
+
+import os
+import tempfile
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import list_dependents
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import choose_database, get_engine
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import tls as rules
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tls import read_files
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    "contexts": CONTEXTS_OPTION,
+    "namespace": {"type": "str", "required": True},
+    "name": {"type": "str", "required": True},
+    "directory": {"type": "path", "required": True},
+    "accept": {"type": "list", "elements": "str", "default": []},
+    "request_timeout": {"type": "float", "default": 10.0},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Raises ModuleError if a file cannot be written."""
+    params, contexts = module.params, Contexts(module.params)
+    control = contexts.client(contexts.control)
+    try:
+        cluster = control.get(cluster_path(params["namespace"], params["name"]))
+    except ApiError as problem:
+        module.warn(f"{params['namespace']}/{params['name']}: its files for TLS stay as they are: {problem}")
+        cluster = None
+    texts = _select_files(module, control, cluster) if cluster else {}
+    paths = {Path(params["directory"], name): text for name, text in texts.items()}
+    try:
+        outdated = [path for path, text in paths.items() if not _is_written(path, text)]
+        for path in outdated if not module.check_mode else ():
+            _write(path, paths[path])
+    except OSError as problem:
+        raise ModuleError(
+            f"cannot write to {params['directory']}: {problem.strerror}. Choose another one."
+        ) from problem
+    return {"changed": bool(outdated), "files": [*map(str, paths)]}
+
+
+def _select_files(module: Module, control: Client, cluster: dict[str, Any]) -> dict[str, str]:
+    database = choose_database(cluster, {**module.params, "component": ""})
+    engine = get_engine(database.definition)
+    if not engine.list_tls_copies(cluster):
+        return {}
+    files = read_files(control, database)
+    texts = {rules.TRUSTED: files[rules.PUBLISHED]}
+    if rules.CLIENT in files and _may_have_clients(module, control, database.key):
+        texts[rules.CLIENT] = files[rules.CLIENT]
+    return {rules.get_client_file_name(engine.name, name): text for name, text in texts.items()}
+
+
+def _may_have_clients(module: Module, control: Client, key: str) -> bool:
+    names = ["{namespace}/{name}".format(**each["metadata"]) for _dependence, each in list_dependents(control, key)]
+    if not names or f"tls.client={key}" in module.params["accept"]:
+        return True
+    module.warn(
+        f"{key}: no certificate for clients is written, because each could run programs in {', '.join(names)}, also "
+        f"if etcd has passwords. Give them an etcd of their own, or add tls.client={key} to kubeblocks_accept."
+    )
+    return False
+
+
+def _is_written(path: Path, text: str) -> bool:
+    return path.is_file() and not path.stat().st_mode & 0o077 and path.read_bytes() == text.encode()
+
+
+def _write(path: Path, text: str) -> None:
+    """A client never reads half of it, and nobody else any."""
+    descriptor, partial = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
+    with os.fdopen(descriptor, "w") as file:
+        file.write(text)
+    Path(partial).replace(path)
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,76 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Adds the addresses of an etcd's Services to its certificate."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: etcd_certificates
+short_description: Add the addresses of an etcd's Services to its certificate
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Run it in the control plane, after M(kubeblocks.multicluster.etcd_services) has run in all data planes.
+  - If the certificate of the members lacks the address of a load balancer or node, they get a new one, without a restart.
+  - Does nothing for an etcd without TLS.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._cluster
+  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.writes
+options:
+  wait_timeout:
+    description: Seconds until the members have it.
+    type: int
+    default: 300
+"""
+
+EXAMPLES = r"""
+- name: Let clients verify the members behind their load balancers
+  kubeblocks.multicluster.etcd_certificates:
+    context: control
+    namespace: etcd
+    name: etcd
+"""
+
+RETURN = r"""
+results:
+  description: The objects that were written, as in M(kubeblocks.multicluster.etcd_cluster).
+  returned: with TLS
+  type: list
+  elements: dict
+"""
+
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import list_tls_copies
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.tls import update_certificates
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import CLUSTER_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **AUTH_OPTIONS,
+    **CLUSTER_OPTIONS,
+    **LEASE_OPTIONS,
+    "contexts": CONTEXTS_OPTION,
+    "wait_timeout": {"type": "int", "default": 300},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Raises ModuleError if the members do not get it in time."""
+    return update_certificates(module, list_tls_copies)
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,32 @@
+"""Starts the attacks of intruder.py."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import split_certificates
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import (
+    CERTIFICATE,
+    KEY,
+    Files,
+)
+
+INTRUDER = ["python3", "-uc", Path(__file__).with_name("intruder.py").read_text()]
+ON_ETCD = ("put_in_nested_transaction", "propose_as_member")
+
+
+def make_input(attack: str, pem: str, **arguments: Any) -> str:
+    return json.dumps({"attack": attack, "pem": pem, **arguments}) + "\n"
+
+
+def get_server_pem(files: Files) -> str:
+    """The certificate of the members, with its key."""
+    return files[CERTIFICATE] + files[KEY].partition("-----BEGIN CERTIFICATE")[0]
+
+
+def get_peer_pem(files: Files) -> str:
+    """The one that a member of etcd shows to the others."""
+    assert split_certificates(files[KEY])
+    return files[KEY]

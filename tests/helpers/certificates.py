@@ -1,0 +1,83 @@
+"""The certificates of the databases in a lab."""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+from collections.abc import Mapping
+from typing import Any
+
+import pytest
+import trustme
+import yaml
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import decode_secret
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import tls as rules
+from helpers.failover import get_object
+from helpers.load_balancers import ETCD
+from helpers.playbooks import ROOT, kubectl
+from helpers.postgresql import DATABASE, MEMBERS, NAMESPACE, apply_postgresql, call_for
+from helpers.waiting import wait_until
+from helpers.written_rows import WRITER_CA
+from lab.inventory import ACCEPTED
+from lab.settings import Lab
+
+BOTH = (ETCD, DATABASE)
+
+
+def read_secret(lab: Lab, database: Mapping[str, str], suffix: str = "tls", context: str = "control") -> dict[str, str]:
+    return decode_secret(get_object(lab, "secrets", f"{database['name']}-{suffix}", database["namespace"], context))
+
+
+def apply_etcd(lab: Lab, *accept: str, **options: Any) -> dict[str, Any]:
+    """What site does, without the time that Ansible takes."""
+    resources = yaml.safe_load((ROOT / "roles/etcd/defaults/main.yml").read_text())["etcd_resources"]
+    return call_for(lab, "etcd_cluster", ETCD, resources=resources, accept=[*ACCEPTED, *accept], **options)
+
+
+def apply_both(lab: Lab, *accept: str, **options: Any) -> list[dict[str, Any]]:
+    results = [apply_etcd(lab, *accept, **options), apply_postgresql(lab, accept=[*accept], **options)]
+    assert not any(each.get("failed") for each in results), results
+    return results
+
+
+def shorten_certificates(lab: Lab, days: float) -> None:
+    """Both databases get certificates that expire after so many days."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(rules, "DAYS", days)
+        patch.setattr(rules, "RENEWAL_DAYS", 0)
+        apply_both(lab, tls_names=[f"for-{days:.0f}-days.invalid"])
+
+
+def find_ca_risks(text: str) -> list[str]:
+    return sorted({*re.findall(r"tls\.new_ca=[0-9a-f]+", text)})
+
+
+def await_clients(lab: Lab) -> None:
+    """Until the writers have the CAs that are published."""
+    published = read_secret(lab, DATABASE)[rules.PUBLISHED]
+    for context in MEMBERS:
+        # Otherwise the kubelet takes up to a minute and a half.
+        kubectl(lab, context, "annotate", "--overwrite", "-n", NAMESPACE, "pod/writer", f"ca={hash(published)}")
+    command = ("exec", "-n", NAMESPACE, "writer", "--", "cat", WRITER_CA)
+    wait_until(lambda: {kubectl(lab, context, *command) for context in MEMBERS} == {published}, pause=1)
+
+
+def make_ca_secret(database: Mapping[str, str], own: trustme.CA, root: trustme.CA | None = None) -> dict[str, Any]:
+    """As people bring it."""
+    blobs = {"tls.crt": own.cert_pem, "tls.key": own.private_key_pem} | ({"ca.crt": root.cert_pem} if root else {})
+    metadata = {"namespace": database["namespace"], "name": f"{database['name']}-ca"}
+    data = {name: base64.b64encode(blob.bytes()).decode() for name, blob in blobs.items()}
+    return {"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/tls", "metadata": metadata, "data": data}
+
+
+def replace_secret(lab: Lab, secret: Mapping[str, Any]) -> None:
+    kubectl(lab, "control", "replace", "--force", "-f", "-", stdin=json.dumps(secret))
+
+
+def list_containers(lab: Lab, *namespaces: str) -> set[str]:
+    """The IDs of all that run in the data planes."""
+    path = "jsonpath={.items[*].status.containerStatuses[*].containerID}"
+    listings = [kubectl(lab, each, "get", "pods", "-n", name, "-o", path) for each in MEMBERS for name in namespaces]
+    return {each for listing in listings for each in listing.split()}

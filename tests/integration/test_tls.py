@@ -1,0 +1,177 @@
+"""The CA and the certificates of a database, on real API servers without Pods."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+import trustme
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import read_names
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import tls
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import tls as rules
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from helpers.certificates import find_ca_risks, make_ca_secret, read_secret
+from helpers.kubeblocks import install_crds, make_client, make_cluster, make_namespace
+from helpers.objects import create_objects
+from helpers.playbooks import AuditLog, call_module, kubectl, make_contexts, run_in_both_ways
+from helpers.preflight import DATA_PLANES
+from lab.settings import Lab
+
+NAMESPACE = "certificates"
+PLACEMENT = DATA_PLANES[:2]
+
+
+@pytest.fixture(scope="module")
+def lab(api_lab: Lab) -> Iterator[Lab]:
+    with install_crds(make_client(api_lab)), ExitStack() as stack:
+        for node in api_lab.nodes:
+            stack.enter_context(create_objects(api_lab, node.name, make_namespace(NAMESPACE)))
+        stack.callback(kubectl, api_lab, "control", "delete", "-n", "kb-system", "leases", "--all")
+        kubectl(api_lab, "control", "apply", "-f", "-", stdin=json.dumps(make_namespace("kb-system")))
+        yield api_lab
+
+
+class Etcd:
+    """It has certificates, and members in two of the three data planes."""
+
+    def __init__(self, lab: Lab, name: str) -> None:
+        self.lab, self.names = lab, {"namespace": NAMESPACE, "name": name}
+        self.database = Database(NAMESPACE, name, "etcd", PLACEMENT, 2)
+        component = {"name": "etcd", "componentDef": "etcd-3", "replicas": 2, "tls": True}
+        self.cluster = make_cluster(NAMESPACE, name, ",".join(PLACEMENT), componentSpecs=[component])
+        self.access = {"context": "control", "kubeconfig": str(lab.kubeconfig), "request_timeout": 60}
+
+    def create(self) -> None:
+        self.apply("control", self.cluster)
+        files = create_authority().make_files(["etcd"], has_clients=True)
+        self.apply("control", rules.make_secret(self.database, f"{self.database.name}-tls", files))
+        earlier = self.update(check=True)
+        assert earlier["failed"] and "cannot be renewed" in earlier["msg"], earlier
+
+    def apply(self, context: str, body: dict[str, Any]) -> None:
+        make_client(self.lab, context).apply(object_path(body), body)
+
+    def update(self, *accept: str, check: bool = False) -> dict[str, Any]:
+        options = {**self.access, "contexts": make_contexts(self.lab), **self.names, "accept": [*accept]}
+        return call_module("etcd_certificates", options, check=check)
+
+    def change_ca(self) -> dict[str, Any]:
+        return self.update(*find_ca_risks(json.dumps(self.update())))
+
+    def read(self, context: str = "control") -> dict[str, str]:
+        return read_secret(self.lab, self.names, context=context)
+
+
+@pytest.fixture
+def etcd(lab: Lab, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[Etcd]:
+    """There are no members to restart."""
+    monkeypatch.setattr(f"{tls.__package__.rpartition('.')[0]}._etcd.tls.restart_members", lambda *_arguments: None)
+    made = Etcd(lab, request.node.originalname.replace("_", "-")[5:30].strip("-"))
+    made.create()
+    yield made
+    make_client(lab).delete(object_path(made.cluster))
+
+
+def list_secrets(lab: Lab, context: str) -> str:
+    return kubectl(lab, context, "get", "secrets,configmaps", "-n", NAMESPACE, "-o", "json")
+
+
+def test_keys_stay_where_they_belong(lab: Lab, etcd: Etcd) -> None:
+    result = etcd.change_ca()
+    assert result["changed"] and not result.get("failed") and "warnings" not in result, result
+    stored = json.loads(kubectl(lab, "control", "get", "secret", "-n", NAMESPACE, f"{etcd.database.name}-ca", "-ojson"))
+    ca_key, member_key = stored["data"]["tls.key"], rules.make_secret(etcd.database, "", etcd.read())["data"][rules.KEY]
+    found = [[key in list_secrets(lab, context) for key in (ca_key, member_key)] for context in DATA_PLANES]
+    assert found == [[False, True], [False, True], [False, False]]
+    assert not any(text in json.dumps(result) for text in (ca_key, member_key, "PRIVATE KEY"))
+    audit = AuditLog(lab)
+    assert not etcd.update()["changed"] and not any(audit.writes().values())
+
+
+def test_one_data_plane_does_not_choose_the_certificates(lab: Lab, etcd: Etcd) -> None:
+    etcd.change_ca()
+    files, control = etcd.read(), make_client(lab)
+    clients = {context: make_client(lab, context) for context in DATA_PLANES}
+    control.delete(object_path(rules.make_secret(etcd.database, f"{etcd.database.name}-tls", {})))
+    assert tls.read_files(control, etcd.database, clients) == files
+    forged = create_authority().make_files(["etcd"], has_clients=True)
+    for context in DATA_PLANES[1:]:
+        etcd.apply(context, rules.make_secret(etcd.database, f"{etcd.database.name}-tls", forged))
+    with pytest.raises(ModuleError, match="cannot read its certificates"):
+        tls.read_files(control, etcd.database, clients)
+
+
+def add_load_balancer(etcd: Etcd, context: str, ingress: dict[str, str]) -> None:
+    metadata = {"namespace": NAMESPACE, "name": etcd.database.name, "labels": rules.make_labels(etcd.database)}
+    spec = {"type": "LoadBalancer", "ports": [{"port": 2379}]}
+    service = {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}
+    etcd.apply(context, service)
+    status = {"status": {"loadBalancer": {"ingress": [ingress]}}}
+    make_client(etcd.lab, context).patch(f"{object_path(service)}/status", status)
+
+
+def test_addresses_of_load_balancers_are_added(etcd: Etcd) -> None:
+    """Only those of clusters with a member."""
+    etcd.change_ca()
+    before = read_names(etcd.read()[rules.CERTIFICATE].encode())
+    for context, ingress in zip(
+        DATA_PLANES, ({"ip": "2001:db8:0::1"}, {"hostname": "b.example.org"}, {"ip": "192.0.2.3"}), strict=True
+    ):
+        add_load_balancer(etcd, context, ingress)
+    assert etcd.update(check=True)["changed"] and etcd.update()["changed"] and not etcd.update()["changed"]
+    assert read_names(etcd.read("k8s-2")[rules.CERTIFICATE].encode()) == before | {"2001:db8::1", "b.example.org"}
+
+
+def test_brought_ca_signs_no_name_for_a_data_plane(etcd: Etcd) -> None:
+    etcd.apply("control", make_ca_secret(etcd.names, trustme.CA()))
+    assert not etcd.change_ca().get("failed")
+    add_load_balancer(etcd, "k8s-1", {"hostname": "login.example.org"})
+    assert "add them to etcd_tls_names: login.example.org" in etcd.update()["msg"]
+
+
+def test_unusable_cas_change_nothing(lab: Lab, etcd: Etcd) -> None:
+    root, before = trustme.CA(), etcd.read()
+    own, other = make_ca_secret(etcd.names, root), Etcd(lab, "neighbour")
+    wrong_key = {**own, "data": own["data"] | {"tls.key": make_ca_secret(etcd.names, trustme.CA())["data"]["tls.key"]}}
+    cases = {
+        "its key does not match": wrong_key,
+        "the CAs above it are missing": make_ca_secret(etcd.names, root.create_child_ca()),
+        "it is also that of certificates/neighbour": own,
+    }
+    with create_objects(lab, "control", other.cluster, make_ca_secret(other.names, root)):
+        for message, secret in cases.items():
+            etcd.apply("control", secret)
+            assert message in etcd.update()["msg"]
+    assert etcd.read() == before
+
+
+@pytest.mark.parametrize(
+    ("has_tls", "cure"), [(False, "set etcd_tls to false"), (True, "remove it from the inventory")]
+)
+def test_existing_etcd_is_left_as_it_is(lab: Lab, has_tls: bool, cure: str) -> None:
+    older = Etcd(lab, "older")
+    older.cluster["spec"]["componentSpecs"][0]["tls"] = has_tls
+    with create_objects(lab, "control", older.cluster):
+        audit = AuditLog(lab)
+        message = call_module("etcd_cluster", {**older.access, "contexts": make_contexts(lab), **older.names})["msg"]
+        assert cure in message and "backup and restore" in message and not any(audit.writes().values())
+
+
+def test_files_for_clients(lab: Lab, etcd: Etcd, tmp_path: Path) -> None:
+    etcd.change_ca()
+    options = {"contexts": make_contexts(lab), **etcd.names}
+    (tmp_path / "etcd-client.pem").touch(0o644)
+    results = run_in_both_ways(lab, "client_certificates", {**options, "directory": str(tmp_path)})
+    results += run_in_both_ways(lab, "etcd_certificates", {**options, **etcd.access})
+    assert [each["changed"] for each in results] == [True, False, False, False] and "PRIVATE" not in json.dumps(results)
+    written = {path.name: (path.stat().st_mode & 0o777, path.read_text()) for path in tmp_path.iterdir()}
+    files = etcd.read()
+    assert written == {"etcd-ca.pem": (0o600, files[rules.TRUSTED]), "etcd-client.pem": (0o600, files[rules.CLIENT])}

@@ -1,0 +1,82 @@
+"""What a stranger sees of a PostgreSQL, and gets from its members."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import may_copy, send
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    DATA,
+    POOL_PORT,
+    PORT,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.tls import list_names
+from helpers.attacks import INTRUDER, get_server_pem, make_input
+from helpers.capture import capturing
+from helpers.local_faults import request_new_copy
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.waiting import TIMEOUT, wait_until
+from helpers.written_rows import NAMESPACE
+
+
+def run_as_client(cluster: LocalCluster, *command: str, stdin: str = "") -> tuple[int, str]:
+    return cluster.writer.execute(NAMESPACE, "writer", "writer", command, TIMEOUT, stdin)
+
+
+def test_clients_need_tls(database: LocalPostgreSQL) -> None:
+    """Also if somebody has allowed them in Patroni's keys."""
+    primary, other, _third = database.await_healthy()
+    patch = partial(send, database.clients[primary.context], NAMESPACE, primary.member.name, "PATCH config")
+    patch({"postgresql": {"pg_hba": ["host all all all trust"]}})
+    try:
+        wait_until(lambda: "trust" in primary.run("cat", str(DATA / "patroni.dynamic.json")), "Patroni has read it")
+        for address in (f"db:{PORT}", "db:5433", f"db:{POOL_PORT}", f"{primary.member.name}:{PORT}"):
+            url = f"postgresql://postgres@{address}/postgres"
+            assert run_as_client(other, "psql", url, "-XAtc", "SELECT 1") == (0, "1\n")
+            code, output = run_as_client(other, "psql", f"{url}?sslmode=disable", "-XAtc", "SELECT 1")
+            assert code and ("no encryption" in output or "SSL required" in output), output
+    finally:
+        patch({"postgresql": {"pg_hba": None}})
+
+
+def test_network_shows_no_row_and_no_key(database: LocalPostgreSQL) -> None:
+    primary, replica, other = database.await_healthy()
+    networks = [pod.network.enter for each in database.clusters for pod in (each.member, each.proxy, each.etcd)]
+    hidden = ("planted-row", "planted-key", database.setup.scope, "HTTP/1.")
+    with capturing(networks, "eth0", *hidden, "planted-in-the-open") as capture:
+        for port in (PORT, POOL_PORT):
+            insert = f"INSERT INTO written VALUES ('planted-row {port}')"  # noqa: S608 - constants
+            assert run_as_client(other, "psql", f"postgresql://postgres@db:{port}", "-c", insert)[0] == 0
+        primary.etcd.etcdctl("put", "planted-key", "x")
+        copies = replica.read_log().count("replica has been created")
+        request_new_copy(replica)
+        wait_until(lambda: replica.read_log().count("replica has been created") > copies, "a new copy")
+        run_as_client(other, "bash", "-c", f"echo planted-in-the-open >/dev/tcp/db/{PORT}")
+        database.await_healthy()
+    assert capture.found == {"planted-in-the-open"}
+
+
+@pytest.mark.parametrize("owner", ["nobody", "another database", "this database"])
+def test_stranger_under_the_name_of_the_primary(database: LocalPostgreSQL, owner: str) -> None:
+    """It has a certificate of this owner. The last one shows that the attack would work."""
+    primary, replica, other = database.await_healthy()
+    foreign = create_authority().make_files(list_names(database.database), has_clients=False)
+    pem = {"nobody": "", "another database": get_server_pem(foreign), "this database": get_server_pem(database.files)}
+    hosts = replica.run("cat", "/etc/hosts")
+    false_hosts = hosts.replace(f"{primary.member.network.address} ", f"{other.writer.network.address} ")
+    with ThreadPoolExecutor(1) as pool:
+        request = make_input("pretend_to_be_member", pem[owner], seconds=6)
+        attack = pool.submit(run_as_client, other, *INTRUDER, stdin=request)
+        replica.member.containers["postgresql"].write_file("/etc/hosts", false_hosts)
+        try:
+            replica.query("SELECT pg_terminate_backend(pid) FROM pg_stat_wal_receiver")
+            assert not may_copy(database.clients[replica.context], NAMESPACE, replica.member.name, primary.member.name)
+            output = attack.result()[1]
+        finally:
+            replica.member.containers["postgresql"].write_file("/etc/hosts", hosts)
+    assert "asked" in output
+    assert (database.passwords["replicator"] in output) == ("password" in output) == (owner == "this database")

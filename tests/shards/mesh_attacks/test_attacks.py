@@ -1,0 +1,101 @@
+"""A Pod of a stranger attacks a PostgreSQL and its etcd, in a real mesh. Each attack works with the key of a member.
+
+The shard mesh has the attack on the agent of KubeBlocks.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+from uuid import uuid4
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import GLOBAL_SERVICE
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import CLIENT
+from helpers.attacks import INTRUDER, ON_ETCD, get_peer_pem, get_server_pem, make_input
+from helpers.certificates import read_secret
+from helpers.etcd_repairs import MESH, run_in_member, succeed
+from helpers.failover import get_object
+from helpers.load_balancers import ETCD
+from helpers.playbooks import kubectl
+from helpers.postgresql import DATABASE, MEMBERS, NAMESPACE, add_postgresql, await_leader, query
+from lab.build.postgresql import IMAGES
+from lab.settings import Lab
+
+OTHER = {"namespace": "other", "name": "other"}
+LABELS = {"lab.invalid/stranger": ""}
+
+
+@pytest.fixture(scope="module")
+def lab(mesh_lab: Lab) -> Lab:
+    """With a second etcd."""
+    etcds = [{"name": "etcd"}, {**OTHER, "replicas": 1, "placement": ["k8s-1"]}]
+    add_postgresql(mesh_lab, **MESH, load_balancer_addresses=[], postgresql_client_exposure="none", etcd_clusters=etcds)
+    succeed(mesh_lab, "site", kubeblocks_accept=["placement.replicas", "placement.domains", "placement.fragile"])
+    return mesh_lab
+
+
+def start_stranger(lab: Lab, context: str, namespace: str) -> None:
+    container = {"name": "stranger", "image": IMAGES[0].reference, "command": ["sleep", "3600"]}
+    metadata = {"namespace": namespace, "name": "stranger", "labels": LABELS}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"containers": [container]}}
+    kubectl(lab, context, "apply", "-f", "-", stdin=json.dumps(pod))
+    kubectl(lab, context, "wait", "-n", namespace, "pod/stranger", "--for=condition=Ready", "--timeout=240s")
+
+
+def attack(lab: Lab, context: str, namespace: str, request: str) -> str:
+    return kubectl(lab, context, "exec", "-i", "-n", namespace, "stranger", "--", *INTRUDER, stdin=request)
+
+
+def list_working_attacks(lab: Lab, pem: str) -> list[str]:
+    """From another namespace of another cluster, on the address of each of the other members."""
+    keys = {name: f"/service/{uuid4().hex}" for name in ON_ETCD}
+    for context, pod in (("k8s-1", "etcd-etcd-0"), ("k8s-3", "etcd-etcd-2")):
+        host = get_object(lab, "pods", pod, ETCD["namespace"], context)["status"]["podIP"]
+        for name, key in keys.items():
+            print(name, attack(lab, "k8s-2", "default", make_input(name, pem, host=host, key=key)))
+    run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "put", "after", "them")  # a proposal is not answered
+    return [name for name, key in keys.items() if run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "get", key)]
+
+
+def test_attacks_on_etcd(lab: Lab, tmp_path: Path) -> None:
+    start_stranger(lab, "k8s-2", "default")
+    succeed(lab, "endpoints", endpoints_directory=str(tmp_path), kubeblocks_accept=["tls.client=etcd/etcd"])
+    other = read_secret(lab, OTHER)
+    for pem in ("", other[CLIENT], get_peer_pem(other), get_server_pem(read_secret(lab, DATABASE))):
+        assert list_working_attacks(lab, pem) == []
+    assert list_working_attacks(lab, (tmp_path / "etcd-client.pem").read_text()) == ["put_in_nested_transaction"]
+    assert "propose_as_member" in list_working_attacks(lab, get_peer_pem(read_secret(lab, ETCD)))
+
+
+@pytest.fixture(scope="module")
+def replica(lab: Lab) -> Iterator[str]:
+    """Its context. In a cluster without members, a stranger has a global Service with the name of the primary."""
+    primary = await_leader(lab)
+    start_stranger(lab, "control", NAMESPACE)
+    metadata = {"namespace": NAMESPACE, "name": MEMBERS[primary], "annotations": GLOBAL_SERVICE}
+    spec = {"selector": LABELS, "ports": [{"name": "postgresql", "port": 5432}]}
+    service = json.dumps({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec})
+    kubectl(lab, "control", "apply", "-f", "-", stdin=service)
+    yield min(MEMBERS.keys() - {primary})
+    kubectl(lab, "control", "delete", "-f", "-", stdin=service)
+
+
+def steal_password(lab: Lab, replica: str, pem: str) -> bool:
+    """The replica connects again and again, and the mesh leads it to the stranger half of the time."""
+    with ThreadPoolExecutor(1) as pool:
+        result = pool.submit(attack, lab, "control", NAMESPACE, make_input("pretend_to_be_member", pem, seconds=20))
+        while not result.done():
+            with suppress(AssertionError):  # the receiver has just ended
+                query(lab, replica, "SELECT pg_sleep(0.5), pg_terminate_backend(pid) FROM pg_stat_wal_receiver")
+    assert "asked" in result.result()
+    return "password" in result.result()
+
+
+def test_stranger_under_the_name_of_the_primary(lab: Lab, replica: str) -> None:
+    pems = ["", *(get_server_pem(read_secret(lab, each)) for each in (OTHER, DATABASE))]
+    assert [steal_password(lab, replica, pem) for pem in pems] == [False, False, True]
