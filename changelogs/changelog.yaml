@@ -16,6 +16,8 @@ releases:
         - etcd 3.5 and 3.6 across clusters, with updates, larger volumes, ``repair``, ``backup`` and ``restore``.
         - "``site`` installs the operator, connects the clusters with Cilium Cluster Mesh or load balancers, and creates the databases.
           ``preflight`` checks the clusters first, and ``uninstall`` removes it all again."
+        - All connections use TLS. ``site`` makes a CA for each database or takes yours, renews the certificates, and changes the CA.
+          ``status`` warns before they expire, and ``endpoints`` writes the files for clients. Only an etcd can do without, by ``etcd_tls``.
         - "``site`` closes the agent of KubeBlocks with a NetworkPolicy, and checks that from another Pod. It takes back what others have set
           in Patroni, and ``status`` shows that."
         - "``uninstall`` also protects databases that only the data planes know. A new control plane only believes copies in
@@ -25,5 +27,5 @@ releases:
           ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
       known_issues:
         - PostgreSQL needs Cilium Cluster Mesh, cannot get another major version, and only has full backups. Its default images were not tested.
-        - There is no TLS, and every Pod that reaches the etcd of a PostgreSQL controls that PostgreSQL.
+        - Each client of the etcd of a PostgreSQL controls that PostgreSQL. Only ``site`` renews certificates, so it must run once a year.
     release_date: "2026-12-27"

@@ -29,6 +29,10 @@ options:
     description: Name of the Cluster.
     type: str
     required: true
+  operator_namespace:
+    description: Namespace of the operator.
+    type: str
+    default: kb-system
   directory:
     description: Where the files are written. It must exist.
     type: path
@@ -80,6 +84,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "contexts": CONTEXTS_OPTION,
     "namespace": {"type": "str", "required": True},
     "name": {"type": "str", "required": True},
+    "operator_namespace": {"type": "str", "default": "kb-system"},
     "directory": {"type": "path", "required": True},
     "accept": {"type": "list", "elements": "str", "default": []},
     "request_timeout": {"type": "float", "default": 10.0},

@@ -65,7 +65,7 @@ def await_clients(lab: Lab) -> None:
 
 
 def make_ca_secret(database: Mapping[str, str], own: trustme.CA, root: trustme.CA | None = None) -> dict[str, Any]:
-    """As people bring it."""
+    """As people create it."""
     blobs = {"tls.crt": own.cert_pem, "tls.key": own.private_key_pem} | ({"ca.crt": root.cert_pem} if root else {})
     metadata = {"namespace": database["namespace"], "name": f"{database['name']}-ca"}
     data = {name: base64.b64encode(blob.bytes()).decode() for name, blob in blobs.items()}

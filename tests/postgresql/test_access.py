@@ -63,11 +63,11 @@ def test_settings_of_an_intruder_are_shown_and_removed(database: LocalPostgreSQL
     planted = {
         "callbacks": {"on_role_change": "id"},
         "recovery_conf": {"archive_cleanup_command": "id"},
-        "pg_hba": [*database.setup.settings["postgresql"]["pg_hba"], "host all all all trust"],
+        "pg_hba": ["host all all all trust"],
         "parameters": {"ssl_passphrase_command": "id"},
     }
     send(database.clients[replica.context], NAMESPACE, replica.member.name, "PATCH config", {"postgresql": planted})
-    wait_until(lambda: list_effects() == ["1", "id", "id"], "they are in effect")
+    wait_until(lambda: list_effects() == ["0", "id", "id"], "all but pg_hba are in effect")
     findings = read_findings()
     assert "postgresql.callbacks, postgresql.pg_hba, postgresql.recovery_conf" in findings
     assert "other parameters" in findings

@@ -167,12 +167,12 @@ def test_authentication_options_are_those_of_kubernetes_core() -> None:
 
 @pytest.mark.parametrize("name", MODULES)
 def test_modules_that_write_have_what_the_check_of_identity_needs(name: str) -> None:
-    """These three also work without a control plane, and check what they write to themselves.
-    tests/integration/test_identity.py tries the others."""
+    """The first only writes files. The other three also work without a control plane, and check what they write to
+    themselves. tests/integration/test_identity.py tries the others."""
     spec = importlib.import_module(f"{COLLECTION}.modules.{name}").ARGUMENT_SPEC
     assert (
         name.endswith("_info")
-        or name in ("database_backup", "etcd_write_check", "uninstall")
+        or name in ("client_certificates", "database_backup", "etcd_write_check", "uninstall")
         or spec.keys() >= AUTH_OPTIONS.keys()
     )
 

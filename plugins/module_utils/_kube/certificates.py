@@ -11,8 +11,6 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from .client import Client
-from .credentials import get_token_lifetime
 from .errors import ModuleError
 
 try:
@@ -25,21 +23,6 @@ try:
     IMPORT_ERROR = ""
 except ImportError as problem:  # reported by require_cryptography, with the fix
     IMPORT_ERROR = str(problem)
-
-
-def read_expiry(client: Client) -> dict[str, Any]:
-    """``authority_left`` and ``credential_left`` in seconds, None if unknown or if a plugin renews the credential."""
-    authority_left = get_seconds_left(client.certificate_authority, _choose_authority)
-    if client.uses_plugin:
-        return {"authority_left": authority_left, "credential_left": None}
-    token = get_token_lifetime(client.token)
-    credential_left = token["left"] if token else get_seconds_left(client.client_certificate)
-    return {"authority_left": authority_left, "credential_left": credential_left}
-
-
-def _choose_authority(seconds_left: Sequence[float]) -> float:
-    """The next one to expire. After a rotation, a kubeconfig may still have an expired one, which does no harm."""
-    return min((seconds for seconds in seconds_left if seconds > 0), default=max(seconds_left))
 
 
 def get_seconds_left(pem: bytes, choose: Callable[[Sequence[float]], float] = min) -> float | None:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from .certificates import get_seconds_left
 from .client import Client
 from .rbac import ALL_PERMISSIONS, Permission
 
@@ -77,3 +78,18 @@ def get_token_lifetime(token: str) -> dict[str, float] | None:
     if not claims.get("exp"):
         return None
     return {"left": claims["exp"] - time.time(), "lifetime": claims["exp"] - claims.get("iat", 0)}
+
+
+def read_expiry(client: Client) -> dict[str, Any]:
+    """``authority_left`` and ``credential_left`` in seconds, None if unknown or if a plugin renews the credential."""
+    authority_left = get_seconds_left(client.certificate_authority, _choose_authority)
+    if client.uses_plugin:
+        return {"authority_left": authority_left, "credential_left": None}
+    token = get_token_lifetime(client.token)
+    credential_left = token["left"] if token else get_seconds_left(client.client_certificate)
+    return {"authority_left": authority_left, "credential_left": credential_left}
+
+
+def _choose_authority(seconds_left: Sequence[float]) -> float:
+    """The next one to expire. After a rotation, a kubeconfig may still have an expired one, which does no harm."""
+    return min((seconds for seconds in seconds_left if seconds > 0), default=max(seconds_left))

@@ -11,11 +11,10 @@ from .._cluster_mesh.collect import NAMESPACE, is_managed, make_mesh_config
 from .._cluster_mesh.rules.helm_values import CERTGEN
 from .._contexts import Contexts
 from .._helm.releases import RenderedCharts, get_supported_helm, render_charts
-from .._kube.certificates import read_expiry
 from .._kube.client import Client
 from .._kube.cluster_info import get_api_endpoint, read_cluster_identity, read_in_cluster_endpoint, read_version
 from .._kube.crd_source import get_crd_version, read_crds
-from .._kube.credentials import create_token, find_missing_permissions, is_allowed, service_account_path
+from .._kube.credentials import create_token, find_missing_permissions, is_allowed, read_expiry, service_account_path
 from .._kube.errors import CRD_FIX, ApiError, CredentialError, ModuleError
 from .._kube.exposure import LOAD_BALANCER
 from .._kube.kubeconfig import ClientConfig, find_replaced_entries, make_client_config

@@ -27,6 +27,7 @@ ENV: dict[str, str] = {
     "https": "https://192.0.2.1:2379,https://192.0.2.2:2379",
     "ports": "http://192.0.2.1:30001,http://192.0.2.2:30002,http://192.0.2.3:30001",
 }
+_TLS = "check-ssl verify required ca-file etcd-ca.pem crt etcd-client.pem"
 _DNS = "check resolvers demo-etcd init-addr last,libc,none"
 _EKS = "arn:aws:eks:eu-1:123:cluster-Prod.etcd-etcd-0"
 # Name of the list → servers.
@@ -41,9 +42,7 @@ HAPROXY: dict[str, list[str]] = {
         "k8s-3.etcd-etcd-2 192.0.2.3:2379 check",
     ],
     "a DNS name": ["k8s-1.etcd-etcd-0 192.0.2.1:2379 check", f"k8s-2.etcd-etcd-1 b.example.org:2379 {_DNS}"],
-    "https": [
-        f"k8s-{number}.etcd-etcd-{number - 1} 192.0.2.{number}:2379 check check-ssl verify none" for number in (1, 2)
-    ],
+    "https": [f"k8s-{number}.etcd-etcd-{number - 1} 192.0.2.{number}:2379 check {_TLS}" for number in (1, 2)],
     "odd contexts": [f"{_EKS} 192.0.2.1:2379 check", f"{_EKS.replace(':', '-')} 192.0.2.1:2379 check"],
 }
 Pairs = list[tuple[str, Any]]

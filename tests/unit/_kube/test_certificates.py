@@ -11,6 +11,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import certificates
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.credentials import read_expiry
 
 CA = certificates.create_ca("Cilium CA")
 OTHER_CA = certificates.create_ca("Cilium CA")
@@ -41,7 +42,7 @@ def test_rotated_ca() -> None:
     def get_days_left(*days: int) -> int:
         pem = b"".join(certificates.create_ca("one", days=each)["ca.crt"] for each in days)
         client: Any = SimpleNamespace(certificate_authority=pem, uses_plugin=True)
-        return int(certificates.read_expiry(client)["authority_left"] // DAY)
+        return int(read_expiry(client)["authority_left"] // DAY)
 
     assert [get_days_left(0, 100), get_days_left(0, 10, 100), get_days_left(0)] == [99, 9, -1]
 

@@ -91,6 +91,7 @@ PARAMS: dict[str, Any] = {
     "storage_class": "",
     "resources": {},
     "termination_policy": "Delete",
+    "tls": False,
     "peer_exposure": "mesh",
     "peer_clouds": [],
     "peer_scope": "internal",

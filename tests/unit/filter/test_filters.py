@@ -199,9 +199,10 @@ def test_permissions_by_namespace() -> None:
         if permission.resource == "clusters" and permission.verb == "patch"
     ]
     assert clusters == ["a", "b"]
-    assert {permission.namespace for permission in control if permission.resource in ("secrets", "leases")} == {
-        "kb-system"
+    namespaces_of = {
+        kind: {each.namespace for each in control if each.resource == kind} for kind in ("secrets", "leases")
     }
+    assert namespaces_of == {"secrets": {"kb-system", "a", "b"}, "leases": {"kb-system"}}
 
 
 def test_versions_of_collections() -> None:

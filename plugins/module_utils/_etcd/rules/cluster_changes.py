@@ -59,7 +59,7 @@ def require_same_tls(observed: Mapping[str, Any] | None, desired: Mapping[str, A
     if observed is None or _get_issuer(observed) == _get_issuer(desired):
         return
     if not has_tls(observed):
-        state, cure = "no TLS, so whoever reaches it can read and change it", "set etcd_tls to false"
+        state, cure = "no TLS, so every Pod that reaches it can read and change it", "set etcd_tls to false"
     elif has_tls(desired):
         state, cure = "certificates that this collection has not made", "remove it from the inventory"
     else:

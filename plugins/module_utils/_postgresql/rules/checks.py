@@ -187,7 +187,7 @@ def _find_etcd_problems(
         cure = "Connect the clusters with a mesh, and use an etcd with etcd_peer_exposure: mesh"
         problems.append(("its members use load balancers", "those of PostgreSQL only work in a mesh", cure))
     if not any(each.get("tls") for each in cluster["spec"]["componentSpecs"] if each["name"] == etcd.component):
-        problems.append(("it has no TLS", "whoever reaches it would control PostgreSQL", "Use one with etcd_tls"))
+        problems.append(("it has no TLS", "every Pod could control PostgreSQL", "Use one with etcd_tls"))
     return problems
 
 

@@ -48,8 +48,8 @@ class Setup:
     pull_secrets: Sequence[str]
     parameters: Mapping[str, Any]
     failover_seconds: int
-    has_tls: bool = False
     backup_image: str = ""
+    has_tls: bool = False
     restore: Mapping[str, Any] = field(default_factory=dict)
     tried: str = ""
     patroni: str = ""

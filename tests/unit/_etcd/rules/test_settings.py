@@ -102,7 +102,7 @@ def test_database_is_full_before_its_volume(volume: str) -> None:
     assert quota <= 2 * 2**30
     assert (
         f"quota-backend-bytes: {choose_quota(volume)}\n"
-        in make_config_map("db", "one", "x", volume)["data"]["etcd.conf"]
+        in make_config_map("db", "one", "x", volume, has_tls=True)["data"]["etcd.conf"]
     )
 
 
@@ -125,7 +125,7 @@ def test_quota_that_stops_writes() -> None:
 
 
 def test_configuration_is_changed_in_place() -> None:
-    text = make_config_map("db", "one", "a-token")["data"]["etcd.conf"]
+    text = make_config_map("db", "one", "a-token", has_tls=True)["data"]["etcd.conf"]
     assert read_settings(text) == {HEARTBEAT: "100", ELECTION: "1000", QUOTA: "0", RETENTION: "1", SNAPSHOTS: "10000"}
     settings = {HEARTBEAT: "300", ELECTION: "3000", QUOTA: "5", RETENTION: "30m", SNAPSHOTS: "1"}
     changed = change_settings(text, settings)

@@ -77,10 +77,12 @@ def test_pods_of_former_clusters() -> None:
 
 def test_token_is_not_replaced_by_a_start_script() -> None:
     """The start script of the public addon replaces the settings that it knows."""
-    text = make_config_map("db", "one", "one-1234")["data"]["etcd.conf"]
+    text = make_config_map("db", "one", "one-1234", has_tls=False)["data"]["etcd.conf"]
     replaced = ("name", "initial-cluster-token", "initial-cluster", "listen-peer-urls", "listen-client-urls")
     lines = [line for line in text.splitlines() if not line.startswith(tuple(f"{name}:" for name in replaced))]
     assert '"initial-cluster-token": "one-1234"' in lines
     assert "strict-reconfig-check: true" in lines
     assert len(text.splitlines()) - len(lines) == len(replaced) - 1
-    assert make_reference("one")["configMap"]["name"] == make_config_map("db", "one", "")["metadata"]["name"]
+    assert (
+        make_reference("one")["configMap"]["name"] == make_config_map("db", "one", "", has_tls=True)["metadata"]["name"]
+    )

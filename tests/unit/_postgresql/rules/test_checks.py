@@ -54,7 +54,7 @@ ETCDS: dict[str, tuple[str, str, dict[str, Any], str]] = {
     "no quorum": ("abc", "", {}, "no writes are possible"),
     "four in three clusters": ("abca", "abc", {}, "if a fails too"),
     "other clusters": ("abd", "abd", {}, "no member in c"),
-    "TLS": ("abc", "abc", {"tls": True}, "it has TLS"),
+    "no TLS": ("abc", "abc", {"tls": False}, "it has no TLS"),
     "load balancers": (
         "abc",
         "abc",
@@ -71,7 +71,7 @@ def test_etcd(case: str) -> None:
         "etcd",
         "etcd",
         ",".join(dict.fromkeys(contexts)),
-        componentSpecs=[{"name": "etcd", "replicas": len(contexts), **more}],
+        componentSpecs=[{"name": "etcd", "replicas": len(contexts), "tls": True, **more}],
     )
     state = calculate_quorum(
         [Member(name=each, domain=each, voter=True, healthy=each in healthy) for each in contexts], ()
@@ -176,14 +176,14 @@ def test_which_pods_a_change_replaces(change: dict[str, Any], members: bool, pro
     changed = replace(SETUP, **change)
     assert check_change(DATABASE, SETUP, changed, "abc") == []
     names = {render(DATABASE, each, "Delete").definition["metadata"]["name"] for each in (SETUP, changed)}
-    assert (len(names) == 2, make_proxy(DATABASE, SETUP, "a") != make_proxy(DATABASE, changed, "a")) == (
+    assert (len(names) == 2, make_proxy(DATABASE, SETUP, "a", "CA") != make_proxy(DATABASE, changed, "a", "CA")) == (
         members,
         proxies,
     )
 
 
 def test_each_container_has_only_its_passwords() -> None:
-    rendering, proxy = render(DATABASE, SETUP, "Delete"), make_proxy(DATABASE, SETUP, "a")[-1]
+    rendering, proxy = render(DATABASE, SETUP, "Delete"), make_proxy(DATABASE, SETUP, "a", "CA")[-1]
     containers = rendering.definition["spec"]["runtime"]["containers"] + proxy["spec"]["template"]["spec"]["containers"]
     keys = {each["name"]: set(re.findall(r"'key': '(\w+)'", str(each))) for each in containers}
     assert keys == {
