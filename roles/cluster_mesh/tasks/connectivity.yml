@@ -10,7 +10,7 @@
 - name: Connectivity | Write the JUnit report
   ansible.builtin.copy:
     content: "{{ cluster_mesh_connectivity_result.junit }}"
-    dest: "{{ cluster_mesh_connectivity_junit }}"
+    dest: "{{ cluster_mesh_connectivity_junit | expanduser | realpath }}"
     mode: "0644"
   when: cluster_mesh_connectivity_junit | length > 0 and not ansible_check_mode
   changed_when: false

@@ -23,7 +23,7 @@
 - name: Write the page for the person on call
   ansible.builtin.template:
     src: on-call.md.j2
-    dest: "{{ report_page }}"
+    dest: "{{ report_page | expanduser | realpath }}"
     mode: "0644"
   diff: false
   run_once: true

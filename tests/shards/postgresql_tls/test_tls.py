@@ -17,7 +17,7 @@ from helpers.etcd_repairs import MESH, run, run_in_member, succeed
 from helpers.lab_backups import DB, await_base, make_store, prepare_lab
 from helpers.labs import inject_faults
 from helpers.load_balancers import ETCD
-from helpers.playbooks import kubectl
+from helpers.playbooks import ROOT, kubectl
 from helpers.postgresql import (
     DATABASE,
     LOCAL,
@@ -91,7 +91,7 @@ def test_network_shows_no_row_and_no_key(lab: Lab, store: S3Store) -> None:
 
 
 def test_client_outside_verifies_each_load_balancer(lab: Lab, tmp_path: Path) -> None:
-    output = succeed(lab, "endpoints", endpoints_render=["env"], endpoints_directory=str(tmp_path))
+    output = succeed(lab, "endpoints", endpoints_render=["env"], endpoints_directory=os.path.relpath(tmp_path, ROOT))
     assert "no certificate for clients is written" in output and not (tmp_path / "etcd-client.pem").exists()
     (hosts,) = re.findall(r"EXTERNAL_URL=.*@(.*)/postgres", (tmp_path / "postgresql.env").read_text())
     assert len(hosts.split(",")) == 3
