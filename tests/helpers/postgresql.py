@@ -15,7 +15,7 @@ from helpers.etcd_repairs import run_in_member
 from helpers.playbooks import ROOT, call_module, kubectl, make_contexts
 from helpers.uninstall import list_everything
 from helpers.waiting import wait_for, wait_until
-from lab.build.postgresql import IMAGES
+from lab.build.postgresql import IMAGES, RCLONE_IMAGE
 from lab.build.store import Log
 from lab.settings import Lab
 
@@ -71,6 +71,8 @@ def apply_postgresql(lab: Lab, **changed: Any) -> dict[str, Any]:
     options |= {
         name.removeprefix("postgresql_"): each for name, each in variables.items() if name.startswith("postgresql_")
     }
+    if key_file := options.pop("backup_key_file", ""):
+        options["backup"] = {"s3": variables["backup_s3"], "key_file": key_file, "image": RCLONE_IMAGE.reference}
     images = {"image": IMAGES[0].reference, "proxy_image": IMAGES[1].reference}
     return call_for(lab, "postgresql_cluster", **images | options | changed)
 

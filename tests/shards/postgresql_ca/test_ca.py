@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 
 import pytest
 import trustme
@@ -75,11 +76,13 @@ def test_new_control_plane_with_the_keys(lab: Lab) -> None:
 
 
 def test_cluster_returns_after_its_certificates_have_expired(lab: Lab) -> None:
-    shorten_certificates(lab, 100 / 86400)
+    shorten_certificates(lab, 240 / 86400)
+    expiry = time.time() + 240
     with inject_faults(lab, Fault("k8s-3", "partition")):
         marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", **MESH))
         assert marked.code == 0, marked.output
         succeed(lab, "site")
+        time.sleep(max(0, expiry - time.time()))
         await_writes(lab, ["k8s-1", "k8s-2"])
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
     await_writes(lab, MEMBERS)
