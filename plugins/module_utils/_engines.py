@@ -43,12 +43,17 @@ def list_databases(client: Client) -> Databases:
     return split_databases(list_clusters(client), tuple(engine.definition for engine in ENGINES))
 
 
-def list_tls_copies(control: Client) -> list[Copy]:
-    """Of all Clusters in the control plane."""
-    clusters = list_clusters(control)
-    databases = split_databases(clusters, tuple(engine.definition for engine in ENGINES)).supported
-    own = [each for each in databases if each.component == get_engine(each.definition).name]
-    return [copy for each in own for copy in get_engine(each.definition).list_tls_copies(clusters[each.key])]
+def list_tls_copies(control: Client, operator_namespace: str) -> list[Copy]:
+    """Of all Clusters in the control plane. Any Cluster can name a coordinator, but not all may get its key."""
+    clusters, copies = list_clusters(control), list[Copy]()
+    for engine in ENGINES:
+        dependence = engine.parts.dependence
+        created = dependence.list_created(control, operator_namespace) if dependence else {}
+        for each in split_databases(clusters, (engine.definition,)).supported:
+            if each.component == engine.name and (each.key in created or not dependence):
+                sources = (each.key, created.get(each.key))
+                copies += [copy for copy in engine.list_tls_copies(clusters[each.key]) if copy.source in sources]
+    return copies
 
 
 def guess_databases(params: Mapping[str, Any]) -> dict[Engine, Database]:

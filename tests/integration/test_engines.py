@@ -69,7 +69,9 @@ class Toy(Engine):
     leader_move = ToyLeaderMove
     parts = Parts(
         dependence=Dependence(lambda _cluster: f"{NAMESPACE}/store", str, lambda *_: [], lambda *_: []),
-        takeover=Takeover(lambda *_: ["toys stay with their owner"], lambda _control, _clients, cluster: cluster),
+        takeover=Takeover(
+            lambda *_: ["toys stay with their owner"], lambda _control, _clients, cluster, _namespace: cluster
+        ),
     )
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState:

@@ -10,6 +10,8 @@ from typing import Any
 
 import pytest
 import trustme
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import read_names
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
@@ -18,6 +20,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import tls as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.remains import make_record
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import DEFINITION, Setup
 from helpers.certificates import find_ca_risks, make_ca_secret, read_secret
 from helpers.kubeblocks import install_crds, make_client, make_cluster, make_namespace
 from helpers.objects import create_objects
@@ -131,10 +136,50 @@ def test_addresses_of_load_balancers_are_added(etcd: Etcd) -> None:
 
 
 def test_brought_ca_signs_no_name_for_a_data_plane(etcd: Etcd) -> None:
-    etcd.apply("control", make_ca_secret(etcd.names, trustme.CA()))
+    """It is put into the Secret that site has made, with its labels."""
+    etcd.change_ca()
+    secret = make_ca_secret(etcd.names, trustme.CA())
+    make_client(etcd.lab).patch(object_path(secret), {"data": secret["data"]})
     assert not etcd.change_ca().get("failed")
     add_load_balancer(etcd, "k8s-1", {"hostname": "login.example.org"})
     assert "add them to etcd_tls_names: login.example.org" in etcd.update()["msg"]
+
+
+def renew(ca: trustme.CA, signer: trustme.CA, *limits: x509.ExtensionType) -> trustme.CA:
+    """The same name and key in another certificate."""
+    old, key = x509.load_pem_x509_certificate(ca.cert_pem.bytes()), ca.private_key_pem.bytes()
+    dates = (old.not_valid_before_utc, old.not_valid_after_utc)
+    new = x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), 1, *dates, [*old.extensions])
+    for limit in limits:
+        new = new.add_extension(limit, critical=False)
+    signing_key: Any = serialization.load_pem_private_key(signer.private_key_pem.bytes(), None)
+    return trustme.CA.from_pem(new.sign(signing_key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM), key)
+
+
+def test_renewed_certificates_of_cas_reach_the_members(etcd: Etcd) -> None:
+    root = trustme.CA()
+    own = root.create_child_ca()
+    etcd.apply("control", make_ca_secret(etcd.names, own, root))
+    etcd.change_ca()
+    for chain in ((own, renew(root, root)), (renew(own, root), root)):
+        etcd.apply("control", make_ca_secret(etcd.names, *chain))
+        result, files = etcd.update(), etcd.read("k8s-1")
+        expected = [each.cert_pem.bytes().decode() for each in chain]
+        assert "warnings" not in result and files[rules.TRUSTED] == files[rules.PUBLISHED] == "".join(expected)
+        assert files[rules.CERTIFICATE].endswith(expected[0]) and not etcd.update()["changed"]
+
+
+def test_cluster_of_a_tenant_gets_no_key_of_the_etcd_that_it_names(lab: Lab, etcd: Etcd) -> None:
+    database = Database(NAMESPACE, "tenant", "postgresql", DATA_PLANES, 3)
+    setup = Setup("x", etcd.database.key, [], {}, 18, "", "1Gi", {}, "spilo", "haproxy", [], {}, 3, has_tls=True)
+    broken = make_cluster(
+        NAMESPACE, "broken", "k8s-1", componentSpecs=[{"name": "postgresql", "componentDef": DEFINITION, "replicas": 1}]
+    )
+    with create_objects(lab, "control", render(database, setup, "Delete").cluster, broken):
+        assert not etcd.change_ca().get("failed")
+        assert "tenant-etcd-client" not in list_secrets(lab, "k8s-1")
+        with create_objects(lab, "control", make_record("kb-system", {database.key: setup})):
+            assert etcd.update()["changed"] and "tenant-etcd-client" in list_secrets(lab, "k8s-1")
 
 
 def test_unusable_cas_change_nothing(lab: Lab, etcd: Etcd) -> None:
@@ -145,7 +190,15 @@ def test_unusable_cas_change_nothing(lab: Lab, etcd: Etcd) -> None:
         "its key does not match": wrong_key,
         "the CAs above it are missing": make_ca_secret(etcd.names, root.create_child_ca()),
         "it is also that of certificates/neighbour": own,
+        "neighbour, or one has signed the other": make_ca_secret(etcd.names, root.create_child_ca(), root),
     }
+    limits = {
+        "(permitted subtree violation)": x509.NameConstraints([x509.DNSName("example.com")], None),
+        "certificate purpose)": x509.ExtendedKeyUsage([x509.ExtendedKeyUsageOID.SERVER_AUTH]),
+    }
+    for message, limit in limits.items():
+        above = trustme.CA()
+        cases[message] = make_ca_secret(etcd.names, renew(above.create_child_ca(), above, limit), above)
     with create_objects(lab, "control", other.cluster, make_ca_secret(other.names, root)):
         for message, secret in cases.items():
             etcd.apply("control", secret)

@@ -27,14 +27,14 @@ from .rules.configuration import TLS_FOLDER
 from .rules.services import PEER_PORT
 from .running import RunningEtcd
 
-ListCopies = Callable[[Client], list[Copy]]  # those of all databases in a control plane
+ListCopies = Callable[[Client, str], list[Copy]]  # of all databases, by control plane and namespace of the operator
 
 
 def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
     """The Pods mount a Secret with this name, which the operator only writes in the control plane."""
     database = parse_database(cluster, ETCD)
     keys = {TRUSTED: SIGNERS, CERTIFICATE: CERTIFICATE, KEY: KEY}
-    reader = Reader(ETCD_CONTAINER, database.labels, f"{database.workload}-")
+    reader = Reader(ETCD_CONTAINER, database.labels)
     copy = Copy(database.key, database, f"{database.workload}-tls-certs", keys, TLS_FOLDER, [reader])
     return [copy] if has_tls(cluster) else []
 
@@ -67,7 +67,8 @@ def _make_renewal(
     module: Module, list_all: ListCopies, cluster: Mapping[str, Any], lock: Callable[[], object]
 ) -> Renewal:
     database, clients, copies = parse_database(cluster, ETCD), connect_unmarked(module), list_copies(cluster)
-    copies += [each for each in list_all(module.client()) if each.source == database.key != each.database.key]
+    of_all = list_all(module.client(), module.params["operator_namespace"])
+    copies += [each for each in of_all if each.source == database.key != each.database.key]
     with_members = {context: client for context, client in clients.items() if database.members_in(context)}
     restart = partial(restart_members, RunningEtcd(module, module.client(), with_members, database))
     return Renewal(module, clients, database, list_names(database), copies, PEER_PORT, True, restart, lock)

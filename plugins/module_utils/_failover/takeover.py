@@ -101,7 +101,7 @@ def _create(
     engine = find_engine(database.definition or database.component)
     parts = engine.parts if engine else Parts()
     if parts.takeover:
-        cluster = parts.takeover.prepare(control, clients, cluster)
+        cluster = parts.takeover.prepare(control, clients, cluster, module.params["operator_namespace"])
     definition = parse_database(cluster, database.component).definition or database.component
     wait_for_definition(module, control, definition, _OPERATOR_SECONDS)
     if control.get(f"/api/v1/namespaces/{database.namespace}") is None:

@@ -138,7 +138,7 @@ def _apply(
     with roll_back_on_error(plan):
         write_marks(client, release.namespace, marks | unmarking)
         _handle_orphans(plan, orphans)
-        update_copies(client, [plan.clients[name] for name in orphans], list_tls_copies(client))
+        update_copies(client, [plan.clients[name] for name in orphans], list_tls_copies(client, release.namespace))
         for name in plan.to_unmark:
             remove_ended_pods(plan, name)
         apply_stand_ins(plan.clients, stand_ins.steps, plan.state.recorded_uids)

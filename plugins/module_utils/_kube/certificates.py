@@ -6,6 +6,8 @@ from __future__ import annotations
 import datetime
 import ipaddress
 import re
+import ssl
+import tempfile
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -159,6 +161,28 @@ def is_signed_by(certificate: bytes, ca_certificate: bytes, *, or_same_key: bool
     return True
 
 
+def find_handshake_problem(certificates_and_key: str, trusted: str) -> str:
+    """Why OpenSSL refuses it for a server or for a client. Empty if it does not."""
+    connections, pipes = [], [ssl.MemoryBIO(), ssl.MemoryBIO()]
+    try:
+        for protocol in (ssl.PROTOCOL_TLS_CLIENT, ssl.PROTOCOL_TLS_SERVER):
+            context = ssl.SSLContext(protocol)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_REQUIRED
+            context.load_verify_locations(cadata=trusted)
+            with tempfile.NamedTemporaryFile("w") as file:  # Python only reads keys from files
+                file.write(certificates_and_key)
+                file.flush()
+                context.load_cert_chain(file.name)
+            connections.append(context.wrap_bio(pipes[0], pipes[1], server_side=protocol == ssl.PROTOCOL_TLS_SERVER))
+            pipes.reverse()
+        for connection in 3 * connections:
+            with suppress(ssl.SSLWantReadError):
+                connection.do_handshake()
+    except ssl.SSLError as problem:
+        return str(getattr(problem, "verify_message", None) or problem.reason)
+    return ""
+
+
 def split_certificates(text: str) -> list[str]:
     """Each one in this text, also if blanks have replaced its line breaks. Keys and all else are left out."""
     bodies = ["".join(body.split()) for body in _PEM.findall(text)]
@@ -181,6 +205,10 @@ def find_first_expiry(text: str) -> float:
 
 def read_names(certificate: bytes) -> set[str]:
     return _get_names(x509.load_pem_x509_certificate(certificate))
+
+
+def read_common_name(certificate: bytes) -> str:
+    return _get_common_name(x509.load_pem_x509_certificate(certificate))
 
 
 def normalize_name(text: str) -> str:

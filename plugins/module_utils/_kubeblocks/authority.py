@@ -12,28 +12,44 @@ from .._kube.certificates import CertificateSpec, join_certificates, split_certi
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import collection_path, decode_secret, object_path
-from .._kube.ownership import is_own_object
 from .clusters import list_clusters
 from .rules import tls as rules
 from .rules.database import Database
 from .rules.tls import CERTIFICATE, CLIENT, KEY, MEMBER_NAME, PENDING, PUBLISHED, SIGNERS, TRUSTED, Files
 
+_OWN_NAME = "kubeblocks.multicluster "
+
 
 @dataclass(frozen=True)
 class Authority:
-    """``chain``: its certificate, and those above it. ``is_own``: whether this collection has made it."""
+    """``chain``: its certificate, and those above it."""
 
     chain: str
     key: str = field(repr=False)
-    is_own: bool = True
 
     @property
     def certificate(self) -> str:
         return split_certificates(self.chain)[0]
 
     @property
+    def intermediates(self) -> list[str]:
+        return split_certificates(self.chain)[:-1]
+
+    @property
+    def is_own(self) -> bool:
+        """Whether this collection has made it. The labels of its Secret stay when people put another one into it."""
+        return certificates.read_common_name(self.certificate.encode()).startswith(_OWN_NAME)
+
+    @property
     def risk(self) -> str:
         return rules.get_ca_risk(certificates.get_fingerprint(self.certificate.encode()))
+
+    def is_under(self, other: Authority) -> bool:
+        """Whether what this one signs passes as signed by the other."""
+        above = other.certificate.encode()
+        return any(
+            certificates.is_signed_by(each.encode(), above, or_same_key=True) for each in split_certificates(self.chain)
+        )
 
     def has_signed(self, files: Files) -> bool:
         return certificates.is_signed_by(files[CERTIFICATE].encode(), self.certificate.encode())
@@ -52,8 +68,7 @@ class Authority:
     def _sign(self, spec: CertificateSpec, key: str = "") -> tuple[str, str]:
         own = {"ca.crt": self.certificate.encode(), "ca.key": self.key.encode()}
         signed = certificates.sign_certificate(own, spec, rules.DAYS, key.encode())
-        between = split_certificates(self.chain)[:-1]
-        return "".join([signed["tls.crt"].decode(), *between]), signed["tls.key"].decode()
+        return "".join([signed["tls.crt"].decode(), *self.intermediates]), signed["tls.key"].decode()
 
     def trust(self, files: Files) -> dict[str, str]:
         """Besides what these files trust."""
@@ -67,7 +82,7 @@ class Authority:
 
 def create_authority() -> Authority:
     certificates.require_cryptography()
-    made = certificates.create_ca(f"kubeblocks.multicluster {secrets.token_hex(4)}")
+    made = certificates.create_ca(_OWN_NAME + secrets.token_hex(4))
     return Authority(made["ca.crt"].decode(), made["ca.key"].decode())
 
 
@@ -81,32 +96,41 @@ def save_authority(control: Client, database: Database, authority: Authority) ->
 def read_authority(control: Client, database: Database) -> Authority | None:
     """None if the control plane has none. Raises ModuleError if it cannot be used."""
     certificates.require_cryptography()
-    secret = control.get(object_path(rules.make_secret(database, rules.get_ca_name(database.name), {})))
-    if secret is None:
-        return None
-    data = decode_secret(secret)
-    chain, key = join_certificates(data.get("tls.crt", ""), data.get("ca.crt", "")), data.get("tls.key", "")
-    checked = certificates.check_ca(chain.encode(), key.encode())
-    if problem := checked["problem"] or _find_chain_problem(chain):
+    authority = _read_unchecked(control, database)
+    if authority and (problem := _find_problem(authority)):
         raise _refuse(control, database, problem)
-    return Authority(chain, key, is_own_object(secret))
+    return authority
 
 
-def _find_chain_problem(chain: str) -> str:
-    parts = [each.encode() for each in split_certificates(chain)]
+def _read_unchecked(control: Client, database: Database) -> Authority | None:
+    secret = control.get(object_path(rules.make_secret(database, rules.get_ca_name(database.name), {})))
+    data = decode_secret(secret)
+    chain = join_certificates(data.get("tls.crt", ""), data.get("ca.crt", ""))
+    return Authority(chain, data.get("tls.key", "")) if secret else None
+
+
+def _find_problem(authority: Authority) -> str:
+    chain, parts = authority.chain.encode(), [each.encode() for each in split_certificates(authority.chain)]
+    if problem := certificates.check_ca(chain, authority.key.encode())["problem"]:
+        return str(problem)
     if not all(map(certificates.is_signed_by, parts, [*parts[1:], parts[-1]])):
         return "the CAs above it are missing in its ca.crt"
-    return "" if (certificates.get_seconds_left(chain.encode()) or 0) > 0 else "it has expired"
+    return "" if (certificates.get_seconds_left(chain) or 0) > 0 else "it has expired"
 
 
-def require_unshared(control: Client, database: Database, authority: Authority) -> None:
-    """Raises ModuleError if another database has this CA, because its certificates would open this one."""
-    for key in list_clusters(control).keys() - {database.key} if not authority.is_own else ():
+def require_usable(control: Client, database: Database, authority: Authority, names: Collection[str]) -> None:
+    """Raises ModuleError if its certificates with these names would not work, or those of one database would open
+    another."""
+    trial = authority.issue(names, has_clients=False)
+    if problem := certificates.find_handshake_problem(trial[CERTIFICATE] + trial[KEY], authority.chain):
+        raise _refuse(control, database, f"what it signs for a member is refused ({problem})")
+    for key in sorted(list_clusters(control).keys() - {database.key}):
         namespace, _slash, name = key.partition("/")
-        path = f"{collection_path('v1', 'Secret', namespace)}/{rules.get_ca_name(name)}"
-        other = decode_secret(control.get(path)).get("tls.crt", "")
-        if certificates.is_signed_by(other.encode(), authority.certificate.encode(), or_same_key=True):
-            raise _refuse(control, database, f"it is also that of {key}, or has signed it. Each needs its own")
+        other = _read_unchecked(control, Database(namespace, name, ""))
+        if other and not _find_problem(other) and (other.is_under(authority) or authority.is_under(other)):
+            raise _refuse(
+                control, database, f"it is also that of {key}, or one has signed the other. Each needs its own"
+            )
 
 
 def _refuse(control: Client, database: Database, problem: str) -> ModuleError:

@@ -54,13 +54,15 @@ class Dependence:
 
     ``get_coordinator`` and ``get_key_prefix``: from its Cluster. ``check_version``: whether it can use this version of
     its coordinator. ``delete_remains``: of the Clusters that are gone, and whose keys the last argument accepts.
-    Returns their keys.
+    Returns their keys. ``list_created``: key → coordinator of those that this collection has created, by the namespace
+    of the operator, in which no tenant can write.
     """
 
     get_coordinator: Callable[[Body], str]
     get_key_prefix: Callable[[Body], str]
     check_version: Callable[[Body, str], list[Finding]]
     delete_remains: Callable[[Module, Client, OpenStore, Callable[[str], bool]], list[str]]
+    list_created: Callable[[Client, str], Mapping[str, str]]
 
 
 @dataclass(frozen=True)
@@ -82,10 +84,11 @@ class Takeover:
     """For a new control plane, and a database that is not made by a chart.
 
     ``check``: why this Cluster must not be created again. ``prepare``: writes what it needs, and returns the Cluster.
+    It also gets the namespace of the operator.
     """
 
     check: Callable[[Body, Clients], list[str]]
-    prepare: Callable[[Client, Clients, Body], Body]
+    prepare: Callable[[Client, Clients, Body, str], Body]
 
 
 @dataclass(frozen=True)

@@ -27,7 +27,7 @@ from .._kube.parallel import query_all
 from .._kube.wait import wait_until
 from .._module import Module
 from .._report import DAY, shorten_list
-from .authority import Authority, create_authority, read_authority, require_unshared, save_authority
+from .authority import Authority, create_authority, read_authority, require_usable, save_authority
 from .members import list_member_pods
 from .rules import tls as rules
 from .rules.agreement import choose_version, list_versions
@@ -137,7 +137,7 @@ class Renewal:
     def create(self) -> dict[str, Any]:
         """For a database without members. Raises ModuleError."""
         authority = self._require_authority()
-        require_unshared(self.module.client(), self.database, authority)
+        require_usable(self.module.client(), self.database, authority, self._list_requested())
         self._save(authority.make_files(self._list_requested(), has_clients=self.has_clients))
         return summarize_steps(self._changes)
 
@@ -146,8 +146,8 @@ class Renewal:
         self.files = read_files(self.module.client(), self.database, self.clients)
         authority = self._require_authority()
         names = self._list_requested() | self._list_addresses(authority)
-        if not authority.has_signed(self.files):
-            require_unshared(self.module.client(), self.database, authority)
+        if self.files[TRUSTED] != authority.chain or not (authority.is_own or names <= self._names):
+            require_usable(self.module.client(), self.database, authority, names)
         self._save(self.files | {PUBLISHED: join_certificates(self.files[TRUSTED], authority.chain)}, is_locked=True)
         was_loaded = False
         while step := rules.choose_step(self._describe(authority, names, was_loaded=was_loaded)):
@@ -189,7 +189,9 @@ class Renewal:
         """A data plane could ask for any name, and a CA that people have brought may be trusted elsewhere too."""
         found = [list_addresses(client, self.database, self.peer_port) for client in self.clients.values()]
         addresses = {certificates.normalize_name(each) for some in found for each in some}
-        doubtful = sorted(each for each in addresses - self._list_requested() - self._names if not _is_ip(each))
+        is_known = authority.has_signed(self.files) or "tls_names" not in self.module.params
+        allowed = self._list_requested() | (self._names if is_known else set())
+        doubtful = sorted(each for each in addresses - allowed if not _is_ip(each))
         if doubtful and not authority.is_own:
             raise ModuleError(
                 f"{self.database.key}: your CA does not sign names that only a data plane asks for. If these are its "
@@ -202,21 +204,23 @@ class Renewal:
         return certificates.read_names(self.files[CERTIFICATE].encode())
 
     def _count_days(self) -> float:
-        """Until the certificate or its CA expires."""
-        own = self.files[CERTIFICATE].encode()
-        signers = [each.encode() for each in split_certificates(self.files[SIGNERS])]
-        used = [each for each in signers if certificates.is_signed_by(own, each)]
-        return (certificates.get_seconds_left(b"".join([own, *used])) or 0) / DAY
+        """Until the certificate expires, or a CA above it."""
+        used = split_certificates(self.files[CERTIFICATE])
+        for trusted in split_certificates(self.files[TRUSTED]):  # each comes before its signer
+            if any(certificates.is_signed_by(each.encode(), trusted.encode()) for each in used):
+                used.append(trusted)
+        return (certificates.get_seconds_left("".join(used).encode()) or 0) / DAY
 
     def _describe(self, authority: Authority, names: set[str], *, was_loaded: bool) -> rules.Facts:
         signers, days = split_certificates(self.files[SIGNERS]), self._count_days()
         own_days = certificates.get_days_left(self.files[CERTIFICATE].encode()) or 0
+        has_old_chain = split_certificates(self.files[CERTIFICATE])[1:] != authority.intermediates
         return rules.Facts(
-            is_signer=authority.has_signed(self.files) and authority.certificate in signers,
+            is_signer=authority.has_signed(self.files),
             is_trusted=authority.certificate in signers,
-            trusts_others=signers != [authority.certificate],
+            trusts_others=(signers, self.files[TRUSTED]) != ([authority.certificate], authority.chain),
             is_accepted=authority.risk in self.module.params["accept"],
-            is_outdated=own_days < rules.RENEWAL_DAYS or not names <= self._names,
+            is_outdated=own_days < rules.RENEWAL_DAYS or not names <= self._names or has_old_chain,
             is_expired=days <= 0,
             is_pending=bool(self.files[PENDING]) and not was_loaded,
             has_marked=self._has_marked,
@@ -308,10 +312,11 @@ def _find_old_files(client: Client, copy: Copy, reader: Reader, files: Files) ->
     namespace, selected = copy.database.namespace, copy.select(files)
     path, lines = collection_path("v1", "Pod", namespace), []
     digests = [hashlib.sha256(text.encode()).hexdigest() for text in selected.values()]
+    members = copy.database.members_in(client.context)
     command = ["sha256sum", *(f"{copy.folder}/{name}" for name in selected)]
     for pod in client.list(path, labels=make_selector(reader.labels)):
         name, is_ending = pod["metadata"]["name"], pod["metadata"].get("deletionTimestamp")
-        is_reader = is_host(name) and name.startswith(reader.prefix)
+        is_reader = is_host(name) and name.startswith(reader.prefix) if reader.prefix else name in members
         if is_ending or not is_reader or get_pod_phase(pod, reader.container) != "Running":
             continue
         try:

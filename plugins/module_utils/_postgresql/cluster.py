@@ -32,7 +32,7 @@ from .backups import check_store, open_pod, read_key, read_store_settings
 from .passwords import make_passwords, read_passwords
 from .pod.election import MEMBERS
 from .pod.places import API_PORT
-from .remains import delete_remains, has_members, make_record, read_setups
+from .remains import delete_remains, extend_record, has_members
 from .restore import choose_source
 from .rules.backups import check_backup_options, is_requested
 from .rules.checks import check_domains, check_etcd, check_etcd_version, check_options, get_etcd_version
@@ -193,7 +193,7 @@ def write_objects(
     passwords = read_passwords(control, clients, database) if observed else make_passwords()
     trusted = (files or read_files(control, database))[TRUSTED]
     secret, user = make_secret(database, passwords), Credentials(setup.scope, passwords["etcd"])
-    record = make_record(namespace, read_setups(control, namespace) | {f"{database.namespace}/{database.name}": setup})
+    record = extend_record(control, namespace, database, setup)
     steps = plan_objects(control, [record, secret, *list_missing(control, [rendering.definition])])
     of_members = [secret, *([make_store_secret(database, settings)] if settings else []), *rendering.config_maps]
     steps += _plan_etcd_client(control, clients, rendering.cluster)
@@ -230,11 +230,14 @@ def apply_objects(steps: Steps) -> None:
         client.apply(object_path(step.desired), step.desired)
 
 
-def prepare_takeover(control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> dict[str, Any]:
+def prepare_takeover(
+    control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any], operator_namespace: str
+) -> dict[str, Any]:
     """Write what the copy of a Cluster needs, as this version renders it, and return that Cluster. No Pod changes."""
     database = parse_database(cluster, POSTGRESQL)
     rendering = render(database, get_setup(cluster), cluster["spec"]["terminationPolicy"])
-    apply_objects(plan_objects(control, list_missing(control, [rendering.definition])))
+    record = extend_record(control, operator_namespace, database, get_setup(cluster))
+    apply_objects(plan_objects(control, [record, *list_missing(control, [rendering.definition])]))
     for context in database.placement:
         apply_objects(plan_objects(clients[context], rendering.config_maps))
     return {**cluster, "spec": rendering.cluster["spec"]}

@@ -25,7 +25,7 @@ from .passwords import find_changed_passwords
 from .patroni import inspect_member, make_probe, parse_state, read_member, read_reports
 from .pod.election import MEMBERS
 from .pod.places import API_PORT, PORT, get_database_name
-from .remains import delete_remains
+from .remains import delete_remains, list_etcds
 from .repair import repair
 from .rules.accounts import parse_roles
 from .rules.backups import Archiving, check_backups, parse_archiving
@@ -99,6 +99,7 @@ class PostgreSQL(Engine):
             get_key_prefix=lambda cluster: get_setup(cluster).prefix,
             check_version=lambda cluster, version: check_etcd_version(get_setup(cluster), version),
             delete_remains=delete_remains,
+            list_created=list_etcds,
         ),
         takeover=Takeover(_check_takeover, prepare_takeover),
         list_tls_copies=list_copies,

@@ -38,6 +38,15 @@ def read_setups(control: Client, namespace: str) -> dict[str, Setup]:
     return {key.replace("_", "/"): Setup(**json.loads(text)) for key, text in data.items()}
 
 
+def list_etcds(control: Client, namespace: str) -> dict[str, str]:
+    """That of each database, both as namespace/name."""
+    return {key: setup.etcd for key, setup in read_setups(control, namespace).items()}
+
+
+def extend_record(control: Client, namespace: str, database: Database, setup: Setup) -> dict[str, Any]:
+    return make_record(namespace, read_setups(control, namespace) | {database.key: setup})
+
+
 def make_record(namespace: str, setups: Mapping[str, Setup]) -> dict[str, Any]:
     metadata = {"namespace": namespace, "name": _RECORD, "labels": dict(OWN_LABELS)}
     data = {

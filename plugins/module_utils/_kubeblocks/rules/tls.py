@@ -37,8 +37,9 @@ REPLACE, LOAD, ISSUE, TRUST, DISTRUST = (
 
 @dataclass(frozen=True)
 class Facts:
-    """``is_signer``: the CA has signed the certificates. ``is_trusted``: it is among SIGNERS. ``is_accepted``: a person
-    has said that the clients have it. ``is_outdated``: a name is missing, or renewal is due."""
+    """``is_signer``: the CA has signed the certificates. ``is_trusted``: it is among SIGNERS. ``trusts_others``: also
+    an earlier certificate of this CA, or of one above it. ``is_accepted``: a person has said that the clients have it.
+    ``is_outdated``: a name is missing, or renewal is due."""
 
     is_signer: bool
     is_trusted: bool
@@ -68,19 +69,20 @@ def choose_step(facts: Facts) -> str:
 
 def find_pending(step: str, before: Files, after: Files) -> str:
     """What is left to do after this step has changed the files."""
-    if before[SIGNERS] == after[SIGNERS] and before[PENDING] in ("", NEW_FILES):
+    has_same_trust = all(before[name] == after[name] for name in (SIGNERS, TRUSTED))
+    if has_same_trust and before[PENDING] in ("", NEW_FILES):
         return NEW_FILES
     return ALL_NEW if step == REPLACE else NEW_TRUST
 
 
 @dataclass(frozen=True)
 class Reader:
-    """A container with the files of a copy. ``labels`` and ``prefix``: of its Pods and their names. ``check``: a
-    command that fails until its programs use these files."""
+    """A container with the files of a copy. ``labels``: of its Pods. ``prefix``: of their names, unless they are the
+    members. ``check``: a command that fails until its programs use these files."""
 
     container: str
     labels: Mapping[str, str]
-    prefix: str
+    prefix: str = ""
     check: Sequence[str] = ()
 
 

@@ -24,10 +24,10 @@ def list_names(database: Database) -> list[str]:
 def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
     """That of its own files, and that of its etcd's. None if an earlier version has created it."""
     database, setup = parse_database(cluster, POSTGRESQL), get_setup(cluster)
-    members = (POSTGRESQL, database.labels, f"{database.workload}-")
+    members = (POSTGRESQL, database.labels)
     poolers = ("pgbouncer", {LABEL: database.name}, f"{database.name}-proxy-")
     readers = [
-        Reader(*members, make_command(tls, str(places.PORT), str(places.API_PORT))),
+        Reader(*members, check=make_command(tls, str(places.PORT), str(places.API_PORT))),
         Reader(*poolers, make_command(tls, str(places.POOL_PORT))),
     ]
     own, of_etcd = ({name: name for name in names} for names in ((TRUSTED, CERTIFICATE, KEY), (TRUSTED, CLIENT)))

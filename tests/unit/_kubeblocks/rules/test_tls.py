@@ -99,7 +99,9 @@ def test_expired_certificates_wait_for_nothing() -> None:
     ],
 )
 def test_restarts_are_remembered(step: str, pending: str, signers: str, expected: str) -> None:
-    assert tls.find_pending(step, {tls.SIGNERS: "a", tls.PENDING: pending}, {tls.SIGNERS: signers}) == expected
+    before = {tls.SIGNERS: "a", tls.TRUSTED: "a", tls.PENDING: pending}
+    for name in (tls.SIGNERS, tls.TRUSTED):
+        assert tls.find_pending(step, before, before | {name: signers}) == expected
 
 
 def test_data_plane_without_a_member_gets_no_key() -> None:
