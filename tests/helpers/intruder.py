@@ -92,7 +92,7 @@ def pretend_to_be_member(pem: str, seconds: float) -> None:
     with socket.create_server(("", 5432)) as server:
         threading.Timer(seconds, server.shutdown, [socket.SHUT_RDWR]).start()
         while True:
-            threading.Thread(target=ask_for_password, args=[server.accept()[0], pem], daemon=True).start()
+            threading.Thread(target=ask_for_password, args=[server.accept()[0], pem]).start()
 
 
 if __name__ == "__main__":

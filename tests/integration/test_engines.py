@@ -68,7 +68,7 @@ class Toy(Engine):
     client_port, peer_port = 7000, 7001
     leader_move = ToyLeaderMove
     parts = Parts(
-        dependence=Dependence(lambda _cluster: f"{NAMESPACE}/store", str, lambda *_: [], lambda *_: []),
+        dependence=Dependence(lambda _cluster: f"{NAMESPACE}/store", str, lambda *_: [], lambda *_: [], lambda *_: {}),
         takeover=Takeover(
             lambda *_: ["toys stay with their owner"], lambda _control, _clients, cluster, _namespace: cluster
         ),

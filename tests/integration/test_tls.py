@@ -60,6 +60,7 @@ class Etcd:
         self.apply("control", rules.make_secret(self.database, f"{self.database.name}-tls", files))
         earlier = self.update(check=True)
         assert earlier["failed"] and "cannot be renewed" in earlier["msg"], earlier
+        assert find_ca_risks(earlier["msg"]) == []
 
     def apply(self, context: str, body: dict[str, Any]) -> None:
         make_client(self.lab, context).apply(object_path(body), body)
@@ -173,7 +174,10 @@ def test_cluster_of_a_tenant_gets_no_key_of_the_etcd_that_it_names(lab: Lab, etc
     database = Database(NAMESPACE, "tenant", "postgresql", DATA_PLANES, 3)
     setup = Setup("x", etcd.database.key, [], {}, 18, "", "1Gi", {}, "spilo", "haproxy", [], {}, 3, has_tls=True)
     broken = make_cluster(
-        NAMESPACE, "broken", "k8s-1", componentSpecs=[{"name": "postgresql", "componentDef": DEFINITION, "replicas": 1}]
+        NAMESPACE,
+        "broken",
+        "k8s-1",
+        componentSpecs=[{"name": "postgresql", "componentDef": f"{DEFINITION}x", "replicas": 1}],
     )
     with create_objects(lab, "control", render(database, setup, "Delete").cluster, broken):
         assert not etcd.change_ca().get("failed")

@@ -286,11 +286,13 @@ class Renewal:
         """Raises ModuleError if the certificates cannot stay as they are."""
         key, secret = self.database.key, f"Secret {self.database.namespace}/{self._ca_name}"
         if not authority.has_signed(self.files):
+            is_saved = authority == read_authority(self.module.client(), self.database)
+            risk = authority.risk if is_saved else "the id that a run without --check shows"
             after = "run failback, " if self._has_marked else ""
             message = (
                 f"{key}: its certificates cannot be renewed, because {secret} in the control plane has another CA. "
                 f"Put the earlier one back. Or give the CA file of endpoints to all clients, {after}and run site with "
-                f"{authority.risk} in kubeblocks_accept."
+                f"{risk} in kubeblocks_accept."
             )
             if self._count_days() < rules.WARNING_DAYS or not names <= self._names:
                 raise ModuleError(message, changed=bool(self._changes))
