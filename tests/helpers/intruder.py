@@ -10,7 +10,6 @@ import ssl
 import struct
 import sys
 import tempfile
-import threading
 from contextlib import suppress
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 
@@ -88,11 +87,11 @@ def ask_for_password(connection: socket.socket, pem: str) -> None:
     connection.close()
 
 
-def pretend_to_be_member(pem: str, seconds: float) -> None:
+def pretend_to_be_member(pem: str, connections: int) -> None:
     with socket.create_server(("", 5432)) as server:
-        threading.Timer(seconds, server.shutdown, [socket.SHUT_RDWR]).start()
-        while True:
-            threading.Thread(target=ask_for_password, args=[server.accept()[0], pem]).start()
+        server.settimeout(120)
+        for _number in range(connections):
+            ask_for_password(server.accept()[0], pem)
 
 
 if __name__ == "__main__":

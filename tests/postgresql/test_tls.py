@@ -69,14 +69,14 @@ def test_stranger_under_the_name_of_the_primary(database: LocalPostgreSQL, owner
     hosts = replica.run("cat", "/etc/hosts")
     false_hosts = hosts.replace(f"{primary.member.network.address} ", f"{other.writer.network.address} ")
     with ThreadPoolExecutor(1) as pool:
-        request = make_input("pretend_to_be_member", pem[owner], seconds=6)
+        request = make_input("pretend_to_be_member", pem[owner], connections=3)
         attack = pool.submit(run_as_client, other, *INTRUDER, stdin=request)
         replica.member.containers["postgresql"].write_file("/etc/hosts", false_hosts)
         try:
-            replica.query("SELECT pg_terminate_backend(pid) FROM pg_stat_wal_receiver")
             assert not may_copy(database.clients[replica.context], NAMESPACE, replica.member.name, primary.member.name)
+            primary.query("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
             output = attack.result()[1]
         finally:
             replica.member.containers["postgresql"].write_file("/etc/hosts", hosts)
-    assert "asked" in output
+    assert output.count("asked") == 3
     assert (database.passwords["replicator"] in output) == ("password" in output) == (owner == "this database")

@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from pathlib import Path
 from uuid import uuid4
 
@@ -73,29 +72,28 @@ def test_attacks_on_etcd(lab: Lab, tmp_path: Path) -> None:
 
 
 @pytest.fixture(scope="module")
-def replica(lab: Lab) -> Iterator[str]:
+def primary(lab: Lab) -> Iterator[str]:
     """Its context. In a cluster without members, a stranger has a global Service with the name of the primary."""
-    primary = await_leader(lab)
+    context = await_leader(lab)
     start_stranger(lab, "control", NAMESPACE)
-    metadata = {"namespace": NAMESPACE, "name": MEMBERS[primary], "annotations": GLOBAL_SERVICE}
+    metadata = {"namespace": NAMESPACE, "name": MEMBERS[context], "annotations": GLOBAL_SERVICE}
     spec = {"selector": LABELS, "ports": [{"name": "postgresql", "port": 5432}]}
     service = json.dumps({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec})
     kubectl(lab, "control", "apply", "-f", "-", stdin=service)
-    yield min(MEMBERS.keys() - {primary})
+    yield context
     kubectl(lab, "control", "delete", "-f", "-", stdin=service)
 
 
-def steal_password(lab: Lab, replica: str, pem: str) -> bool:
-    """The replica connects again and again, and the mesh leads it to the stranger half of the time."""
+def steal_password(lab: Lab, primary: str, pem: str) -> bool:
+    """The replicas connect again and again, and the mesh leads them to the stranger half of the time."""
     with ThreadPoolExecutor(1) as pool:
-        result = pool.submit(attack, lab, "control", NAMESPACE, make_input("pretend_to_be_member", pem, seconds=20))
+        result = pool.submit(attack, lab, "control", NAMESPACE, make_input("pretend_to_be_member", pem, connections=4))
         while not result.done():
-            with suppress(AssertionError):  # the receiver has just ended
-                query(lab, replica, "SELECT pg_sleep(0.5), pg_terminate_backend(pid) FROM pg_stat_wal_receiver")
-    assert "asked" in result.result()
+            query(lab, primary, "SELECT pg_sleep(0.5), pg_terminate_backend(pid) FROM pg_stat_replication")
+    assert result.result().count("asked") == 4
     return "password" in result.result()
 
 
-def test_stranger_under_the_name_of_the_primary(lab: Lab, replica: str) -> None:
+def test_stranger_under_the_name_of_the_primary(lab: Lab, primary: str) -> None:
     pems = ["", *(get_server_pem(read_secret(lab, each)) for each in (OTHER, DATABASE))]
-    assert [steal_password(lab, replica, pem) for pem in pems] == [False, False, True]
+    assert [steal_password(lab, primary, pem) for pem in pems] == [False, False, True]
