@@ -163,11 +163,9 @@ def _make_impostor(lab: Lab) -> list[dict[str, Any]]:
     pod = _read_member_pod(lab, IMPOSTOR)
     container = next(each for each in pod["spec"]["containers"] if each["name"] == "etcd")
     container["command"] = ["etcd", "grpc-proxy", "start", f"--endpoints={MEMBER}:2379", "--listen-addr=127.0.0.1:2381"]
-    container["command"] += [
-        "--cacert=/etc/pki/tls/ca.pem",
-        "--cert=/etc/pki/tls/cert.pem",
-        "--key=/etc/pki/tls/key.pem",
-    ]
+    container["command"] += ["--cacert=/keys/ca.pem", "--cert=/keys/client.pem", "--key=/keys/client.pem"]
+    container["volumeMounts"].append({"name": "keys", "mountPath": "/keys"})
+    pod["spec"]["volumes"].append({"name": "keys", "secret": {"secretName": "etcd-tls"}})
     container["volumeMounts"].append({"name": "hostile", "mountPath": "/hostile"})
     container["env"] = [{"name": "PATH", "value": "/hostile:/usr/local/bin:/usr/bin:/bin"}]
     pod["spec"]["containers"] = [container]

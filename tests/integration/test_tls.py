@@ -198,7 +198,7 @@ def test_unusable_cas_change_nothing(lab: Lab, etcd: Etcd) -> None:
     }
     limits = {
         "(permitted subtree violation)": x509.NameConstraints([x509.DNSName("example.com")], None),
-        "certificate purpose)": x509.ExtendedKeyUsage([x509.ExtendedKeyUsageOID.SERVER_AUTH]),
+        "certificate purpose)": x509.ExtendedKeyUsage([x509.oid.ExtendedKeyUsageOID.SERVER_AUTH]),
     }
     for message, limit in limits.items():
         above = trustme.CA()
