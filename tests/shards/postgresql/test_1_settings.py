@@ -68,11 +68,13 @@ def test_connection_strings(lab: Lab, tmp_path: Path) -> None:
     """With a user whom PgBouncer has to look up."""
     shown = run(lab, "playbooks/endpoints.yml", endpoints_render=["env", "haproxy"], endpoints_directory=str(tmp_path))
     assert shown.code == 0 and f"POSTGRESQL_URL=postgresql://postgres@{LOCAL}/postgres" in shown.output, shown.output
-    assert {path.name for path in tmp_path.iterdir()} == {"etcd.env", "haproxy.cfg", "postgresql.env"}
+    names = {path.name for path in tmp_path.iterdir()}
+    assert names == {"etcd.env", "etcd-ca.pem", "haproxy.cfg", "postgresql.env", "postgresql-ca.pem"}
     primary = await_leader(lab)
     query(lab, primary, "CREATE USER app PASSWORD 'of-app'")
     replica, answers = min(MEMBERS.keys() - {primary}), {}
-    for name, url in (line.split("=", 1) for line in shlex.split((tmp_path / "postgresql.env").read_text())):
+    lines = shlex.split((tmp_path / "postgresql.env").read_text())
+    for name, url in (line.split("=", 1) for line in lines if line.startswith("POSTGRESQL_")):
         answers[name] = run_in_postgresql(
             lab, replica, "psql", url.replace("postgres@", "app:of-app@"), "-XAtc", "SELECT pg_is_in_recovery()"
         )

@@ -35,6 +35,7 @@ NEW_DATABASE: dict[str, Any] = {
     "etcd_name": REUSED["name"],
     "etcd_placement": ["k8s-1", "k8s-3"],
     "etcd_peer_exposure": "mesh",
+    "etcd_tls": False,  # as the old one, whose members could otherwise not even talk to it
     "endpoints_client_exposure": "none",
 }
 TWO_DATA_PLANES = ["placement.domains", "placement.fragile"]
