@@ -141,6 +141,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     check_operator_tokens,
     check_token_renewal,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tls import read_expiry
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tokens import (
     get_token_lifetimes,
     read_seconds_since_renewal,
@@ -254,6 +255,10 @@ def _observe(
 
 
 def _add_failures(contexts: Contexts, states: States, status: DatabaseStatus) -> DatabaseStatus:
+    if status.samples and status.phase not in ("", ABSENT) and not status.can_write:
+        with suppress(ApiError):  # the credential may not read the Secret
+            # Members whose certificates have expired may not start, and so cannot say that.
+            return replace(status, expires=read_expiry(contexts.client(contexts.control), status.database))
     inspect = get_engine(status.database.definition).parts.inspect
     if not (status.can_write and inspect):
         return status

@@ -71,6 +71,12 @@ def read_files(control: Client, database: Database, clients: Mapping[str, Client
     return dict(version.content)
 
 
+def read_expiry(control: Client, database: Database) -> float:
+    """Of its certificates in the control plane, in seconds since the epoch. 0 without any. Raises ApiError."""
+    files = _parse_files(control.get(_get_path(database)))
+    return certificates.find_first_expiry(files[CERTIFICATE] + files[TRUSTED]) if files else 0
+
+
 def plan_writes(client: Client, bodies: Iterable[dict[str, Any]]) -> list[Change]:
     """In a control plane with members, the operator has put its own labels on one of the copies."""
     changes = []

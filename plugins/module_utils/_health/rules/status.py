@@ -27,7 +27,8 @@ States = Mapping[str, Mapping[str, Any]]  # by context, as in the result of stat
 class DatabaseStatus:
     """``phase``: of its Cluster, empty if the control plane does not respond. ``samples``: also in ``marked`` contexts.
     ``coordinator``: its key, if it has one. ``failures``: what is badly wrong although it can write. ``advice``:
-    what else a person should do. ``notes``: risks that somebody may have accepted."""
+    what else a person should do. ``notes``: risks that somebody may have accepted. ``expires``: when its certificates
+    do by the control plane, in seconds since the epoch, or 0."""
 
     database: Database
     engine: EngineRules
@@ -38,6 +39,7 @@ class DatabaseStatus:
     failures: Sequence[str] = ()
     advice: Sequence[str] = ()
     notes: Sequence[str] = ()
+    expires: float = 0
 
     @property
     def name(self) -> str:
@@ -169,6 +171,7 @@ def find_expiring(statuses: Sequence[DatabaseStatus], now: float) -> tuple[list[
     expired, soon = [], []
     for status in statuses:
         ends = [each["expires"] for each in status.counted if "expires" in each]
+        ends += [status.expires] if status.expires else []
         if ends and min(ends) <= now:
             expired.append(f"{status.name}: a certificate has expired. Run site, which renews it")
         elif ends and (days := (min(ends) - now) / DAY) < WARNING_DAYS:
