@@ -113,6 +113,16 @@ def test_guard_reads_only_small_requests(database: LocalPostgreSQL) -> None:
         assert (asking.run("sh", "-c", '"$@"; true', "sh", *STATUS, *words) == "200") == is_answered
 
 
+def test_guard_keeps_only_connections_with_signed_requests(database: LocalPostgreSQL) -> None:
+    """Together they are larger than one may be."""
+    asked, asking, _other = database.clusters
+    request = json.dumps({"to": asked.member.name, "question": "state", "nonce": 900 * "x"})
+    urls = 3 * ["-o/dev/null", f"https://{asked.member.name}:{GUARD_PORT}"]
+    words = (*CURL, "-w%{http_code}:%{num_connects} ", "-d", request, *urls)
+    assert asking.run(*words, "-H", sign_request(database, request)).split() == ["200:1", "200:0", "200:0"]
+    assert asking.run(*words).split() == 3 * ["401:1"]
+
+
 def test_guard_ends_slow_requests(database: LocalPostgreSQL) -> None:
     asked, asking, _other = database.clusters
     script = 'exec 3<>"/dev/tcp/$0/$1"; trap "" PIPE; for n in {1..60}; do printf P >&3 || break; sleep 0.5; done'

@@ -111,10 +111,12 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class PeerHandler(Handler):
-    def setup(self) -> None:
-        super().setup()
+    """The connection only stays open after a signed request."""
+
+    def handle_one_request(self) -> None:
         self.rfile.close()
         self.rfile = BufferedReader(_LimitedReader(self.connection))
+        super().handle_one_request()
 
     def do_POST(self) -> None:
         length = self.headers.get("Content-Length", "")
@@ -131,7 +133,7 @@ class PeerHandler(Handler):
         else:
             result = format_state(member.describe())
         body = json.dumps(result).encode()
-        self.answer(HTTPStatus.OK, body, {SIGNATURE: sign(b"answer", request, body)})
+        self.answer(HTTPStatus.OK, body, {SIGNATURE: sign(b"answer", request, body), "Connection": "keep-alive"})
 
 
 class LocalHandler(Handler):

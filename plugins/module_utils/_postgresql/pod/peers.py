@@ -27,7 +27,10 @@ PROBE_SECONDS = 0.25  # between two questions to each other guard
 SIGNATURE = "Signature"
 _ANSWER_SECONDS, _ANSWER_BYTES = 3.0, 2**20
 _RECENT_PROBES = 6
-# Where each member has answered its last question. Without this, the DNS of a cluster gets dozens of queries a second.
+# A handshake for each question would take most of the guard's processor time. A vote needs a new connection, so the
+# questions must soon notice when none can be made.
+_LINK_SECONDS = 4.0
+# Where each member has answered its last question. Without this, the DNS of a cluster gets a query for each connection.
 _addresses: dict[str, str] = {}
 
 
@@ -51,21 +54,47 @@ def parse_state(content: Mapping[str, Any]) -> State:
     )
 
 
-def ask(member: str, question: str, **values: Any) -> Any:
-    """None without an answer that this member has signed."""
-    request = json.dumps({"to": member, "question": question, "nonce": secrets.token_hex(16), **values}).encode()
-    with suppress(OSError, HTTPException):
-        address = _addresses.pop(member, "") or socket.gethostbyname(get_host(member))
-        with closing(HTTPConnection(address, GUARD_PORT, timeout=_ANSWER_SECONDS)) as connection:
-            connection.connect()
-            connection.sock = load_member_context().wrap_socket(connection.sock, server_hostname=get_host(member))
+class Link:
+    """A connection to another guard, which is opened by the first question. One thread uses it at a time."""
+
+    def __init__(self, member: str) -> None:
+        self._member, self._address, self._opened = member, "", time.monotonic()
+        self._connection: HTTPConnection | None = None
+
+    def ask(self, question: str, **values: Any) -> Any:
+        """None without an answer that this member has signed."""
+        content = {"to": self._member, "question": question, "nonce": secrets.token_hex(16), **values}
+        request = json.dumps(content).encode()
+        with suppress(OSError, HTTPException):
+            connection = self._connection or self._connect()
             connection.request("POST", "/", request, {SIGNATURE: sign(b"request", request)})
             response = connection.getresponse()
             answer = response.read(_ANSWER_BYTES)
-        if is_signed(response.getheader(SIGNATURE, ""), b"answer", request, answer):
-            _addresses[member] = address
-            return json.loads(answer)
-    return None
+            if is_signed(response.getheader(SIGNATURE, ""), b"answer", request, answer):
+                _addresses[self._member] = self._address
+                return json.loads(answer)
+        return None
+
+    def _connect(self) -> HTTPConnection:
+        host = get_host(self._member)
+        self._address = _addresses.pop(self._member, "") or socket.gethostbyname(host)
+        self._connection = connection = HTTPConnection(self._address, GUARD_PORT, timeout=_ANSWER_SECONDS)
+        connection.auto_open = False  # that would be without TLS
+        connection.connect()
+        connection.sock = load_member_context().wrap_socket(connection.sock, server_hostname=host)
+        return connection
+
+    def is_old(self) -> bool:
+        return time.monotonic() - self._opened > _LINK_SECONDS
+
+    def close(self) -> None:
+        if self._connection:
+            self._connection.close()
+
+
+def _ask_for_vote(voter: str, number: int) -> Any:
+    with closing(Link(voter)) as link:
+        return link.ask("vote", number=number, candidate=get_name())
 
 
 def ask_own_guard() -> tuple[State | None, list[State]]:
@@ -86,7 +115,7 @@ def ask_own_guard() -> tuple[State | None, list[State]]:
 def ask_for_votes(voters: Sequence[str], number: int) -> Iterator[tuple[str, Position]]:
     """The voters that agree and their final positions, as their answers arrive."""
     pool = ThreadPoolExecutor(len(voters))
-    futures = {pool.submit(ask, name, "vote", number=number, candidate=get_name()): name for name in voters}
+    futures = {pool.submit(_ask_for_vote, name, number): name for name in voters}
     pool.shutdown(wait=False)
     for future in as_completed(futures):
         if position := future.result():
@@ -100,18 +129,22 @@ class Peers:
     def __init__(self) -> None:
         self._missed = {name: 0 for name in list_siblings(get_name()) if name != get_name()}
         self._answers: dict[str, tuple[float, State]] = {}
+        self._idle: dict[str, Link] = {}
         self._lock = threading.Lock()
 
     def probe(self) -> None:
-        """Each question has a connection of its own, so that a lost packet delays no other."""
+        """A question never waits for a connection that is in use, so that a lost packet delays no other."""
         for name in self._missed:
             with self._lock:
                 self._missed[name] += 1
             threading.Thread(target=self._ask, args=[name], daemon=True).start()
 
     def _ask(self, name: str) -> None:
-        asked = time.monotonic()
-        if answer := ask(name, "state"):
+        asked, link = time.monotonic(), self._idle.pop(name, None) or Link(name)
+        answer = link.ask("state")
+        if not answer or link.is_old() or self._idle.setdefault(name, link) is not link:
+            link.close()
+        if answer:
             with self._lock:
                 self._missed[name] = 0
                 if name not in self._answers or self._answers[name][0] < asked:
