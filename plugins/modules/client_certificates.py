@@ -18,21 +18,10 @@ description:
   - Writes nothing for a database without TLS, and while the control plane does not respond.
 extends_documentation_fragment:
   - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._cluster
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
-  namespace:
-    description: Namespace of the Cluster.
-    type: str
-    required: true
-  name:
-    description: Name of the Cluster.
-    type: str
-    required: true
-  operator_namespace:
-    description: Namespace of the operator.
-    type: str
-    default: kb-system
   directory:
     description: Where the files are written. It must exist.
     type: path
@@ -75,16 +64,17 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import (
+    CLUSTER_OPTIONS,
+    cluster_path,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import tls as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tls import read_files
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 
 ARGUMENT_SPEC: dict[str, Any] = {
+    **CLUSTER_OPTIONS,
     "contexts": CONTEXTS_OPTION,
-    "namespace": {"type": "str", "required": True},
-    "name": {"type": "str", "required": True},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
     "directory": {"type": "path", "required": True},
     "accept": {"type": "list", "elements": "str", "default": []},
     "request_timeout": {"type": "float", "default": 10.0},
