@@ -66,8 +66,8 @@ def test_endpoints_are_reachable_from_all_vantages(lab: Lab, site: PlaybookResul
         addresses = [address for endpoint in result["endpoints"] for address in endpoint["addresses"]]
         times = [milliseconds for address in addresses for milliseconds in address["reached"].values()]
         leaders = [endpoint["leader"] for endpoint in result["endpoints"]].count(True)
-        is_plain = all(address["protocol"] == "plain" for address in addresses)
-        return result["problems"] == [] and None not in times and leaders == 1 and is_plain
+        has_tls = all(address["protocol"].startswith("tls, 7") for address in addresses)  # hundreds of days left
+        return result["problems"] == [] and None not in times and leaders == 1 and has_tls
 
     result = await_endpoints_info(lab, is_complete)
     assert {vantage: entry["method"] for vantage, entry in result["vantages"].items()} == {
@@ -128,7 +128,8 @@ def test_client_exposure_can_be_changed_without_affecting_members(
     only_endpoints = (SITE, "--tags", "endpoints")
     node_ports = run_with_load_balancers(lab, inventory, *only_endpoints, endpoints_client_exposure="node_port")
     assert node_ports.code == 0, node_ports.output
-    assert node_ports.changed == {"control": 0, "k8s-1": 1, "k8s-2": 1, "k8s-3": 1}
+    # The certificate gets the addresses of the nodes, in a task for the first host.
+    assert node_ports.changed == {"control": 0, "k8s-1": 2, "k8s-2": 1, "k8s-3": 1}
     result = await_endpoints_info(lab, lambda result: sorted(client_targets(result, "node_port")) == PODS)
     targets = client_targets(result, "node_port")
     assert {target.partition(":")[0] for target in targets.values()} == {
