@@ -1,19 +1,40 @@
 # Private to this collection.
-"""Describes a marked context that has returned, for the checks in ``rules/unmark.py``."""
+"""Connects a marked context that has returned, and describes it for the checks in ``rules/unmark.py``."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 
+from .._engines import list_tls_copies
 from .._health.observe import is_stable
 from .._health.rules.verdict import HOST
+from .._kube.client import Client
+from .._kube.cluster_info import read_cluster_uid
 from .._kube.errors import ApiError
+from .._kube.parallel import query_all
+from .._kubeblocks.context_record import read_record
 from .._kubeblocks.operator import find_missing_operator_permissions
 from .._kubeblocks.rules.operator import token_key
+from .._kubeblocks.tls import update_copies
+from .._module import Module
 from .member_states import read_member_states
 from .plan import FailoverPlan
 from .rules.orphans import CLAIM_KIND, Orphan
 from .rules.unmark import ReturningContext
+
+
+def reconnect(module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str]) -> bool:
+    """Its members cannot catch up with certificates that have expired meanwhile. Returns whether anything was old."""
+    verified = _select_recorded(module, control, {name: clients[name] for name in returning if name in clients})
+    copies = list_tls_copies(control, module.params["operator_namespace"]) if verified else []
+    return update_copies(module, verified.values(), copies)
+
+
+def _select_recorded(module: Module, control: Client, clients: Mapping[str, Client]) -> dict[str, Client]:
+    """Clusters that do not respond, or are other ones, are refused later."""
+    record = read_record(control, module.params["operator_namespace"]) or {}
+    uids = query_all(clients, lambda name: read_cluster_uid(clients[name]), 2 * module.params["request_timeout"])[0]
+    return {name: client for name, client in clients.items() if uids.get(name, "") == record.get(name, {}).get("uid")}
 
 
 def describe_returning(

@@ -9,7 +9,7 @@ from dataclasses import asdict
 from typing import Any
 
 from .._contexts import Contexts
-from .._engines import ENGINES, list_tls_copies, prepare_return
+from .._engines import ENGINES, prepare_return
 from .._health.control_plane_probe import ControlPlaneProbe
 from .._health.observe import format_verdicts
 from .._health.rules.member_probe import merge_member_views
@@ -20,7 +20,6 @@ from .._kube.wait import wait_until
 from .._kubeblocks.former_members import stop_former_members
 from .._kubeblocks.marks import read_unavailable_contexts, write_marks
 from .._kubeblocks.rules.marks import STATE_UNMARKING
-from .._kubeblocks.tls import update_copies
 from .._module import Module
 from .._report import Finding, select_blocking
 from .admission_policy import update_policy
@@ -42,7 +41,7 @@ from .plan import (
     wait_for_operator,
 )
 from .pod_order import plan_pod_order, update_pod_order
-from .returning import describe_returning
+from .returning import describe_returning, reconnect
 from .rollback import roll_back_on_error, undo_failed_rollout
 from .rules.orphans import Orphan, find_orphans
 from .rules.unmark import ADOPT, DELETE, check_unmark
@@ -62,6 +61,7 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
     stopped = stop_former_members(module, control_plane, clients, names)
     returning = names or read_unavailable_contexts(control_plane, module.params["operator_namespace"])
     set_aside = prepare_return(module, control_plane, clients, returning)
+    is_reconnected = reconnect(module, control_plane, clients, returning)
     health = collect_health(module)
     with open_plan(module, health) as plan:
         # Again, for contexts that did not respond the first time.
@@ -71,7 +71,7 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
         orphans = {name: _find_orphans(plan, name) for name in plan.to_unmark if name in reachable}
         refusals = _check(plan, reachable, orphans)
         result = _report(plan, refusals, orphans) | {
-            "changed": bool(stopped or set_aside),
+            "changed": bool(stopped or set_aside or is_reconnected),
             "stopped": stopped,
         }
         _require_accepted(plan, refusals, result)
@@ -115,7 +115,11 @@ def _check(plan: FailoverPlan, reachable: Mapping[str, Client], orphans: Orphans
 def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: Mapping[str, Any]) -> None:
     refused = select_blocking(refusals, plan.module.params["accept"])
     if refused:
-        written = "nothing was written"
+        written = (
+            "only its members were prepared"
+            if result["changed"] and not plan.module.check_mode
+            else "nothing was written"
+        )
         if result["stopped"] and not plan.module.check_mode:
             written = f"only these Pods were stopped: {', '.join(result['stopped'])}"
         raise ModuleError(
@@ -138,7 +142,6 @@ def _apply(
     with roll_back_on_error(plan):
         write_marks(client, release.namespace, marks | unmarking)
         _handle_orphans(plan, orphans)
-        update_copies(client, [plan.clients[name] for name in orphans], list_tls_copies(client, release.namespace))
         for name in plan.to_unmark:
             remove_ended_pods(plan, name)
         apply_stand_ins(plan.clients, stand_ins.steps, plan.state.recorded_uids)

@@ -101,13 +101,22 @@ def recover_files(control: Client, clients: Mapping[str, Client], database: Data
     write_all(control, [rules.make_secret(database, rules.get_files_name(database.name), files)])
 
 
-def update_copies(control: Client, clients: Iterable[Client], copies: Sequence[Copy]) -> None:
-    """In clusters that return, whose certificates may have expired meanwhile. Raises ModuleError."""
+def update_copies(module: Module, clients: Iterable[Client], copies: Sequence[Copy]) -> bool:
+    """In clusters that return, whose certificates may have expired meanwhile. Returns whether any was old. Raises
+    ModuleError."""
+    control, is_changed = module.client(), False
     for client, copy in product(clients, copies):
         if copy.database.members_in(client.context):
             namespace, _slash, name = copy.source.partition("/")
             files = _parse_files(control.get(_get_path(Database(namespace, name, ""))))
-            write_all(client, [copy.make_secret(files)] if files else [])
+            for change in plan_writes(client, [copy.make_secret(files)] if files else []):
+                is_changed = True
+                module.display(
+                    f"{client.context}: Secret {copy.database.namespace}/{copy.name} gets the new certificates"
+                )
+                if not module.check_mode:
+                    client.apply(object_path(change.desired), change.desired)
+    return is_changed
 
 
 def list_addresses(client: Client, database: Database, peer_port: int) -> list[str]:
