@@ -26,6 +26,12 @@ MESH_OPTIONS = (
     "endpoints",
     "manage",
 )
+_OF_CLIENTS = {
+    "exposure": "endpoints_client_exposure",
+    "clouds": "kubeblocks_clouds",
+    "scope": "endpoints_scope",
+    "annotations": "endpoints_annotations",
+}
 
 
 def contexts(hostvars: Mapping[str, Any], groups: Mapping[str, list[str]]) -> list[dict[str, Any]]:
@@ -63,10 +69,7 @@ def _make_context(name: str, plane: str, variables: Mapping[str, Any]) -> dict[s
 
 def _get_load_balancer_options(variables: Mapping[str, Any]) -> dict[str, Any]:
     """The load balancer variables of a host. Only those that are set: the modules have the defaults."""
-    names = {"client_exposure": "exposure", "clouds": "clouds", "scope": "scope", "annotations": "annotations"}
-    clients = {
-        option: variables[f"endpoints_{name}"] for name, option in names.items() if variables.get(f"endpoints_{name}")
-    }
+    clients = {option: variables[name] for option, name in _OF_CLIENTS.items() if variables.get(name)}
     pools = variables.get("load_balancer_addresses")
     ranges = [pools] if isinstance(pools, str) else list(pools or [])
     return ({"pools": ranges} if ranges else {}) | ({"clients": clients} if clients else {})

@@ -14,7 +14,7 @@ _OF_ALL = {"name", "namespace", "placement", "version", "storage", "storage_clas
 _OF_ALL |= {"tls_names"}
 KEYS = {
     "etcd": _OF_ALL
-    | {"replicas", "definition", "peer_exposure", "peer_clouds", "peer_scope", "peer_annotations"}
+    | {"replicas", "definition", "peer_scope", "peer_annotations"}
     | {"heartbeat_interval", "election_timeout", "quota", "retention", "tls"},
     "postgresql": _OF_ALL
     | {"etcd", "parameters", "failover_seconds", "client_exposure", "image", "proxy_image"}

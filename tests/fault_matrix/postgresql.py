@@ -25,7 +25,7 @@ from lab.settings import load
 
 LAB = make_lab()
 SITE: dict[str, Any] = {
-    "etcd_peer_exposure": "mesh",
+    "kubeblocks_network": "mesh",
     "endpoints_client_exposure": "load_balancer",
     "etcd_version": ETCD_VERSION,
 }

@@ -17,7 +17,7 @@ _WITH_CERTIFICATES = """[ "$TLS_ENABLED" != true ] ||
   export ETCDCTL_CACERT=/etc/pki/tls/ca.pem ETCDCTL_CERT=/etc/pki/tls/cert.pem ETCDCTL_KEY=/etc/pki/tls/key.pem
 exec "$@"
 """
-MESH: dict[str, Any] = {"etcd_peer_exposure": "mesh", "endpoints_client_exposure": "none"}
+MESH: dict[str, Any] = {"kubeblocks_network": "mesh", "endpoints_client_exposure": "none"}
 
 
 def run(lab: Lab, playbook: str, *words: str, **variables: Any) -> PlaybookResult:

@@ -18,7 +18,7 @@ DATA_PLANES = ["k8s-1", "k8s-2", "k8s-3"]
 PODS = [f"etcd-etcd-{number}" for number in range(3)]
 # This lab runs the older minor version of etcd that the addon supports, the other labs the newer one.
 LOAD_BALANCER_VARIABLES = {
-    "etcd_peer_exposure": "load_balancer",
+    "kubeblocks_network": "load_balancer",
     "endpoints_client_exposure": "load_balancer",
     "etcd_version": OLDER_ETCD_VERSION,
 }

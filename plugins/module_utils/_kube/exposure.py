@@ -157,7 +157,7 @@ def check_clouds(
 ) -> list[Finding]:
     """Checks that internal load balancers get the annotation for this, because many clouds create public ones without.
 
-    ``providers``: of the nodes. ``settings``: clouds, scope and the user's annotations. ``prefix``: of the variables.
+    ``providers``: of the nodes. ``settings``: clouds, scope and the user's annotations. ``prefix``: of their variable.
     """
     clouds, scope, annotations = settings
     if scope == INTERNET or any(map(_selects_internal, annotations.items())):
@@ -167,9 +167,9 @@ def check_clouds(
         Finding(
             OTHER_CLOUD,
             context,
-            f"its nodes run in a cloud ({provider}) that {prefix}_clouds does not name",
+            f"its nodes run in a cloud ({provider}) that kubeblocks_clouds does not name",
             "the cloud may create load balancers on the internet, where anybody could read and write the database",
-            f"Add {name} to {prefix}_clouds" if name else f"Add its annotation for this to {prefix}_annotations",
+            f"Add {name} to kubeblocks_clouds" if name else f"Add its annotation for this to {prefix}_annotations",
         )
         for provider, name in found.items()
         if name not in clouds

@@ -116,7 +116,7 @@ def _close_public_services(module: Module, client: Client, database: Database, c
             f"on the internet, where anybody reaches the database. The Service {ending}."
         )
     cure = (
-        "Name the cloud in endpoints_clouds, or add its annotation for internal load balancers to "
+        "Name the cloud in kubeblocks_clouds, or add its annotation for internal load balancers to "
         f"endpoints_annotations. If a firewall protects these addresses, accept this finding. [{PLAIN_HTTP}]"
     )
     return [*problems, cure] if problems else []

@@ -19,6 +19,8 @@ kubeblocks_chart_ref: kubeblocks
 kubeblocks_etcd_chart_ref: etcd
 kubeblocks_etcd_chart_version: 1.0.2
 kubeblocks_crds: https://github.com/apecloud/kubeblocks/releases/download/v{{ kubeblocks_version }}/kubeblocks_crds.yaml
+kubeblocks_network: mesh
+kubeblocks_clouds: []
 kubeblocks_image_registry: ""
 kubeblocks_pull_secrets: []
 kubeblocks_probe_image: "{{ __common_docker }}/apecloud/kubeblocks-tools:{{ kubeblocks_version }}"

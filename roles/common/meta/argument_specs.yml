@@ -102,6 +102,18 @@ argument_specs:
         description: File, directory or URL of KubeBlocks' CRDs.
         type: str
         default: https://github.com/apecloud/kubeblocks/releases/download/v1.0.2/kubeblocks_crds.yaml
+      kubeblocks_network:
+        description: How the members of all databases reach each other. C(mesh) uses global Services of a Cluster Mesh,
+          C(load_balancer) a load balancer for each member. This cannot be changed for an existing database.
+        type: str
+        default: mesh
+        choices: [mesh, load_balancer]
+      kubeblocks_clouds:
+        description: Clouds whose annotations all load balancers get. Empty if none are needed, for example with MetalLB.
+        type: list
+        elements: str
+        default: []
+        choices: [ack, vke, aws, gke, aks]
       kubeblocks_image_registry:
         description: A private registry with all images. It replaces the registry in the default of each image.
         type: str

@@ -1,6 +1,5 @@
 ---
 endpoints_client_exposure: none
-endpoints_clouds: []
 endpoints_scope: internal
 endpoints_annotations: {}
 endpoints_deadline: 10

@@ -12,13 +12,6 @@ argument_specs:
         type: str
         default: none
         choices: [none, node_port, load_balancer, mesh]
-      endpoints_clouds:
-        description: Clouds whose annotations are added to this context's load balancers. Empty if none are needed, for
-          example with MetalLB.
-        type: list
-        elements: str
-        default: []
-        choices: [ack, vke, aws, gke, aks]
       endpoints_scope:
         description: Whether load balancers have internal or public addresses.
         type: str

@@ -4,7 +4,7 @@
     namespace: "{{ item.namespace }}"
     name: "{{ item.name }}"
     exposure: "{{ endpoints_client_exposure }}"
-    clouds: "{{ endpoints_clouds }}"
+    clouds: "{{ kubeblocks_clouds }}"
     scope: "{{ endpoints_scope }}"
     annotations: "{{ endpoints_annotations }}"
     load_balancer_class: "{{ load_balancer_class | default(omit) }}"

@@ -14,10 +14,8 @@ etcd_resources:
 etcd_termination_policy: Delete
 etcd_tls: true
 etcd_tls_names: []
-etcd_peer_exposure: mesh
-etcd_peer_clouds: []
 etcd_peer_scope: internal
-etcd_peer_annotations: "{{ {'service.cilium.io/global': 'true'} if etcd_peer_exposure == 'mesh' else {} }}"
+etcd_peer_annotations: "{{ {'service.cilium.io/global': 'true'} if kubeblocks_network == 'mesh' else {} }}"
 etcd_take_over: false
 etcd_heartbeat_interval: 0
 etcd_election_timeout: 0

@@ -64,27 +64,14 @@ argument_specs:
         type: list
         elements: str
         default: []
-      etcd_peer_exposure:
-        description: How members reach each other. C(mesh) uses global Services of a Cluster Mesh, C(load_balancer) a
-          load balancer for each member. This cannot be changed for an existing Cluster.
-        type: str
-        default: mesh
-        choices: [mesh, load_balancer]
-      etcd_peer_clouds:
-        description: Clouds whose annotations are added to the members' load balancers. Empty if none are needed, for
-          example with MetalLB.
-        type: list
-        elements: str
-        default: []
-        choices: [ack, vke, aws, gke, aks]
       etcd_peer_scope:
-        description: Whether the members' load balancers have internal or public addresses.
+        description: Whether the members' load balancers have internal or public addresses. Its PostgreSQLs get the same.
         type: str
         default: internal
         choices: [internal, internet]
       etcd_peer_annotations:
-        description: Additional annotations of the members' peer Services. With C(mesh), the default makes them global
-          Services of Cilium.
+        description: Additional annotations of the members' peer Services, and of those of its PostgreSQLs. In a mesh, the
+          default makes them global Services of Cilium.
         type: dict
         default: {service.cilium.io/global: "true"}
       etcd_take_over:

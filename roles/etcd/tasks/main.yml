@@ -37,16 +37,15 @@
     termination_policy: "{{ item.termination_policy | default(etcd_termination_policy) }}"
     tls: "{{ item.tls | default(etcd_tls) }}"
     tls_names: "{{ item.tls_names | default(etcd_tls_names) }}"
-    peer_exposure: "{{ item.peer_exposure | default(etcd_peer_exposure) }}"
-    peer_clouds: "{{ item.peer_clouds | default(etcd_peer_clouds) }}"
+    peer_exposure: "{{ kubeblocks_network }}"
+    peer_clouds: "{{ kubeblocks_clouds }}"
     peer_scope: "{{ item.peer_scope | default(etcd_peer_scope) }}"
     heartbeat_interval: "{{ item.heartbeat_interval | default(etcd_heartbeat_interval) }}"
     election_timeout: "{{ item.election_timeout | default(etcd_election_timeout) }}"
     quota: "{{ item.quota | default(etcd_quota) }}"
     retention: "{{ item.retention | default(etcd_retention) }}"
     probe_image: "{{ kubeblocks_bash_image }}"
-    peer_annotations: >-
-      {{ item.peer_annotations | default(etcd_peer_annotations if item.peer_exposure | default(etcd_peer_exposure) == etcd_peer_exposure else omit) }}
+    peer_annotations: "{{ item.peer_annotations | default(etcd_peer_annotations) }}"
   loop: "{{ __common_chosen_etcds | rejectattr('key', 'in', __common_failed_etcds) }}"
   loop_control:
     label: "{{ item.key }}"

@@ -9,8 +9,8 @@ __preflight_defaults:
     resources: "{{ etcd_resources | default(__preflight_etcd.etcd_resources) }}"
     storage_class: "{{ etcd_storage_class | default('') }}"
     tls: "{{ etcd_tls | default(__preflight_etcd.etcd_tls) }}"
-    peer_exposure: "{{ etcd_peer_exposure | default(__preflight_etcd.etcd_peer_exposure) }}"
-    peer_clouds: "{{ etcd_peer_clouds | default([]) }}"
+    peer_exposure: "{{ kubeblocks_network }}"
+    peer_clouds: "{{ kubeblocks_clouds }}"
     peer_scope: "{{ etcd_peer_scope | default(__preflight_etcd.etcd_peer_scope) }}"
     peer_annotations: "{{ etcd_peer_annotations | default({}) }}"
   postgresql:

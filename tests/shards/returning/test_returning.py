@@ -34,7 +34,7 @@ NEW_DATABASE: dict[str, Any] = {
     "etcd_namespace": REUSED["namespace"],
     "etcd_name": REUSED["name"],
     "etcd_placement": ["k8s-1", "k8s-3"],
-    "etcd_peer_exposure": "mesh",
+    "kubeblocks_network": "mesh",
     "etcd_tls": False,  # as the old one, whose members could otherwise not even talk to it
     "endpoints_client_exposure": "none",
 }

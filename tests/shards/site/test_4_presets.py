@@ -129,7 +129,8 @@ def test_refused_options_write_nothing(lab: Lab, services: dict[str, Any], case:
     with pytest.raises(ModuleError) as error:
         create_cluster(lab, name="refused", **options)
     assert str(error.value) == f"Cluster etcd/refused: {message}"
-    variables = {f"etcd_{key}": value for key, value in options.items()} | {"etcd_peer_exposure": "load_balancer"}
+    variables = {f"etcd_{key}": value for key, value in options.items()} | {"kubeblocks_network": "load_balancer"}
+    variables["kubeblocks_clouds"] = variables.pop("etcd_peer_clouds")
     words = ("-e", json.dumps(variables), "-e", "preflight_in_cluster=never")
     preflight = run_playbook(lab, "playbooks/preflight.yml", *words)
     assert preflight.code != 0

@@ -1,7 +1,6 @@
 ---
 # How clients reach etcd. Can differ between hosts, and can be changed at any time.
 # endpoints_client_exposure: node_port                  # or load_balancer, or mesh
-# endpoints_clouds: [aws]                               # clouds whose annotations are added to load balancers
 # endpoints_scope: internal
 # endpoints_annotations: {}
 # endpoints_render: [env, haproxy, envoy, dns, kubernetes]   # files for clients, written by the playbook endpoints

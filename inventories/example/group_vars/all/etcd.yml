@@ -9,7 +9,5 @@ etcd_replicas: 3
 # etcd_resources: {requests: {cpu: 100m, memory: 256Mi}, limits: {cpu: "1", memory: 1Gi}}
 # etcd_termination_policy: Delete                       # WipeOut also deletes backups, DoNotTerminate prevents deletion
 # etcd_peer_annotations: {service.cilium.io/global: "true"}   # makes a Service global in Cilium
-# etcd_peer_exposure: load_balancer                     # not for the etcd of a PostgreSQL; cannot be changed later
-# etcd_peer_clouds: [ack, vke]                          # clouds whose annotations are added to load balancers
 # etcd_peer_scope: internal                             # or internet
 # etcd_tls: false                                       # not for the etcd of a PostgreSQL; cannot be changed later

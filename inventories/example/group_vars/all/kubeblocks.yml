@@ -3,6 +3,8 @@
 # kubeblocks_kubeconfig: ~/.kube/config                 # default: KUBECONFIG, then this file
 # kubeblocks_namespace: kb-system                       # namespace of the operator
 kubeblocks_version: 1.0.2
+# kubeblocks_network: load_balancer                     # default: mesh. Cannot be changed later
+# kubeblocks_clouds: [aws, gke]                         # clouds whose annotations all load balancers get
 # kubeblocks_chart_repo: https://apecloud.github.io/helm-charts
 # kubeblocks_chart_ref: kubeblocks                      # name in the repository, directory or oci:// URL
 # kubeblocks_etcd_chart_ref: etcd

@@ -48,7 +48,7 @@ def require_safe_change(context: str, observed: Mapping[str, Any] | None, desire
         raise ModuleError(
             f"{prefix}: its peer Services have type {service_types[0]}, but {service_types[1]} was requested. The "
             "members know each other by these addresses, so all would lose contact at once. Set "
-            "etcd_peer_exposure to the current value."
+            "kubeblocks_network to the current value."
         )
     if service_types[0] == "LoadBalancer":
         _require_same_annotations(prefix, observed, desired)
@@ -82,7 +82,7 @@ def _require_same_annotations(prefix: str, observed: Mapping[str, Any], desired:
     if differing:
         raise ModuleError(
             f"{prefix}: the load balancers of its peers would get other annotations ({', '.join(differing)}). A "
-            "cloud may then change their addresses, and the members would lose contact. Set etcd_peer_clouds, "
+            "cloud may then change their addresses, and the members would lose contact. Set kubeblocks_clouds, "
             "etcd_peer_scope and etcd_peer_annotations to the current values."
         )
 

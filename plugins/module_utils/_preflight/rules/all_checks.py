@@ -329,7 +329,9 @@ def _check_exposures(
     for context in data:
         if context["context"] in placement[: etcd["replicas"]] and not context.get("pools"):
             settings = {"etcd_peer": peers, "endpoints": context.get("clients") or {}}
-            findings += _check_clouds(context["name"], facts.get(context["name"], ContextFacts()), settings)
+            findings += dict.fromkeys(
+                _check_clouds(context["name"], facts.get(context["name"], ContextFacts()), settings)
+            )
     return findings
 
 

@@ -109,7 +109,7 @@ def check_load_balancer_class(
         return []
     message = f"peers use load balancers, but MetalLB is configured to serve only the class {load_balancer_class}"
     impact = "KubeBlocks sets no class on the peers' Services, so they would get no address, and no member would start"
-    remediation = "Remove load_balancer_class, or set etcd_peer_exposure to mesh"
+    remediation = "Remove load_balancer_class, or set kubeblocks_network to mesh"
     return [Finding("load_balancer.class_of_peers", "peers", message, impact, remediation)]
 
 
