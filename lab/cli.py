@@ -15,7 +15,18 @@ from lab.build import kubernetes
 from lab.build.everything import build_everything
 from lab.build.packages import tools
 from lab.build.store import Log
-from lab.settings import CILIUM, KUBERNETES, MAX_DATA_PLANES, RANGE_VARIABLE, ROUTES, Lab, LabError, choose_name, load
+from lab.settings import (
+    CILIUM,
+    KUBERNETES,
+    MAX_DATA_PLANES,
+    NETWORKS,
+    RANGE_VARIABLE,
+    ROUTES,
+    Lab,
+    LabError,
+    choose_name,
+    load,
+)
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -96,9 +107,9 @@ def _add_cluster_options(command: argparse.ArgumentParser) -> None:
     )
     command.add_argument(
         "--network",
-        choices=(ROUTES, CILIUM),
+        choices=NETWORKS,
         default=ROUTES,
-        help="routes between the clusters, or Cilium, which site.yml installs",
+        help="routes between the clusters; Cilium, which site.yml installs; or separate, for load balancers",
     )
     command.add_argument(
         "--shared-identity", action="store_true", help="use the same machine ID, boot ID and zone for all nodes"

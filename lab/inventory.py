@@ -13,10 +13,11 @@ from lab.build.oci import REGISTRY
 from lab.build.packages import tools
 from lab.build.programs import ETCD_VERSION
 from lab.cluster import pki
-from lab.settings import API_PORT, CILIUM, CONTROL, Lab, Node, write_atomically
+from lab.settings import API_PORT, CILIUM, CONTROL, SEPARATE, Lab, Node, write_atomically
 
 CHARTS = Path(__file__).parent / "charts"
 ACCEPTED = ["network_policy.ignored"]  # without Cilium
+_SEPARATE = {"kubeblocks_network": "load_balancer", "load_balancer_addresses": "{{ lab_pool | default([]) }}"}
 
 
 def write(lab: Lab) -> None:
@@ -77,6 +78,7 @@ def _collection_variables(lab: Lab) -> dict[str, object]:
         "kubeblocks_image_registry": REGISTRY,
         "kubeblocks_accept": [] if lab.network == CILIUM else ACCEPTED,
         "etcd_version": ETCD_VERSION,
+        **(_SEPARATE if lab.network == SEPARATE else {}),
         "cluster_mesh_chart_ref": str(CHARTS / "cilium"),
         # The lab has no image of Cilium's certificate Job, and its images differ from the digests in the public chart.
         "cluster_mesh_certificates": "managed",

@@ -17,8 +17,9 @@ API_PORT = 6443
 # Profile → maximum number of data planes: the networks of all Pods and Services must fit into the lab's range.
 MAX_DATA_PLANES = {"pods": 14, "api": 14, "servers": 20}
 MAX_RANGE = 7
-# Network between the clusters: plain routes with a stand-in for global Services, or Cilium, installed by site.yml.
-ROUTES, CILIUM = "routes", "cilium"
+# Network between the clusters: plain routes with a stand-in for global Services; Cilium, installed by site.yml; or
+# none between Pods, which have the same addresses in all clusters.
+ROUTES, CILIUM, SEPARATE = NETWORKS = ("routes", "cilium", "separate")
 STATE_ROOT = Path("/var/lib/kubeblocks-lab")
 RANGE_VARIABLE = "KUBEBLOCKS_LAB_RANGE"
 
@@ -63,12 +64,16 @@ class Node:
         return str(host_network(self.range)[10 + self.index])
 
     @property
+    def _number(self) -> int:
+        return 32 * self.range + (0 if self.network == SEPARATE else self.index)
+
+    @property
     def pod_network(self) -> str:
-        return f"10.{32 * self.range + self.index}.0.0/16"
+        return f"10.{self._number}.0.0/16"
 
     @property
     def service_network(self) -> str:
-        return f"10.{32 * self.range + 16 + self.index}.0.0/16"
+        return f"10.{self._number + 16}.0.0/16"
 
     @property
     def api_service(self) -> str:
@@ -158,8 +163,8 @@ class Lab:
             problems.append(f"{self.data_planes} data planes: use 1 to {limit}")
         if self.profile not in MAX_DATA_PLANES:
             problems.append(f"profile {self.profile!r}: use {' or '.join(MAX_DATA_PLANES)}")
-        if self.network not in (ROUTES, CILIUM):
-            problems.append(f"network {self.network!r}: use {ROUTES} or {CILIUM}")
+        if self.network not in NETWORKS:
+            problems.append(f"network {self.network!r}: use {' or '.join(NETWORKS)}")
         if self.network == CILIUM and self.profile != "pods":
             problems.append(f"network {CILIUM} needs Pods: use the profile pods")
         if problems:

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from lab.build.images import archives
 from lab.build.store import Log, build_once, build_path, content_key
-from lab.settings import LabError
+from lab.settings import CILIUM, ROUTES, LabError
 from lab.system import run
 
 # Subfolders of a build and of a node's data: containerd's own data, and an empty file for each imported image.
@@ -21,8 +21,12 @@ STORE, MARKS = "containerd", "images"
 _TIMEOUT = 120.0
 
 
+def _get_name(network: str) -> str:
+    return f"images-{CILIUM if network == CILIUM else ROUTES}"
+
+
 def unpack(network: str, log: Log) -> Path:
-    return build_once("unpacked", f"images-{network}", _key(network), partial(_unpack, network), log)
+    return build_once("unpacked", _get_name(network), _key(network), partial(_unpack, network), log)
 
 
 def copy_images(network: str, data: Path) -> None:
@@ -30,7 +34,7 @@ def copy_images(network: str, data: Path) -> None:
 
     Image files are hard links, as containerd never changes them. Folders and databases are real copies.
     """
-    source, target = build_path("unpacked", f"images-{network}", _key(network)), data / STORE
+    source, target = build_path("unpacked", _get_name(network), _key(network)), data / STORE
     if target.exists() or not source.is_dir():
         return
     partial_copy = data / ".unpacked"

@@ -13,7 +13,7 @@ from lab.build.oci import REGISTRY
 from lab.build.packages import DNS
 from lab.build.programs import program
 from lab.build.unpacked import STORE
-from lab.settings import API_PORT, ROUTES, Node
+from lab.settings import API_PORT, CILIUM, SEPARATE, Node
 
 STORAGE_CLASS = "local-path"
 DELAY_QUEUE = 1
@@ -54,7 +54,7 @@ def files(node: Node) -> dict[Path, str]:
             etc / "provisioner.json": json.dumps(_provisioner_settings(node)),
             etc / "helper-pod.yaml": json.dumps(HELPER_POD),
         }
-    if node.profile == "pods" and node.network == ROUTES:
+    if node.profile == "pods" and node.network != CILIUM:
         texts[node.cni_configuration / "10-pods.conflist"] = json.dumps(_cni_settings(node), indent=1)
     return texts
 
@@ -274,7 +274,7 @@ def _cni_settings(node: Node) -> dict[str, Any]:
         "dataDir": f"{node.data}/addresses",
     }
     plugins = [
-        {"type": "ptp", "ipMasq": False, "ipam": ipam},
+        {"type": "ptp", "ipMasq": node.network == SEPARATE, "ipam": ipam},
         {"type": "portmap", "capabilities": {"portMappings": True}},
     ]
     return {"cniVersion": "0.4.0", "name": "pods", "plugins": plugins}
@@ -333,9 +333,16 @@ def _proxy_settings(node: Node) -> dict[str, Any]:
 
 
 def _corefile(node: Node) -> str:
+    """Names such as ip-192-0-2-1.lab.test are for load balancers with host names."""
+    address = ".".join(f"{{{{ index .Match {number} }}}}" for number in range(1, 5))
     return f""".:53 {{
     errors
     cache 5
+    template IN A lab.test {{
+        match ^ip-([0-9]+)-([0-9]+)-([0-9]+)-([0-9]+)[.]
+        answer "{{{{ .Name }}}} 5 IN A {address}"
+    }}
+    template ANY ANY lab.test
     kubernetes cluster.local in-addr.arpa {{
         kubeconfig {node.folder}/pki/dns.kubeconfig {node.name}
         pods insecure

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -14,6 +14,7 @@ from ._kubeblocks.clusters import Databases, cluster_path, list_clusters, split_
 from ._kubeblocks.engine import Engine
 from ._kubeblocks.rules.cluster_object import parse_database
 from ._kubeblocks.rules.database import Database
+from ._kubeblocks.rules.links import Link
 from ._kubeblocks.rules.tls import Copy
 from ._module import Module
 from ._postgresql.engine import PostgreSQL
@@ -54,6 +55,12 @@ def list_tls_copies(control: Client, operator_namespace: str) -> list[Copy]:
                 sources = (each.key, created.get(each.key))
                 copies += [copy for copy in engine.list_tls_copies(clusters[each.key]) if copy.source in sources]
     return copies
+
+
+def read_links(control: Client, operator_namespace: str) -> dict[str, Sequence[Link]]:
+    """Of all databases that need any, by their keys."""
+    readers = [engine.parts.read_links for engine in ENGINES if engine.parts.read_links]
+    return {key: links for read in readers for key, links in read(control, operator_namespace).items()}
 
 
 def guess_databases(params: Mapping[str, Any]) -> dict[Engine, Database]:

@@ -91,6 +91,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
     get_engine,
     guess_databases,
     list_databases,
+    read_links,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
@@ -121,6 +122,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.former_members import (
     check_former_members,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.links import check_links
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_mark_state
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import (
     MEMBERS_OPTIONS,
@@ -131,6 +133,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.refused import list_refused
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import ABSENT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.links import Link
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.marks import check_marks
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
     MemberSample,
@@ -195,6 +198,7 @@ def run(module: Module) -> dict[str, Any]:
         time.sleep(0 if further else _ELECTION_SECONDS)  # an election must not wake anybody
         states, statuses, refused = _observe(contexts, params, [*keys, *further])
     statuses = _map_parallel(partial(_add_failures, contexts, states), statuses)
+    statuses = _add_wrong_links(contexts, states, statuses, params["operator_namespace"])
     findings = _check_marks(contexts, states) + _check_former_members(contexts, states) + _check_tokens(states)
     expired, expiring = find_expiring(statuses, time.time())
     summary = expired + summarize(statuses, states, contexts.failure_domains)
@@ -262,10 +266,24 @@ def _add_failures(contexts: Contexts, states: States, status: DatabaseStatus) ->
     inspect = get_engine(status.database.definition).parts.inspect
     if not (status.can_write and inspect):
         return status
-    available = [name for name in contexts.data if not states[name]["error"] and name not in status.marked]
-    clients = {name: contexts.client(name) for name in available}
-    failures, advice, notes = inspect(clients, status.database, status.counted)
+    failures, advice, notes = inspect(_connect_available(contexts, states, status), status.database, status.counted)
     return replace(status, failures=failures, advice=advice, notes=notes)
+
+
+def _connect_available(contexts: Contexts, states: States, status: DatabaseStatus) -> dict[str, Client]:
+    available = [name for name in contexts.data if not states[name]["error"] and name not in status.marked]
+    return {name: contexts.client(name) for name in available}
+
+
+def _add_wrong_links(
+    contexts: Contexts, states: States, statuses: Sequence[DatabaseStatus], namespace: str
+) -> list[DatabaseStatus]:
+    links: Mapping[str, Sequence[Link]] = {}
+    if any(each.coordinator for each in statuses):
+        with suppress(ApiError):  # the credential may not read them
+            links = read_links(contexts.client(contexts.control), namespace)
+    found = [check_links(_connect_available(contexts, states, each), links.get(each.name, [])) for each in statuses]
+    return [replace(each, failures=[*lines, *each.failures]) for each, lines in zip(statuses, found, strict=True)]
 
 
 def _select(params: Mapping[str, Any], key: str) -> dict[str, Any]:

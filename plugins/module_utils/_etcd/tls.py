@@ -16,6 +16,7 @@ from .._kubeblocks.marks import connect_unmarked
 from .._kubeblocks.roll import get_pod_path
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.links import SUFFIX
 from .._kubeblocks.rules.tls import CERTIFICATE, KEY, SIGNERS, TRUSTED, Copy, Files, Reader, list_service_names
 from .._kubeblocks.services import find_missing_addresses, list_peer_services
 from .._kubeblocks.tls import Renewal
@@ -41,7 +42,12 @@ def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
 
 def list_names(database: Database) -> list[str]:
     """Those of its Services, and of the one that endpoints renders."""
-    services = [*database.pods, *(f"{pod}-client" for pod in database.pods), f"{database.workload}-any", database.name]
+    suffixes = ["", "-client", *([SUFFIX] if database.has_unique_services else [])]
+    services = [
+        *(pod + suffix for suffix in suffixes for pod in database.pods),
+        f"{database.workload}-any",
+        database.name,
+    ]
     of_pods = f"*.{database.workload}-headless.{database.namespace}.svc.cluster.local"
     return [*list_service_names(database.namespace, services), of_pods]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 
-from .._engines import list_tls_copies
+from .._engines import list_tls_copies, read_links
 from .._health.observe import is_stable
 from .._health.rules.verdict import HOST
 from .._kube.client import Client
@@ -13,6 +13,8 @@ from .._kube.cluster_info import read_cluster_uid
 from .._kube.errors import ApiError
 from .._kube.parallel import query_all
 from .._kubeblocks.context_record import read_record
+from .._kubeblocks.links import read_objects, update_remote_links
+from .._kubeblocks.marks import list_unmarked
 from .._kubeblocks.operator import find_missing_operator_permissions
 from .._kubeblocks.rules.operator import token_key
 from .._kubeblocks.tls import update_copies
@@ -24,10 +26,17 @@ from .rules.unmark import ReturningContext
 
 
 def reconnect(module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str]) -> bool:
-    """Its members cannot catch up with certificates that have expired meanwhile. Returns whether anything was old."""
-    verified = _select_recorded(module, control, {name: clients[name] for name in returning if name in clients})
-    copies = list_tls_copies(control, module.params["operator_namespace"]) if verified else []
-    return update_copies(module, verified.values(), copies)
+    """Its members cannot catch up if their certificates have expired meanwhile, or load balancers have got other
+    addresses. Returns whether anything was old."""
+    namespace = module.params["operator_namespace"]
+    names = {*returning, *list_unmarked(module.params, control)} if returning else set()
+    verified = _select_recorded(module, control, {name: each for name, each in clients.items() if name in names})
+    returned = [each for name, each in verified.items() if name in returning]
+    if not returned:
+        return False
+    links = [link for of_one in read_links(control, namespace).values() for link in of_one]
+    is_linked = update_remote_links(module, verified, links, read_objects(verified, links))["changed"]
+    return update_copies(module, returned, list_tls_copies(control, namespace)) or is_linked
 
 
 def _select_recorded(module: Module, control: Client, clients: Mapping[str, Client]) -> dict[str, Client]:

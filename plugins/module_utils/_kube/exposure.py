@@ -211,6 +211,19 @@ def check_client_port(scope: str) -> list[Finding]:
     ]
 
 
+def check_database_ports(key: str) -> list[Finding]:
+    """For a PostgreSQL whose members have addresses on the internet."""
+    return [
+        Finding(
+            CLIENT_PORT_ON_INTERNET,
+            key,
+            "the load balancers of its members and of its etcd are on the internet",
+            "anybody could try passwords on port 5432, and read its state and its parameters on port 8008",
+            "Use internal addresses. Or let only your clusters reach them, and accept this finding",
+        )
+    ]
+
+
 def is_on_internet(scope: str, addresses: Iterable[str]) -> bool:
     """Whether a Service is reachable from the internet: as requested, or because of one of its addresses."""
     return scope == INTERNET or any(_is_public_address(address) for address in addresses)

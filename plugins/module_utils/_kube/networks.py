@@ -30,6 +30,14 @@ def is_host(text: str) -> bool:
         return False
 
 
+def is_ip(text: str) -> bool:
+    try:
+        ipaddress.ip_address(text)
+    except ValueError:
+        return False
+    return True
+
+
 def is_url(text: str) -> bool:
     """Whether a text is ``scheme://host:port``, and nothing else."""
     match = _URL.fullmatch(text)

@@ -36,6 +36,7 @@ KINDS = {
         False,
     ),
     ("networking.k8s.io/v1", "NetworkPolicy"): ("networkpolicies", True),
+    ("discovery.k8s.io/v1", "EndpointSlice"): ("endpointslices", True),
     ("policy/v1", "PodDisruptionBudget"): ("poddisruptionbudgets", True),
     ("coordination.k8s.io/v1", "Lease"): ("leases", True),
     ("apps.kubeblocks.io/v1", "Cluster"): ("clusters", True),

@@ -19,6 +19,7 @@ from .._report import Finding
 from .leader import LeaderMove
 from .rules.database import Database
 from .rules.engine import EngineRules, Target, Times
+from .rules.links import Link
 from .rules.members import ListedMember, MemberSample, MemberState, Space
 from .rules.tls import Copy
 from .store import OpenStore, Store
@@ -103,7 +104,8 @@ class Parts:
     ``time_addresses``: where a TCP connection does not show that an address works. ``inspect``: more checks of status
     for a database that can write, with the data planes that respond. ``inspect_member``: status calls it in place of
     ``read_member``, so that one command also finds out what ``inspect`` needs. ``list_tls_copies``: the Secrets with
-    certificates that the Pods of this Cluster mount, its own first. Empty if it has no TLS.
+    certificates that the Pods of this Cluster mount, its own first. Empty if it has no TLS. ``read_links``: of all its
+    databases by their keys, from the control plane and the namespace of the operator.
     """
 
     backup: Callable[[Module, Database, Collection[str], Mapping[str, str]], BackupSource] | None = None
@@ -119,6 +121,7 @@ class Parts:
     read_space: Callable[[Client, str, str], Space] | None = None
     time_addresses: Callable[[Client, str, str, Sequence[Target]], Times] | None = None
     list_tls_copies: Callable[[Body], list[Copy]] | None = None
+    read_links: Callable[[Client, str], Mapping[str, Sequence[Link]]] | None = None
     inspect_member: Callable[[Client, str, str, float], MemberState | None] | None = None
     inspect: Callable[[Clients, Database, Sequence[MemberSample]], Inspection] | None = None
 

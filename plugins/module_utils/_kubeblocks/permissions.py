@@ -182,6 +182,12 @@ def get_dependent_permissions(namespaces: Iterable[str], *, in_data_plane: bool)
     return [each for name in namespaces for kind in needed for each in make_permissions(*kind, namespace=name)]
 
 
+def get_link_permissions(namespaces: Iterable[str]) -> list[Permission]:
+    """For a PostgreSQL with load balancers, in its namespace and that of its etcd."""
+    kind = ("discovery.k8s.io", "endpointslices", ("list", "create", "patch"))
+    return [each for name in namespaces for each in make_permissions(*kind, namespace=name)]
+
+
 def get_budget_permissions(namespaces: Iterable[str]) -> list[Permission]:
     """For a data plane with several members of a database."""
     verbs = ("get", "create", "patch")

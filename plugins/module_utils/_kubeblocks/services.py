@@ -20,12 +20,15 @@ def list_client_services(client: Client, database: Database) -> dict[str, dict[s
     return {
         body["metadata"]["name"]: body
         for body in _list_services(client, database, {rules.DATABASE_LABEL: database.workload})
+        if rules.LINK_LABEL not in body["metadata"]["labels"]
     }
 
 
 def list_peer_services(client: Client, database: Database, port: int) -> list[dict[str, Any]]:
-    """KubeBlocks' peer Services of the members in a context."""
-    peers = [body for body in _list_services(client, database, database.labels) if port in rules.get_ports(body)]
+    """Those of the members in a context: of KubeBlocks, or else links."""
+    services = _list_services(client, database, database.labels)
+    services = services or _list_services(client, database, {rules.LINK_LABEL: database.workload})
+    peers = [body for body in services if port in rules.get_ports(body)]
     own = [body for body in peers if rules.STAND_IN_LABEL not in body["metadata"]["labels"]]
     return [body for body in own if POD_NAME_LABEL in body["spec"].get("selector", {})]
 

@@ -8,10 +8,8 @@ has ended.
 from __future__ import annotations
 
 import hashlib
-import ipaddress
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import product
 from typing import Any
@@ -20,7 +18,7 @@ from .._kube import certificates
 from .._kube.certificates import join_certificates, split_certificates
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
-from .._kube.networks import is_host
+from .._kube.networks import is_host, is_ip
 from .._kube.objects import Change, collection_path, contains, decode_secret, object_path, summarize_steps
 from .._kube.ownership import describe_foreign_object, is_own_object, make_selector
 from .._kube.parallel import query_all
@@ -206,7 +204,7 @@ class Renewal:
         addresses = {certificates.normalize_name(each) for some in found for each in some}
         is_known = authority.has_signed(self.files) or "tls_names" not in self.module.params
         allowed = self._list_requested() | (self._names if is_known else set())
-        doubtful = sorted(each for each in addresses - allowed if not _is_ip(each))
+        doubtful = sorted(each for each in addresses - allowed if not is_ip(each))
         if doubtful and not authority.is_own:
             raise ModuleError(
                 f"{self.database.key}: your CA does not sign names that only a data plane asks for. If these are its "
@@ -316,12 +314,6 @@ class Renewal:
             self.module.warn(f"{key}: the change of its CA is not finished. Run site after failback.")
         if (days := (certificates.get_seconds_left(authority.chain.encode()) or 0) / DAY) < rules.RENEWAL_DAYS:
             self.module.warn(f"{key}: its CA expires in {days:.0f} days. Replace or delete {secret}, and run site.")
-
-
-def _is_ip(name: str) -> bool:
-    with suppress(ValueError):
-        return bool(ipaddress.ip_address(name))
-    return False
 
 
 def _find_old_files(client: Client, copy: Copy, reader: Reader, files: Files) -> list[str]:

@@ -26,6 +26,7 @@ from .._module import Module, join_results
 from .._report import Finding
 from .backups import check_store, read_store_settings
 from .cluster import check_request, make_renewal, refuse, replace_options, update_proxy, write_objects
+from .links import connect_members
 from .members import read_members
 from .passwords import read_passwords, set_passwords
 from .remains import delete_unused
@@ -159,7 +160,8 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     finish_deletion(module, cluster)
     work = Change(module, cluster, lock, connect_unmarked(module))
     refuse(module, check_tls(work.database.key, get_setup(cluster)), "change")
-    # First, because nothing else works with certificates that have expired.
+    # These first, because nothing else works with old addresses, or with certificates that have expired.
+    connected = connect_members(module, work.clients, cluster)
     renewal = make_renewal(module, work.clients, cluster, lock)
     renewed = renewal.update()
     members = read_members(work.clients, work.database)
@@ -178,7 +180,7 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     roll.known = None if grown["changed"] or written["changed"] else members
     if setup.settings != get_setup(cluster).settings:
         roll.retried = {each.uid for each in members.by_pod.values() if each.is_down}
-    return join_results(renewed, grown, written, complete(roll, is_new=False))
+    return join_results(connected, renewed, grown, written, complete(roll, is_new=False))
 
 
 def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
@@ -205,7 +207,7 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
     files = read_files(roll.control, database, roll.clients)
     opened = [update_proxy(module, client, database, roll.setup, files) for client in roll.clients.values()]
     opened += [_open_to_clients(module, client, database) for client in roll.clients.values()]
-    if roll.replaced or any(each["changed"] for each in opened):  # its certificate may lack their addresses
+    if is_new or roll.replaced or any(each["changed"] for each in opened):  # its certificate may lack their addresses
         opened.append(make_renewal(module, roll.clients, roll.cluster, roll.lock).update())
     if not (module.check_mode or roll.members.marked):
         was_helped |= delete_unused(roll.control, roll.clients, database, roll.setup, roll.lock)

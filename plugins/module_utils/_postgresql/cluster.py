@@ -20,7 +20,8 @@ from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.definitions import wait_for_definition
 from .._kubeblocks.marks import connect_unmarked, read_unavailable_contexts
 from .._kubeblocks.rules.cluster_object import get_member_service, get_placement, parse_database
-from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.database import UNIQUE_KEY, Database
+from .._kubeblocks.rules.links import SUFFIX
 from .._kubeblocks.rules.placement import check_placement_names
 from .._kubeblocks.rules.quorum import QuorumState
 from .._kubeblocks.rules.tls import TRUSTED, Files
@@ -29,6 +30,7 @@ from .._kubeblocks.tls import Renewal, plan_writes, read_files
 from .._module import Module, join_results
 from .._report import FatalFinding, Finding, select_blocking
 from .backups import check_store, open_pod, read_key, read_store_settings
+from .links import connect_members
 from .passwords import make_passwords, read_passwords
 from .pod.election import MEMBERS
 from .pod.places import API_PORT
@@ -49,15 +51,17 @@ Steps = list[tuple[Client, Change]]
 
 def make_setup(params: Mapping[str, Any], etcd: Mapping[str, Any] | None, placement: Sequence[str]) -> Setup:
     """Of a new database. Its scope is random, so that it does not find the keys of an earlier one. ``etcd``: that
-    Cluster. The members use the same mesh."""
-    hosts, mesh = list[str](), dict[str, str]()
-    if etcd:
-        store = parse_database(etcd, "etcd")
-        pods = dict.fromkeys([*(pod for context in placement for pod in store.members_in(context)[:1]), *store.pods])
-        hosts = [f"{pod}.{store.namespace}.svc:{ETCD_PORT}" for pod in pods]
-        mesh = get_member_service(etcd, "etcd").get("annotations") or {}
+    Cluster. The members use the same network."""
     scope = f"{params['name']}-{secrets.token_hex(4)}"
-    return Setup(scope, etcd_hosts=hosts, mesh=mesh, has_tls=True, **_select_options(params))
+    setup = Setup(scope, etcd_hosts=[], mesh={}, has_tls=True, **_select_options(params))
+    if etcd is None:
+        return setup
+    store, annotations = parse_database(etcd, "etcd"), get_member_service(etcd, "etcd").get("annotations") or {}
+    pods = dict.fromkeys([*(pod for context in placement for pod in store.members_in(context)[:1]), *store.pods])
+    contexts = {pod: store.get_context(pod) for pod in pods} if store.has_unique_services else {}
+    hosts = [f"{pod}{SUFFIX if contexts else ''}.{store.namespace}.svc:{ETCD_PORT}" for pod in pods]
+    mesh = {name: value for name, value in annotations.items() if name != UNIQUE_KEY}
+    return replace(setup, etcd_hosts=hosts, mesh=mesh, etcd_contexts=contexts)
 
 
 def _select_options(params: Mapping[str, Any]) -> dict[str, Any]:
@@ -122,9 +126,11 @@ def plan_store(module: Module, database: Database, setup: Setup, verb: str) -> t
 def create(module: Module, rendering: Rendering, settings: str, open_store: OpenStore) -> dict[str, Any]:
     key = f"{module.params['namespace']}/{module.params['name']}"
     delete_remains(module, module.client(), open_store, lambda other: other == key)
-    renewal = make_renewal(module, connect_unmarked(module), rendering.cluster, bool)
+    clients = connect_unmarked(module)
+    connected = connect_members(module, clients, rendering.cluster)
+    renewal = make_renewal(module, clients, rendering.cluster, bool)
     signed = renewal.create()
-    return join_results(signed, write_objects(module, None, rendering, renewal.files, settings, open_store))
+    return join_results(connected, signed, write_objects(module, None, rendering, renewal.files, settings, open_store))
 
 
 def make_renewal(

@@ -21,6 +21,7 @@ from .alone import restore
 from .backups import back_up
 from .cluster import prepare_takeover
 from .leader import Switchover
+from .links import read_links
 from .passwords import find_changed_passwords
 from .patroni import inspect_member, make_probe, parse_state, read_member, read_reports
 from .pod.election import MEMBERS
@@ -103,6 +104,7 @@ class PostgreSQL(Engine):
         ),
         takeover=Takeover(_check_takeover, prepare_takeover),
         list_tls_copies=list_copies,
+        read_links=read_links,
         inspect_member=_inspect_member,
         inspect=_inspect,
     )

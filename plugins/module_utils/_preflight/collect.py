@@ -27,6 +27,7 @@ from .._kubeblocks.permissions import (
     get_control_plane_permissions,
     get_data_plane_permissions,
     get_dependent_permissions,
+    get_link_permissions,
     get_load_balancer_check_permissions,
     get_load_balancer_permissions,
     get_mesh_permissions,
@@ -36,6 +37,7 @@ from .._kubeblocks.rules.marks import is_replaced
 from .._kubeblocks.rules.operator import get_pull_secrets
 from .facts import FactScope, read_control_plane, read_data_plane
 from .rules.context_facts import ContextFacts
+from .rules.networks import has_balanced_members
 from .rules.versions import crds_belong_on_data_planes
 
 _DOWNLOAD_SECONDS = 15.0
@@ -228,6 +230,8 @@ def _make_questions(
         for each in params["databases"]:
             if each["replicas"] > len(each["placement"] or Contexts(params).data):
                 needed += get_budget_permissions([each["namespace"]])
+        if dependents and has_balanced_members(params["databases"]):
+            needed += get_link_permissions(databases)
         if _has_load_balancers(context, params):
             needed += get_load_balancer_check_permissions()
         if not context.get("pools"):
@@ -243,11 +247,8 @@ def _make_questions(
 
 
 def _has_load_balancers(context: Mapping[str, Any], params: Mapping[str, Any]) -> bool:
-    exposures = (
-        *(each["peer_exposure"] for each in params["databases"]),
-        (context.get("clients") or {}).get("exposure"),
-    )
-    return bool(context.get("pools")) or LOAD_BALANCER in exposures
+    is_for_clients = (context.get("clients") or {}).get("exposure") == LOAD_BALANCER
+    return bool(context.get("pools")) or is_for_clients or has_balanced_members(params["databases"])
 
 
 def _get_mesh_permissions(context: Mapping[str, Any], params: Mapping[str, Any]) -> list[Permission]:

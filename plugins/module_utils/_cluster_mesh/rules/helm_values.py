@@ -4,11 +4,11 @@ functions."""
 
 from __future__ import annotations
 
-import ipaddress
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._kube.networks import is_ip
 from .config import NODE_PORT, TUNNEL, MeshConfig
 from .versions import MINORS, Minor, parse_release_minor
 
@@ -64,7 +64,7 @@ def make_peer(config: MeshConfig, addresses: Sequence[str]) -> dict[str, Any]:
     endpoints."""
     endpoints = list(config.endpoints or addresses)
     port = config.node_port if config.service_type == NODE_PORT else MESH_PORT
-    if len(endpoints) == 1 and not _is_address(endpoints[0]):
+    if len(endpoints) == 1 and not is_ip(endpoints[0]):
         return {"name": config.cluster, "port": port, "address": endpoints[0]}
     return {"name": config.cluster, "port": port, "ips": sorted(endpoints)}
 
@@ -92,7 +92,7 @@ def list_peers(
 
 def get_server_names(config: MeshConfig) -> list[str]:
     """Additional names in the certificate of the mesh API."""
-    return [endpoint for endpoint in config.endpoints if not _is_address(endpoint)]
+    return [endpoint for endpoint in config.endpoints if not is_ip(endpoint)]
 
 
 def _make_datapath(config: MeshConfig) -> dict[str, Any]:
@@ -158,11 +158,3 @@ def _set_images(values: dict[str, Any], settings: Settings) -> None:
     }
     if settings.certificates == CERTGEN:
         values["certgen"]["image"] = {"repository": f"{settings.registry}/cilium/certgen", **pinned}
-
-
-def _is_address(text: str) -> bool:
-    try:
-        ipaddress.ip_address(text)
-    except ValueError:
-        return False
-    return True

@@ -183,9 +183,6 @@ def _find_etcd_problems(
     if others := [context for context in placement if not etcd.members_in(context)]:
         cure = "Set postgresql_placement to clusters of this etcd"
         problems.append((f"it has no member in {', '.join(others)}", "Patroni would not reach it from there", cure))
-    if etcd.has_unique_services:
-        cure = "Connect the clusters with a mesh, and use an etcd with kubeblocks_network: mesh"
-        problems.append(("its members use load balancers", "those of PostgreSQL only work in a mesh", cure))
     if not any(each.get("tls") for each in cluster["spec"]["componentSpecs"] if each["name"] == etcd.component):
         problems.append(("it has no TLS", "every Pod could control PostgreSQL", "Use one with etcd_tls"))
     return problems

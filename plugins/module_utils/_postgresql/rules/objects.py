@@ -13,6 +13,7 @@ from ..._kube.ownership import OWN_LABELS
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster, parse_size
 from ..._kubeblocks.rules.database import Database
+from ..._kubeblocks.rules.services import make_ports
 from ..._kubeblocks.rules.tls import get_files_name
 from ..pod import launcher, places
 from ..pod.election import MEMBERS
@@ -206,7 +207,7 @@ def _make_cluster(database: Database, setup: Setup, definition: Mapping[str, Any
         # If a cluster is lost during a rolling update, KubeBlocks cannot create the Pod that it has just deleted.
         "instanceUpdateStrategy": {"type": "OnDelete"},
         "resources": {kind: _format_quantities(each) for kind, each in setup.resources.items()},
-        "services": [service],
+        "services": [] if setup.has_balancers else [service],  # see links.py
         "volumeClaimTemplates": [make_claim(setup.storage, setup.storage_class)],
     }
     cluster = make_placed_cluster(database.namespace, database.name, database.placement, policy, component)
@@ -280,8 +281,3 @@ def make_password_variable(name: str, database: Database, key: str) -> dict[str,
 
 def make_variables(values: Mapping[str, str]) -> list[dict[str, Any]]:
     return [{"name": name, "value": value} for name, value in values.items()]
-
-
-def make_ports(ports: Mapping[str, int]) -> list[dict[str, Any]]:
-    """Of a Service."""
-    return [{"name": name, "port": port, "targetPort": port} for name, port in ports.items()]

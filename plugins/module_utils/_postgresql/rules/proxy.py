@@ -11,7 +11,7 @@ from ..._kube.exposure import LOAD_BALANCER, NODE_PORT
 from ..._kube.networks import format_host_port
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import RenderSettings
-from ..._kubeblocks.rules.services import DATABASE_LABEL, MEMBER_LABEL, Exposure, expose_service
+from ..._kubeblocks.rules.services import DATABASE_LABEL, MEMBER_LABEL, Exposure, expose_service, make_ports
 from ..._kubeblocks.rules.tls import TRUSTED
 from ..pod import pooler
 from ..pod.election import MEMBERS
@@ -25,7 +25,6 @@ from .objects import (
     make_files,
     make_metadata,
     make_password_variable,
-    make_ports,
     make_tls_volume,
     make_variables,
     make_volume,
@@ -56,7 +55,7 @@ def make_proxy(database: Database, setup: Setup, context: str, trusted: str) -> 
         pgbouncer = _make_container("pgbouncer", setup.image, make_command(pooler), POOL_PORT)
         containers.append(pgbouncer | {"env": variables, "volumeMounts": [*pgbouncer["volumeMounts"], TLS_MOUNT]})
         volumes.append(make_tls_volume(database))
-    else:
+    elif not setup.has_balancers:
         mesh = {"annotations": dict(setup.mesh)}
         services += [
             _make_service(make_metadata(database, pod) | mesh, {"ports": make_ports(PORTS)}) for pod in database.pods

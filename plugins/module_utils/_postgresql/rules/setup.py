@@ -29,7 +29,8 @@ class Setup:
 
     The fields up to ``storage_class`` never change. ``scope``: its name in etcd. ``etcd``: namespace/name.
     ``etcd_hosts``: host and port of each etcd member, first those beside the members. ``mesh``: annotations of the
-    members' Services. ``has_tls``: only false if an earlier version has created it.
+    members' Services. ``etcd_contexts``: that of each etcd member if they use load balancers, and empty in a mesh.
+    ``has_tls``: only false if an earlier version has created it.
     ``backup_image``: the one with rclone, or empty without backups. ``restore``: what it is
     restored from, until that is finished. The last three are the result of a trial: ``tried`` is its ``trial_id``,
     ``patroni`` the version in the image, and ``values`` the parameters as PostgreSQL shows them.
@@ -50,10 +51,15 @@ class Setup:
     failover_seconds: int
     backup_image: str = ""
     has_tls: bool = False
+    etcd_contexts: Mapping[str, str] = field(default_factory=dict)
     restore: Mapping[str, Any] = field(default_factory=dict)
     tried: str = ""
     patroni: str = ""
     values: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def has_balancers(self) -> bool:
+        return bool(self.etcd_contexts)
 
     @property
     def definitions(self) -> str:

@@ -59,6 +59,7 @@ from .networks import (
     check_metallb,
     check_other_load_balancers,
     check_pools,
+    has_balanced_members,
 )
 from .operator_values import check_operator_values
 from .pods import OPERATOR, check_network_policies, check_pod_refusal
@@ -248,7 +249,8 @@ def _check_all_contexts(
         context_facts["uid"]: name for name, context_facts in reversed(answered.items())
     }  # the first name of each cluster
     findings += check_addresses(
-        {name: context_facts for name, context_facts in answered.items() if name in clusters_once.values()}
+        {name: context_facts for name, context_facts in answered.items() if name in clusters_once.values()},
+        has_routes=not has_balanced_members(params["databases"]),
     )
     findings += check_clocks(_select_known(answered, "clock_offset"))
     findings += check_cas(_select_known(answered, "authority_left"))
@@ -283,8 +285,7 @@ def _check_load_balancers(
         findings += [
             found for found in _check_exposures(contexts, facts, each, params["accept"]) if found not in findings
         ]
-    has_balanced_peers = any(each["peer_exposure"] == exposure.LOAD_BALANCER for each in etcds)
-    peer_exposure = exposure.LOAD_BALANCER if has_balanced_peers else ""
+    peer_exposure = exposure.LOAD_BALANCER if has_balanced_members(etcds) else ""
     ranges = {name: context.get("pools") or [] for name, context in contexts.items()}
     findings += check_pools(
         ranges,

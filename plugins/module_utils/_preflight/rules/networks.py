@@ -16,15 +16,20 @@ Network = Any  # an IPv4Network or IPv6Network
 _REMEDIATION = "Use different networks. The Pod network of a running cluster can only be changed by rebuilding it"
 
 
-def check_addresses(clusters: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
+def has_balanced_members(databases: Iterable[Mapping[str, Any]]) -> bool:
+    """``databases``: as in the option. A PostgreSQL has the network of its etcd."""
+    return any(each["peer_exposure"] == LOAD_BALANCER for each in databases)
+
+
+def check_addresses(clusters: Mapping[str, Mapping[str, Any]], *, has_routes: bool = True) -> list[Finding]:
     """``clusters``: name → ``pod_networks``, ``service_networks`` (CIDRs) and ``node_addresses``. Service networks of
-    different clusters may be equal, because nothing routes between them."""
+    different clusters may be equal, because nothing routes between them. So may Pod networks without ``has_routes``."""
     pods = {name: _merge_networks(entry.get("pod_networks", ())) for name, entry in clusters.items()}
     services = {name: _merge_networks(entry.get("service_networks", ())) for name, entry in clusters.items()}
     nodes = {name: set(entry.get("node_addresses", ())) for name, entry in clusters.items()}
     findings = []
     for one, other in combinations(clusters, 2):
-        for first, second in _find_overlaps(pods[one], pods[other]):
+        for first, second in _find_overlaps(pods[one], pods[other]) if has_routes else ():
             findings.append(
                 _report_pod_overlap(other, f"the pod networks of {one} ({first}) and {other} ({second}) overlap")
             )

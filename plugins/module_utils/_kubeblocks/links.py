@@ -1,0 +1,96 @@
+# Private to this collection.
+"""Reads and writes the links to members with load balancers: see rules/links.py."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import product
+from typing import Any
+
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
+from .._kube.ownership import describe_foreign_object, is_own_object
+from .._kube.parallel import query_all
+from .._kube.wait import wait_until
+from .._module import Module
+from .rules.links import SLICES, Key, Link, Objects, find_wrong_links, get_key, make_local_link, make_remote_link
+from .services import find_missing_addresses
+
+_SECONDS = 30.0
+
+
+def _list_objects(client: Client, links: Iterable[Link]) -> dict[Key, dict[str, Any]]:
+    concerned = [link for link in links if link.is_needed_in(client.context) or link.context == client.context]
+    namespaces = {link.database.namespace for link in concerned}
+    bodies = [
+        {**body, "apiVersion": api_version, "kind": kind}
+        for namespace, (api_version, kind) in product(sorted(namespaces), [("v1", "Service"), SLICES])
+        for body in client.list(collection_path(api_version, kind, namespace))
+    ]
+    return {get_key(body): body for body in bodies}
+
+
+def read_objects(clients: Mapping[str, Client], links: Sequence[Link]) -> Objects:
+    """Raises ApiError."""
+    return {context: _list_objects(client, links) for context, client in clients.items()}
+
+
+def check_links(clients: Mapping[str, Client], links: Sequence[Link]) -> list[str]:
+    """A line for each that is wrong in the clusters that respond."""
+    objects = query_all(clients if links else (), lambda name: _list_objects(clients[name], links), _SECONDS)[0]
+    return find_wrong_links(links, objects)
+
+
+def update_local_links(module: Module, clients: Mapping[str, Client], links: Sequence[Link]) -> dict[str, Any]:
+    """And wait for the addresses of their load balancers. Raises ApiError and ModuleError."""
+    objects, changes = read_objects(clients, links), list[Change]()
+    local = [link for link in links if link.context in clients]
+    for link in (each for each in local if each.is_needed_in(each.context)):
+        changes += _write(module, clients[link.context], objects[link.context], [make_local_link(link)])
+
+    def find_missing() -> list[str]:
+        return [line for link in local for line in _find_missing_address(clients[link.context], link)]
+
+    timeout = module.params["wait_timeout"]
+    if not module.check_mode and (missing := wait_until(find_missing, timeout, module.display)):
+        raise ModuleError(
+            f"{'; '.join(missing)}, after {timeout} s. Add addresses to the pool, or fix the load balancer controller, "
+            "then run again. The run continues from here."
+        )
+    return summarize_steps(changes)
+
+
+def _find_missing_address(client: Client, link: Link) -> list[str]:
+    service = client.get(f"{collection_path('v1', 'Service', link.database.namespace)}/{link.pod}")
+    return find_missing_addresses(client, [service]) if service else [f"{client.context} {link.pod}: no Service"]
+
+
+def update_remote_links(
+    module: Module, clients: Mapping[str, Client], links: Sequence[Link], objects: Objects
+) -> dict[str, Any]:
+    """Those to members in other clusters than these stay as they are. Raises ApiError and ModuleError."""
+    changes = list[Change]()
+    for link, (context, client) in product(links, clients.items()):
+        address = link.find_address(objects)
+        if address and context != link.context and link.is_needed_in(context):
+            written = _write(module, client, objects[context], make_remote_link(link, address))
+            module.display(*([f"{context}: lead {link.name} to {address}"] if written else []))
+            changes += written
+    return summarize_steps(changes)
+
+
+def _write(
+    module: Module, client: Client, objects: Mapping[Key, dict[str, Any]], bodies: Sequence[dict[str, Any]]
+) -> list[Change]:
+    """``bodies``: a Service, and what is deleted with it."""
+    observed = [objects.get(get_key(body)) for body in bodies]
+    if foreign := [body for body in observed if body and not is_own_object(body)]:
+        raise ModuleError(describe_foreign_object(client.context, foreign[0]))
+    changes = plan_changes(observed, bodies)
+    if changes and not module.check_mode:
+        service = client.apply(object_path(bodies[0]), bodies[0])["metadata"]
+        owner = {"apiVersion": "v1", "kind": "Service", "name": service["name"], "uid": service["uid"]}
+        for body in bodies[1:]:
+            client.apply(object_path(body), {**body, "metadata": {**body["metadata"], "ownerReferences": [owner]}})
+    return changes
