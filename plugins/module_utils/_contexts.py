@@ -65,7 +65,7 @@ CONTEXTS_OPTION: dict[str, Any] = {
 }
 
 
-_TYPED_NAMES = ("avoid", "marked", "names", "placement", "vantage")  # options in which people name contexts
+_TYPED_NAMES = ("avoid", "marked", "names", "placement", "primary", "vantage")  # options in which people name contexts
 _CONTROL_TIMEOUT = 15.0  # seconds for one request, if nothing can be done without its answer
 
 

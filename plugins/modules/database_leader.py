@@ -17,6 +17,7 @@ description:
   - Only a voter that has caught up can become the leader. This is checked with a linearizable read through the member.
   - The leader also leaves contexts that are marked as unavailable. Otherwise nothing changes without O(member) and
     O(avoid).
+  - The primary of a PostgreSQL that ends up away from its home stays there until failback.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
   - kubeblocks.multicluster._contexts
@@ -65,10 +66,15 @@ previous_leader:
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import get_engine, read_database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    choose_database,
+    get_engine,
+    read_cluster,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import read_credentials
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.home import note_leader
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
@@ -93,9 +99,11 @@ def run(module: Module) -> dict[str, Any]:
             f"cannot avoid {', '.join(unknown)}: the inventory does not have this context (it has: "
             f"{', '.join(contexts)}). Correct the name."
         )
-    database = read_database(client, params)
+    cluster = read_cluster(client, params)
+    database = choose_database(cluster, params)
+    engine = get_engine(database.definition)
     marked = read_unavailable_contexts(client, params["operator_namespace"])
-    move = get_engine(database.definition).leader_move(
+    move = engine.leader_move(
         contexts.clients(),
         database,
         marked,
@@ -109,13 +117,15 @@ def run(module: Module) -> dict[str, Any]:
     before, after = choice.leader, choice.target or choice.leader
     if choice.target and not module.check_mode:
         with hold_lock(module, client, params["operator_namespace"], []):  # another run may be moving it away
+            note_leader(module, cluster, engine.get_home(cluster), after.context)  # in case this run is killed
             after = move.apply(choice).leader or before
+    is_noted = note_leader(module, cluster, engine.get_home(cluster), after.context)
     verb = "would move" if module.check_mode else "moved"
     module.display(
         f"{database.key}: {f'the leader {verb} from {before} to {after}' if choice.target else f'{after} leads'}"
     )
     return {
-        "changed": choice.target is not None,
+        "changed": choice.target is not None or is_noted,
         "leader": after.pod,
         "leader_context": after.context,
         "previous_leader": before.pod,

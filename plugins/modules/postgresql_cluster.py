@@ -30,6 +30,11 @@ extends_documentation_fragment:
 options:
   etcd: {description: 'The etcd for Patroni, as namespace/name. An existing PostgreSQL keeps its own.', type: str, required: true}
   placement: {description: Three data planes. By default the first three of the etcd., type: list, elements: str, default: []}
+  primary:
+    description: The data plane to which the primary is moved, unless its member cannot take over, its node is cordoned, or
+      M(kubeblocks.multicluster.database_leader) has moved the primary away.
+    type: str
+    default: ""
   version: {description: Major version of PostgreSQL., type: int, default: 18}
   image: {description: 'Image with PostgreSQL, Patroni and PgBouncer, laid out like Spilo.', type: str, required: true}
   proxy_image: {description: Image with HAProxy and a shell., type: str, required: true}
@@ -183,6 +188,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "credentials_secret": CREDENTIALS_SECRET_OPTION,
     "etcd": {"type": "str", "required": True},
     "placement": {"type": "list", "elements": "str", "default": []},
+    "primary": {"type": "str", "default": ""},
     "version": {"type": "int", "default": 18},
     "image": {"type": "str", "required": True},
     "proxy_image": {"type": "str", "required": True},

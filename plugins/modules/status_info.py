@@ -133,6 +133,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.refused import list_refused
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import ABSENT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.home import describe_absence
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.links import Link
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.marks import check_marks
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
@@ -251,7 +252,9 @@ def _observe(
         cluster, own = clusters.get(key), [each[key] for each in found.values()]
         status = _make_status(_select(params, key), cluster, own, get_cluster_phase(cluster) if clusters else "")
         samples, others = select_members(status.database, discount_strays(status.samples))
-        statuses.append(replace(status, samples=samples, marked=marked))
+        status = replace(status, samples=samples, marked=marked)
+        absence = describe_absence(cluster, status.engine.get_home(cluster), status.leader) if cluster else []
+        statuses.append(replace(status, notes=absence))
         refused += others + (_check_cluster(contexts, found.keys() - {*marked}, cluster, status) if cluster else [])
         for sample in samples:
             states[sample["context"]]["members"].append(sample)
@@ -267,7 +270,7 @@ def _add_failures(contexts: Contexts, states: States, status: DatabaseStatus) ->
     if not (status.can_write and inspect):
         return status
     failures, advice, notes = inspect(_connect_available(contexts, states, status), status.database, status.counted)
-    return replace(status, failures=failures, advice=advice, notes=notes)
+    return replace(status, failures=failures, advice=advice, notes=[*status.notes, *notes])
 
 
 def _connect_available(contexts: Contexts, states: States, status: DatabaseStatus) -> dict[str, Client]:

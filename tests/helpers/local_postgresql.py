@@ -180,9 +180,7 @@ class LocalPostgreSQL:
     def __init__(self, folder: Path, etcd: LocalPods, restore: Body | None = None, **options: Any) -> None:
         self.folder, self.etcd, self.control = folder, etcd, LocalControlPlane(etcd.clients)
         defaults = yaml.safe_load(_DEFAULTS.read_text())
-        params = {
-            name: defaults[f"postgresql_{name}"] for name in ("version", "resources", "parameters", "failover_seconds")
-        }
+        params = {name: defaults[f"postgresql_{name}"] for name in OPTIONS if f"postgresql_{name}" in defaults}
         params |= {"name": "db", "etcd": etcd.database.key, "storage": "1Gi", "storage_class": "", "pull_secrets": []}
         params |= {"image": postgresql.IMAGES[0].reference, "proxy_image": postgresql.IMAGES[1].reference}
         self.database = Database(NAMESPACE, "db", POSTGRESQL, [*etcd.clients], MEMBERS)

@@ -93,6 +93,15 @@ class Takeover:
 
 
 @dataclass(frozen=True)
+class Home:
+    """The context in which people want the leader. ``get``: from its Cluster, empty if they do not care.
+    ``bring_all``: for failback, and for all databases of the engine. Returns whether it has changed anything."""
+
+    get: Callable[[Body], str]
+    bring_all: Callable[[Module], bool]
+
+
+@dataclass(frozen=True)
 class Parts:
     """What only some engines have.
 
@@ -116,6 +125,7 @@ class Parts:
     dependence: Dependence | None = None
     returning: Returning | None = None
     takeover: Takeover | None = None
+    home: Home | None = None
     get_config_map_name: Callable[[str], str] | None = None
     read_member_list: Callable[[Client, str, str, float], Sequence[ListedMember]] | None = None
     read_space: Callable[[Client, str, str], Space] | None = None
@@ -139,6 +149,9 @@ class Engine(EngineRules):
     def get_coordinator(self, cluster: Body) -> str:
         """Its key. Empty without one."""
         return self.parts.dependence.get_coordinator(cluster) if self.parts.dependence else ""
+
+    def get_home(self, cluster: Body) -> str:
+        return self.parts.home.get(cluster) if self.parts.home else ""
 
     def list_tls_copies(self, cluster: Body) -> list[Copy]:
         return self.parts.list_tls_copies(cluster) if self.parts.list_tls_copies else []

@@ -26,6 +26,7 @@ from .._module import Module, join_results
 from .._report import Finding
 from .backups import check_store, read_store_settings
 from .cluster import check_request, make_renewal, refuse, replace_options, update_proxy, write_objects
+from .home import move_home
 from .links import connect_members
 from .members import read_members
 from .passwords import read_passwords, set_passwords
@@ -37,6 +38,7 @@ from .rules.changes import Member, Members
 from .rules.checks import (
     check_change,
     check_etcd_version,
+    check_home,
     check_in_use,
     check_marks,
     check_new_volumes,
@@ -72,6 +74,7 @@ class Change:
         setup = replace_options(existing, module.params)
         findings = check_request(module, setup) + check_end_of_backups(database.key, existing, setup)
         findings += check_change(database, existing, setup, module.params["placement"])
+        findings += check_home(database.key, setup.primary, database.placement)
         refuse(module, findings + check_protection(self.cluster, module.params["termination_policy"]), "change")
         if module.params["etcd"] != existing.etcd:
             module.warn(f"{database.key}: it stays with {existing.etcd}. It cannot move to another etcd.")
@@ -211,6 +214,7 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
         opened.append(make_renewal(module, roll.clients, roll.cluster, roll.lock).update())
     if not (module.check_mode or roll.members.marked):
         was_helped |= delete_unused(roll.control, roll.clients, database, roll.setup, roll.lock)
+    was_helped |= move_home(module, roll.clients, dict(roll.cluster), roll.members, roll.lock)
     later = [save_copies(module)] if is_new or copies["changed"] else []  # the operator adds to the Cluster
     return join_results(copies, *later, settings, rolled, *opened, {"changed": was_helped, "restarted": roll.replaced})
 

@@ -37,7 +37,7 @@ from .pod.places import API_PORT
 from .remains import delete_remains, extend_record, has_members
 from .restore import choose_source
 from .rules.backups import check_backup_options, is_requested
-from .rules.checks import check_domains, check_etcd, check_etcd_version, check_options, get_etcd_version
+from .rules.checks import check_domains, check_etcd, check_etcd_version, check_home, check_options, get_etcd_version
 from .rules.objects import Rendering, make_secret, make_store_secret, render
 from .rules.proxy import make_proxy
 from .rules.settings import ETCD_PORT, POSTGRESQL
@@ -94,7 +94,7 @@ def plan_new_cluster(
     marked = read_unavailable_contexts(control, params["operator_namespace"])
     findings = check_request(module, setup) + check_placement_names(placement, contexts.data, marked, POSTGRESQL)
     findings += check_domains(placement, contexts.failure_domains) + check_etcd(setup.etcd, etcd, state, placement)
-    refuse(module, findings, "create")
+    refuse(module, findings + check_home(database.key, setup.primary, placement), "create")
     refuse(module, check_claims(contexts.clients(), database, setup), "create")
     if used := [name for name, client in connect_unmarked(module).items() if has_members(client, database)]:
         cure = "If its control plane was lost, run replace_control_plane. Otherwise choose another name"

@@ -10,7 +10,7 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ApiError
-from .._kubeblocks.engine import Dependence, Engine, Inspection, Parts, Takeover
+from .._kubeblocks.engine import Dependence, Engine, Home, Inspection, Parts, Takeover
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView, parse_expiry
@@ -20,6 +20,7 @@ from .addresses import find_closed_addresses
 from .alone import restore
 from .backups import back_up
 from .cluster import prepare_takeover
+from .home import bring_all_home
 from .leader import Switchover
 from .links import read_links
 from .passwords import find_changed_passwords
@@ -103,6 +104,7 @@ class PostgreSQL(Engine):
             list_created=list_etcds,
         ),
         takeover=Takeover(_check_takeover, prepare_takeover),
+        home=Home(lambda cluster: get_setup(cluster).primary, bring_all_home),
         list_tls_copies=list_copies,
         read_links=read_links,
         inspect_member=_inspect_member,

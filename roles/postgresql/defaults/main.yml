@@ -5,6 +5,7 @@ postgresql_etcd: ""
 postgresql_namespace: postgresql
 postgresql_version: 18
 postgresql_placement: []
+postgresql_primary: ""
 postgresql_storage: 10Gi
 postgresql_storage_class: ""
 postgresql_resources:

@@ -33,6 +33,10 @@ argument_specs:
         type: list
         elements: str
         default: []
+      postgresql_primary:
+        description: The data plane to which C(site) and C(failback) move the primary. By default it stays where it is.
+        type: str
+        default: ""
       postgresql_storage:
         description: Size of the volume of each member. It can only become larger.
         type: str

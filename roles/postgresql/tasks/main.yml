@@ -7,6 +7,7 @@
     credentials_secret: "{{ __common_secret | combine({'namespace': item.etcd | split('/') | first}) if kubeblocks_credentials_secret else omit }}"
     version: "{{ item.version | default(postgresql_version) }}"
     placement: "{{ item.placement | default(postgresql_placement) }}"
+    primary: "{{ item.primary | default(postgresql_primary) }}"
     storage: "{{ item.storage | default(postgresql_storage) }}"
     storage_class: "{{ item.storage_class | default(postgresql_storage_class) }}"
     resources: "{{ item.resources | default(postgresql_resources) }}"

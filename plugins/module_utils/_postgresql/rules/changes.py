@@ -196,6 +196,20 @@ def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[
     return RollView(rolled, problems, members.marked, members.unreachable, obstacles)
 
 
+def find_home_obstacle(members: Members, pod: str, *, is_cordoned: bool, is_moved_away: bool) -> str:
+    """Why the primary should not move to this member now. Empty if it should."""
+    member = members.by_pod.get(pod)
+    obstacles = {
+        "switchover has moved it away": is_moved_away,
+        "this cluster is marked as unavailable": member is None,
+        f"the node of {pod} is cordoned": is_cordoned,
+        "Patroni is paused": members.is_paused,
+        "there is no primary": members.primary is None,
+        f"{pod} has not caught up": not (member and member.is_healthy),
+    }
+    return next((text for text, is_true in obstacles.items() if is_true), "")
+
+
 def is_stopped(members: Members, pod: str) -> bool:
     """Whether it can confirm no commit: PostgreSQL is kept from starting, or its container does not run. A Pod that
     is being deleted runs for a while, and the status of a Pod can be old, so the primary is asked too."""

@@ -109,6 +109,12 @@ def check_change(database: Database, existing: Setup, requested: Setup, placemen
     ]
 
 
+def check_home(key: str, home: str, placement: Sequence[str]) -> list[Finding]:
+    message, impact = f"postgresql_primary is {home}", "it has no member there"
+    cure = f"Use one of {', '.join(placement)}"
+    return [FatalFinding("postgresql.option", key, message, impact, cure)] if home and home not in placement else []
+
+
 def check_tls(key: str, setup: Setup) -> list[Finding]:
     message, impact = "an earlier version has created it without TLS", "every Pod that reaches its etcd controls it"
     cure = "It goes on as it is. Run backup, and restore it under a new name, with a new etcd"

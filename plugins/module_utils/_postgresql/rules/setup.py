@@ -19,7 +19,7 @@ ANNOTATION = "kubeblocks.multicluster/postgresql"
 # The options of the module that are in a Setup.
 OPTIONS = (
     *("etcd", "version", "storage_class", "storage", "resources"),
-    *("image", "proxy_image", "pull_secrets", "parameters", "failover_seconds"),
+    *("image", "proxy_image", "pull_secrets", "parameters", "failover_seconds", "primary"),
 )
 
 
@@ -31,6 +31,7 @@ class Setup:
     ``etcd_hosts``: host and port of each etcd member, first those beside the members. ``mesh``: annotations of the
     members' Services. ``etcd_contexts``: that of each etcd member if they use load balancers, and empty in a mesh.
     ``has_tls``: only false if an earlier version has created it.
+    ``primary``: the context of its home, or empty.
     ``backup_image``: the one with rclone, or empty without backups. ``restore``: what it is
     restored from, until that is finished. The last three are the result of a trial: ``tried`` is its ``trial_id``,
     ``patroni`` the version in the image, and ``values`` the parameters as PostgreSQL shows them.
@@ -50,6 +51,7 @@ class Setup:
     parameters: Mapping[str, Any]
     failover_seconds: int
     backup_image: str = ""
+    primary: str = ""
     has_tls: bool = False
     etcd_contexts: Mapping[str, str] = field(default_factory=dict)
     restore: Mapping[str, Any] = field(default_factory=dict)

@@ -1,0 +1,25 @@
+# Private to this collection.
+"""Records that a person has moved a leader away from its home."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from .._kube.objects import object_path
+from .._module import Module
+from .cluster_copies import save_copies
+from .rules.home import MOVED_AWAY, is_moved_away
+
+
+def note_leader(module: Module, cluster: dict[str, Any], home: str, leader: str) -> bool:
+    """``leader``: the context in which it is to stay. Returns whether that is new. Raises ApiError."""
+    is_away = bool(home) and leader != home
+    if is_away == is_moved_away(cluster, home):
+        return False
+    if not module.check_mode:
+        patch = {"metadata": {"annotations": {MOVED_AWAY: home if is_away else None}}}
+        cluster["metadata"] = module.client().patch(object_path(cluster), patch)["metadata"]
+        names = {key: cluster["metadata"][key] for key in ("namespace", "name")}
+        save_copies(replace(module, params=module.params | names))
+    return True
