@@ -255,6 +255,8 @@ address = "{containerd_socket(node)}"
 [{cri}]
 sandbox_image = "{REGISTRY}/lab/pause:1"
 restrict_oom_score_adj = true
+[{cri}.registry]
+config_path = "{node.folder}/etc/registries"
 [{cri}.cni]
 bin_dir = "{node.cni_programs}"
 conf_dir = "{node.cni_configuration}"
@@ -359,5 +361,8 @@ HELPER_POD = {
     "apiVersion": "v1",
     "kind": "Pod",
     "metadata": {"name": "helper-pod"},
-    "spec": {"containers": [{"name": "helper-pod", "image": f"{REGISTRY}/lab/busybox:1"}]},
+    "spec": {
+        "containers": [{"name": "helper-pod", "image": f"{REGISTRY}/lab/busybox:1"}],
+        "tolerations": [{"operator": "Exists"}],
+    },
 }

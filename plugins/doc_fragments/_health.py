@@ -45,11 +45,6 @@ options:
     description: Image of this Pod. It needs a shell and kubectl.
     type: str
     default: ""
-  pull_secrets:
-    description: imagePullSecrets of this Pod. Empty for those of the operator's Pods.
-    type: list
-    elements: str
-    default: []
   window:
     description:
       - Seconds for which the verdicts must be stable, at least 10. If they change, up to twice this time is used.

@@ -17,7 +17,16 @@ KEYS = {
     | {"replicas", "definition", "peer_scope", "peer_annotations"}
     | {"heartbeat_interval", "election_timeout", "quota", "retention", "tls"},
     "postgresql": _OF_ALL
-    | {"etcd", "primary", "parameters", "failover_seconds", "client_exposure", "image", "proxy_image"}
+    | {
+        "etcd",
+        "primary",
+        "parameters",
+        "failover_seconds",
+        "client_exposure",
+        "image",
+        "proxy_image",
+        "proxy_resources",
+    }
     | {"backup_s3", "backup_key_file", "backup_keep_days", "backup_hour", "backup_image"},
 }
 

@@ -22,6 +22,7 @@ description:
 extends_documentation_fragment:
   - kubeblocks.multicluster._contexts
   - kubeblocks.multicluster._health
+  - kubeblocks.multicluster._pods
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
 options:

@@ -21,6 +21,7 @@ description:
 extends_documentation_fragment:
   - kubeblocks.multicluster._contexts
   - kubeblocks.multicluster._members
+  - kubeblocks.multicluster._pods
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
 options:
@@ -44,11 +45,6 @@ options:
     description: Image of the short-lived Pods. It needs Bash.
     type: str
     default: ""
-  pull_secrets:
-    description: imagePullSecrets of the short-lived Pods. Empty for those of the operator's Pods.
-    type: list
-    elements: str
-    default: []
   render:
     description:
       - What to render. V(env) for etcdctl, V(haproxy), V(envoy), V(dns) for a DNS zone, V(kubernetes) for a Service
@@ -177,6 +173,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     read_disabled_contexts,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import select_members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.services import (
     list_client_services,
     list_peer_services,
@@ -185,12 +182,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_table
 
 ARGUMENT_SPEC: dict[str, Any] = {
+    **POD_OPTIONS,
     **MEMBERS_OPTIONS,
     "operator_namespace": {"type": "str", "default": "kb-system"},
     "operator_release": {"type": "str", "default": "kubeblocks"},
     "in_cluster": {"type": "str", "default": "always", "choices": ["always", "members"]},
     "probe_image": {"type": "str", "default": ""},
-    "pull_secrets": {"type": "list", "elements": "str", "default": [], "no_log": False},
     "render": {
         "type": "list",
         "elements": "str",

@@ -36,6 +36,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._auth
   - kubeblocks.multicluster._contexts
   - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._pods
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
@@ -154,11 +155,6 @@ options:
     description: Image of the temporary Pod that checks the ports. It needs Bash 5.
     type: str
     default: docker.io/apecloud/bash-busybox:1.37.0-musl-curl
-  pull_secrets:
-    description: Secrets with which that image is pulled. By default those of the members.
-    type: list
-    elements: str
-    default: []
   operator_release:
     description: Name of the operator's Helm release.
     type: str
@@ -249,6 +245,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.expo
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import (
     save_copies,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
 
@@ -260,6 +257,7 @@ _SETTINGS: dict[str, Any] = {
 }
 _WAIT = {"component": "etcd", "wait": True, "wait_phase": True, "wait_sleep": 2.0}
 ARGUMENT_SPEC: dict[str, Any] = {
+    **POD_OPTIONS,
     **AUTH_OPTIONS,
     **LEASE_OPTIONS,
     **_SETTINGS,
@@ -281,7 +279,6 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "peer_annotations": {"type": "dict"},
     "wait_timeout": {"type": "int", "default": 300},
     "probe_image": {"type": "str", "default": "docker.io/apecloud/bash-busybox:1.37.0-musl-curl"},
-    "pull_secrets": {"type": "list", "elements": "str", "default": [], "no_log": False},
     "operator_release": {"type": "str", "default": "kubeblocks"},
 }
 

@@ -21,6 +21,7 @@ description:
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
   - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._pods
   - kubeblocks.multicluster._attributes
 attributes:
   check_mode:
@@ -33,11 +34,6 @@ options:
     description: Image of the Pods. It needs C(python3) 3.10 or newer.
     type: str
     default: docker.io/library/python:3.13-alpine
-  pull_secrets:
-    description: imagePullSecrets of the Pods. Empty for those of the operator's Pods.
-    type: list
-    elements: str
-    default: []
   start_timeout:
     description: Seconds that a Pod may take to start.
     type: float
@@ -125,16 +121,17 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     list_operator_deployments,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import (
+    POD_OPTIONS,
     PodSettings,
     adapt_pod_settings,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
 ARGUMENT_SPEC: dict[str, Any] = {
+    **POD_OPTIONS,
     **AUTH_OPTIONS,
     "contexts": CONTEXTS_OPTION,
     "image": {"type": "str", "default": "docker.io/library/python:3.13-alpine"},
-    "pull_secrets": {"type": "list", "elements": "str", "default": [], "no_log": False},
     "start_timeout": {"type": "float", "default": 60.0},
 }
 RUN_PROGRAM = "import os; exec(os.environ['PROGRAM'])"
@@ -172,9 +169,7 @@ def run(module: Module) -> dict[str, Any]:
     sites = {}
     for member in members:
         client = contexts.client(member.context)
-        settings = adapt_pod_settings(
-            operator, in_control_plane=client.context == control_plane.context, pull_secrets=params["pull_secrets"]
-        )
+        settings = adapt_pod_settings(operator, params, in_control_plane=client.context == control_plane.context)
         sites[member.name] = MeshSite(client, member.name, record.get(client.context, {}).get("uid", ""), settings)
     return _make_result(module, _run_tests(params, sites), marked)
 

@@ -25,6 +25,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._cluster
   - kubeblocks.multicluster._database.credentials
   - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._pods
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
@@ -38,10 +39,10 @@ options:
   version: {description: Major version of PostgreSQL., type: int, default: 18}
   image: {description: 'Image with PostgreSQL, Patroni and PgBouncer, laid out like Spilo.', type: str, required: true}
   proxy_image: {description: Image with HAProxy and a shell., type: str, required: true}
-  pull_secrets: {description: imagePullSecrets of the proxies and of temporary Pods., type: list, elements: str, default: []}
   storage: {description: Size of the volume of each member., type: str, default: 10Gi}
   storage_class: {description: Its StorageClass. Empty for the default of each cluster., type: str, default: ""}
   resources: {description: Resources of each member., type: dict, default: {}}
+  proxy_resources: {description: Resources of HAProxy and of PgBouncer., type: dict, default: {}}
   parameters: {description: Parameters of PostgreSQL., type: dict, default: {}}
   failover_seconds: {description: 'For how long both replicas must hear nothing of the primary before they replace it. 2 to 15.', type: int, default: 3}
   termination_policy:
@@ -154,6 +155,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     parse_database,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import list_voters
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
     QuorumState,
     calculate_quorum,
@@ -181,6 +183,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock 
 )
 
 ARGUMENT_SPEC: dict[str, Any] = {
+    **POD_OPTIONS,
     **AUTH_OPTIONS,
     **CLUSTER_OPTIONS,
     **LEASE_OPTIONS,
@@ -192,10 +195,10 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "version": {"type": "int", "default": 18},
     "image": {"type": "str", "required": True},
     "proxy_image": {"type": "str", "required": True},
-    "pull_secrets": {"type": "list", "elements": "str", "default": [], "no_log": False},
     "storage": {"type": "str", "default": "10Gi"},
     "storage_class": {"type": "str", "default": ""},
     "resources": {"type": "dict", "default": {}},
+    "proxy_resources": {"type": "dict", "default": {}},
     "parameters": {"type": "dict", "default": {}},
     "failover_seconds": {"type": "int", "default": 3},
     "termination_policy": {"type": "str", "default": "Delete", "choices": ["DoNotTerminate", "Delete", "WipeOut"]},

@@ -16,6 +16,7 @@ description:
   - Fails if a finding of severity V(fail) was not accepted.
 extends_documentation_fragment:
   - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._pods
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
 options:
@@ -196,6 +197,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     get_operator_endpoints,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.inventory import check_inventory
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.collect import (
     find_crd_problems,
@@ -217,6 +219,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, Finding, select_blocking
 
 ARGUMENT_SPEC: dict[str, Any] = {
+    **POD_OPTIONS,
     "contexts": CONTEXTS_OPTION,
     "operator_namespace": {"type": "str", "default": "kb-system"},
     "databases": {

@@ -27,6 +27,9 @@ _SHARED_OPTIONS = {
     "service_account": "kubeblocks_service_account",
     "helm_binary": "kubeblocks_helm_binary",
     "pull_secrets": "kubeblocks_pull_secrets",
+    "tolerations": "kubeblocks_tolerations",
+    "node_selector": "kubeblocks_node_selector",
+    "priority_class": "kubeblocks_priority_class",
     "request_timeout": "kubeblocks_request_timeout",
     "wait_timeout": "kubeblocks_wait_timeout",
 }

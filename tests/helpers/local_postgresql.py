@@ -25,6 +25,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import TRUSTED, make_objects
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import make_setup
@@ -51,6 +52,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     POSTGRESQL,
     make_guard_request,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.tls import (
     list_copies,
     list_names,
@@ -181,7 +183,8 @@ class LocalPostgreSQL:
         self.folder, self.etcd, self.control = folder, etcd, LocalControlPlane(etcd.clients)
         defaults = yaml.safe_load(_DEFAULTS.read_text())
         params = {name: defaults[f"postgresql_{name}"] for name in OPTIONS if f"postgresql_{name}" in defaults}
-        params |= {"name": "db", "etcd": etcd.database.key, "storage": "1Gi", "storage_class": "", "pull_secrets": []}
+        params |= {"name": "db", "etcd": etcd.database.key, "storage": "1Gi", "storage_class": ""}
+        params |= {name: each["default"] for name, each in POD_OPTIONS.items()}
         params |= {"image": postgresql.IMAGES[0].reference, "proxy_image": postgresql.IMAGES[1].reference}
         self.database = Database(NAMESPACE, "db", POSTGRESQL, [*etcd.clients], MEMBERS)
         self.options = params | {"namespace": NAMESPACE, "backup": None} | options

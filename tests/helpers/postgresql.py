@@ -65,9 +65,11 @@ def set_options(lab: Lab, **options: Any) -> None:
 
 def apply_postgresql(lab: Lab, **changed: Any) -> dict[str, Any]:
     """What site does with that inventory, without the time that Ansible takes."""
-    resources = yaml.safe_load((ROOT / "roles/postgresql/defaults/main.yml").read_text())["postgresql_resources"]
+    defaults = yaml.safe_load((ROOT / "roles/postgresql/defaults/main.yml").read_text())
     variables = json.loads((lab.inventory / "group_vars/all/postgresql.yml").read_text())
-    options = {"etcd": "etcd/etcd", "resources": resources}
+    options = {"etcd": "etcd/etcd"} | {
+        name: defaults[f"postgresql_{name}"] for name in ("resources", "proxy_resources")
+    }
     options |= {
         name.removeprefix("postgresql_"): each for name, each in variables.items() if name.startswith("postgresql_")
     }

@@ -41,7 +41,7 @@ def make_writer(member: str, pause: float = 0.1) -> dict[str, Any]:
     container: dict[str, Any] = {"name": "writer", "image": IMAGES[0].reference, "command": command}
     container |= {"env": [password, *verified], "volumeMounts": [{"name": "ca", "mountPath": "/ca"}]}
     spec = {"containers": [container], "restartPolicy": "Never", "terminationGracePeriodSeconds": 0}
-    spec["volumes"] = [{"name": "ca", "configMap": {"name": "db-ca"}}]
+    spec |= {"volumes": [{"name": "ca", "configMap": {"name": "db-ca"}}], "tolerations": [{"operator": "Exists"}]}
     metadata = {"namespace": NAMESPACE, "name": "writer", "labels": {WRITER_LABEL: ""}}
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 

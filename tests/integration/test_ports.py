@@ -12,6 +12,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd impo
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules import ports as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from helpers.kubeblocks import make_client, make_namespace
 from helpers.objects import create_objects
@@ -34,7 +35,14 @@ def make_ports(lab: Lab, name: str) -> ports._Ports:
 
 
 def make_module(*accept: str) -> Module:
-    return Module({"accept": accept, "wait_timeout": 0, "probe_image": "bash", "pull_secrets": []})
+    return Module(
+        {
+            "accept": accept,
+            "wait_timeout": 0,
+            "probe_image": "bash",
+        }
+        | {name: each["default"] for name, each in POD_OPTIONS.items()}
+    )
 
 
 def read_spec(of: ports._Ports) -> Any:

@@ -9,10 +9,13 @@ image:
   imagePullSecrets: []
   tools:
     repository: apecloud/kubeblocks-tools
+tolerations: []
 dataProtection:
+  tolerations: []
   image:
     registry: ""
     repository: apecloud/kubeblocks-dataprotection
+    imagePullSecrets: []
   podAnnotations: {}
   encryptionKey: ""
 podAnnotations: {}

@@ -60,9 +60,7 @@ def probe_addresses(
             times, found_protocols = probe_from_host(targets, 1.0, module.params["deadline"] - _DEADLINE_MARGIN)
             protocols.update(found_protocols)
             return "host", "", times
-        settings = adapt_pod_settings(
-            operator, in_control_plane=vantage == contexts.control, pull_secrets=module.params["pull_secrets"]
-        )
+        settings = adapt_pod_settings(operator, module.params, in_control_plane=vantage == contexts.control)
         client = contexts.client(vantage, module.params["deadline"])
         return _probe_from_cluster(module, client, clusters[vantage], record, settings, targets)
 

@@ -12,18 +12,21 @@ from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.exposure import LOAD_BALANCER, check_load_balancers
 from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
+from .._kube.quantities import parse_size
 from .._kubeblocks.cluster_copies import require_unused_name
 from .._kubeblocks.definitions import require_version, wait_for_definition
 from .._kubeblocks.protection import check_protection, finish_deletion
-from .._kubeblocks.rules.cluster_object import get_storage, parse_database, parse_size
+from .._kubeblocks.rules.cluster_object import get_storage, parse_database
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
 from .._kubeblocks.rules.former_members import NAME_ACCEPTED_ANNOTATION, NAME_TAKEN
 from .._kubeblocks.rules.placement import check_placement_names
+from .._kubeblocks.rules.pod_settings import make_pod_settings
 from .._module import Module, join_results
 from .._report import select_blocking
+from .pod_settings import require_unmarked, set_priority_class
 from .ports import close_ports
 from .rules.cluster_changes import require_safe_change, require_same_tls
-from .rules.cluster_object import keep_other_settings, make_cluster
+from .rules.cluster_object import add_pod_settings, get_settings_id, keep_other_settings, make_cluster
 from .rules.configuration import make_config_map, make_reference
 from .rules.placement import check_replicas
 from .rules.versions import find_tls_problem
@@ -61,6 +64,8 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     if observed is None:
         desired["spec"]["componentSpecs"][0]["configs"] = [make_reference(params["name"])]
     keep_other_settings(observed, desired)
+    add_pod_settings(desired, make_pod_settings(params))
+    require_unmarked(module, observed, desired)
     if observed and data_planes:
         _require_growing_volumes(params, observed)
     if observed is None and NAME_TAKEN in params["accept"]:
@@ -79,14 +84,21 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     if module.check_mode:
         return result
     if changes:
-        wait_for_definition(module, client, params["definition"], params["wait_timeout"])
-        if params["version"]:
-            require_version(client, params["definition"], params["version"])
+        _prepare_definition(module, observed, desired)
     # The Cluster is written last. If the run is killed before that, the next one creates a new token, and the operator
     # never reads an old one.
     for change in [*settings, *changes]:
         client.apply(object_path(change.desired), change.desired)
     return result
+
+
+def _prepare_definition(module: Module, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> None:
+    params, client = module.params, module.client()
+    if get_settings_id(desired) != (get_settings_id(observed) if observed else ""):
+        set_priority_class(module, params["definition"])
+    wait_for_definition(module, client, params["definition"], params["wait_timeout"])
+    if params["version"]:
+        require_version(client, params["definition"], params["version"])
 
 
 def _require_protection(module: Module, observed: Mapping[str, Any]) -> None:

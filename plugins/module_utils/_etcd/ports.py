@@ -167,7 +167,7 @@ def _probe(module: Module, ports: _Ports) -> str:
     """From the namespace of the members, from which policies usually allow most."""
     params, client, seconds = module.params, ports.client, _get_deadline(module)
     of_member = copy_pod_settings(next((pod["spec"] for pod in ports.list_pods()), {}))
-    settings = adapt_pod_settings(of_member, in_control_plane=False, pull_secrets=params["pull_secrets"])
+    settings = adapt_pod_settings(of_member, params, in_control_plane=False)
     probe = ProbePod(ports.database.namespace, params["probe_image"], ["sleep", f"{seconds:.0f}"], {}, settings)
     results = []
 

@@ -62,7 +62,7 @@ def start_control_plane_probe(module: Module, contexts: Contexts, seconds: float
             is_recorded = record.get(contexts.control, {}).get("uid") == read_cluster_uid(client)
             if is_recorded:
                 operator = get_pod_settings(list_operator_deployments(client, namespace))
-                settings = adapt_pod_settings(operator, in_control_plane=True, pull_secrets=params["pull_secrets"])
+                settings = adapt_pod_settings(operator, params, in_control_plane=True)
                 pod = ProbePod(namespace, params["probe_image"], command, {}, settings)
                 name = stack.enter_context(running_pod(client, pod, pod_seconds, _START_SECONDS))
         except (ApiError, ProbeError) as problem:

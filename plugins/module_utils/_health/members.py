@@ -69,9 +69,19 @@ def read_members_state(params: Mapping[str, Any]) -> MembersState:
     missing = [line for _samples, lines in answered for line in lines]
     problems = control_plane_problems + [str(problem) for problem in failures.values()] + missing
     problems += engine.find_problems(samples, params["replicas"], len(unavailable))
-    return MembersState(
-        samples, problems, "" if control_plane_problems else get_cluster_phase(cluster), unavailable, others, engine
+    phase = "" if control_plane_problems else _get_current_phase(cluster)
+    return MembersState(samples, problems, phase, unavailable, others, engine)
+
+
+def _get_current_phase(cluster: Mapping[str, Any] | None) -> str:
+    """The operator says Running until it has seen a change."""
+    phase = get_cluster_phase(cluster)
+    is_old = (
+        cluster
+        and phase == "Running"
+        and cluster["status"].get("observedGeneration") != cluster["metadata"]["generation"]
     )
+    return "Updating" if is_old else phase
 
 
 def _read_control_plane(contexts: Contexts, params: Mapping[str, Any]) -> tuple[Any, list[str], list[str]]:

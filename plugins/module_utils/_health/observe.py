@@ -13,6 +13,7 @@ from .._contexts import CONTEXTS_OPTION, Contexts
 from .._engines import get_engine
 from .._kube.errors import ModuleError
 from .._kubeblocks.clusters import DATABASES_OPTION, Databases
+from .._kubeblocks.rules.pod_settings import POD_OPTIONS
 from .._kubeblocks.rules.quorum import Member, QuorumState, add_coordinator, assume_lost, calculate_quorum
 from .._module import Module
 from .._report import format_table
@@ -29,7 +30,7 @@ HEALTH_OPTIONS: dict[str, Any] = {
     "operator_release": {"type": "str", "default": "kubeblocks"},
     "in_cluster": {"type": "str", "default": "always", "choices": ["always", "members"]},
     "probe_image": {"type": "str", "default": ""},
-    "pull_secrets": {"type": "list", "elements": "str", "default": [], "no_log": False},
+    **POD_OPTIONS,
     "window": {"type": "float", "default": rules.WINDOW},
     "samples": {"type": "int", "default": rules.MIN_SAMPLES},
 }

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from .client import Client
+from .quantities import has_quantities
 
 with suppress(ImportError):  # comes with the package kubernetes; _execute.execute reports if that is missing
     import yaml
@@ -71,7 +72,9 @@ def contains(observed: Any, desired: Any) -> bool:
     equal."""
     if isinstance(desired, dict):
         return isinstance(observed, dict) and all(
-            contains(observed.get(key), value) or (key not in observed and value in ({}, [], None))
+            contains(observed.get(key), value)
+            or (key not in observed and value in ({}, [], None))
+            or (key in ("requests", "limits") and has_quantities(observed.get(key), value))
             for key, value in desired.items()
         )
     if isinstance(desired, list):

@@ -3,6 +3,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.wait import wait_until
@@ -20,7 +23,7 @@ def wait_for_definition(module: Module, client: Client, prefix: str, timeout: fl
 
     def missing() -> list[str]:
         phases = {
-            item["metadata"]["name"]: item.get("status", {}).get("phase", "")
+            item["metadata"]["name"]: _get_phase(item)
             for item in client.list(_DEFINITIONS)
             if item["metadata"]["name"].startswith(prefix)
         }
@@ -35,6 +38,11 @@ def wait_for_definition(module: Module, client: Client, prefix: str, timeout: fl
             f"{timeout:g} s: {', '.join(missing_at_end)}. Check the operator's log, and run kubectl describe on the "
             "ComponentDefinition."
         )
+
+
+def _get_phase(body: Mapping[str, Any]) -> str:
+    status = body.get("status", {})
+    return str(status.get("phase", "")) if status.get("observedGeneration") == body["metadata"]["generation"] else ""
 
 
 def require_version(client: Client, definition: str, version: str) -> None:

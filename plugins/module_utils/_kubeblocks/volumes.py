@@ -13,11 +13,12 @@ from typing import Any
 from .._kube.client import JSON_PATCH, Client
 from .._kube.errors import ApiError, ModuleError, describe_path
 from .._kube.objects import collection_path
+from .._kube.quantities import parse_size
 from .._kube.wait import wait_until
 from .._module import Module
 from .clusters import cluster_path
 from .roll import get_pod_path
-from .rules.cluster_object import get_storage, parse_size
+from .rules.cluster_object import get_storage
 from .rules.database import OWNER_KINDS, PLACEMENT_ANNOTATION, Database
 
 _WORKLOAD_LABEL, _KIND_LABEL = "workloads.kubeblocks.io/instance", "workloads.kubeblocks.io/managed-by"

@@ -12,7 +12,6 @@ from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.probe_pod import PROBE_CONTAINER, ProbeError, ProbePod, running_pod
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.pod_settings import adapt_pod_settings
 from .._module import Module
 from .._report import Finding
 from .rules.checks import check_trial, parse_trial
@@ -27,8 +26,7 @@ _SECONDS = 180.0
 
 def make_probe_settings(setup: Setup) -> dict[str, Any]:
     """With the user of the members."""
-    settings = adapt_pod_settings({}, in_control_plane=False, pull_secrets=setup.pull_secrets)
-    return {**settings, "securityContext": POD_SECURITY}
+    return {**setup.pod_settings, "securityContext": POD_SECURITY}
 
 
 def try_in_new_pod(module: Module, client: Client, database: Database, setup: Setup) -> tuple[Setup, list[Finding]]:

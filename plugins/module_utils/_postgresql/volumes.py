@@ -14,11 +14,12 @@ from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import collection_path
 from .._kube.probe_pod import PROBE_PREFIX, ProbeError, ProbePod, run_probe
+from .._kube.quantities import parse_size
 from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import save_copies
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.roll import get_pod_path
-from .._kubeblocks.rules.cluster_object import make_claim, parse_size
+from .._kubeblocks.rules.cluster_object import make_claim
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.roll import RollMember
 from .._kubeblocks.volumes import await_volume, get_capacity, get_claim_path, is_smaller

@@ -90,7 +90,7 @@ def query_from_inside(
         if reason := _find_obstacle(facts[name]):
             return {"method": "not_checked", "reason": reason}
         client = contexts.client(name)
-        pod_settings = adapt_pod_settings(operator, in_control_plane=name == contexts.control)
+        pod_settings = adapt_pod_settings(operator, params, in_control_plane=name == contexts.control)
         settings = _make_settings(params, facts[name], pod_settings, may_make_pods=may_make_pods)
         if name == contexts.control:
             return _query_control_plane(client, settings, endpoints)

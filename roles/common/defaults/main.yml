@@ -23,5 +23,8 @@ kubeblocks_network: mesh
 kubeblocks_clouds: []
 kubeblocks_image_registry: ""
 kubeblocks_pull_secrets: []
+kubeblocks_tolerations: []
+kubeblocks_node_selector: {}
+kubeblocks_priority_class: ""
 kubeblocks_probe_image: "{{ __common_docker }}/apecloud/kubeblocks-tools:{{ kubeblocks_version }}"
 kubeblocks_bash_image: "{{ __common_docker }}/apecloud/bash-busybox:1.37.0-musl-curl"

@@ -119,11 +119,23 @@ argument_specs:
         type: str
         default: ""
       kubeblocks_pull_secrets:
-        description: imagePullSecrets of the temporary Pods of C(failover), C(endpoints) and C(mesh_connectivity). By default
-          those of the operator.
+        description: Names of the imagePullSecrets of all Pods. Create them in each namespace.
         type: list
         elements: str
         default: []
+      kubeblocks_tolerations:
+        description: Tolerations of all Pods, as in Kubernetes.
+        type: list
+        elements: dict
+        default: []
+      kubeblocks_node_selector:
+        description: Labels of the nodes for members, proxies and temporary Pods in the data planes.
+        type: dict
+        default: {}
+      kubeblocks_priority_class:
+        description: The PriorityClass of these Pods. It must exist in each data plane.
+        type: str
+        default: ""
       kubeblocks_probe_image:
         description: Image of temporary Pods that query API servers. It needs a shell and kubectl.
         type: str

@@ -4,7 +4,7 @@ __control_plane_charts:
   - release: "{{ kubeblocks_release }}"
     ref: "{{ kubeblocks_chart_ref }}"
     version: "{{ kubeblocks_version }}"
-    values: "{{ __control_plane_values | combine(control_plane_values, recursive=true) }}"
+    values: "{{ __control_plane_values | combine(__control_plane_pods, control_plane_values, recursive=true) }}"
   - release: kb-addon-etcd
     ref: "{{ kubeblocks_etcd_chart_ref }}"
     version: "{{ kubeblocks_etcd_chart_version }}"
@@ -15,12 +15,13 @@ __control_plane_marked: "{{ __control_plane_contexts | intersect(__common_lock.m
 __control_plane_annotations:
   kubeblocks.multicluster/kubeconfig-hash: "{{ __control_plane_credentials.kubeconfig_hash }}"
 # The operator's image and settings, for the CronJob that renews its tokens.
-__control_plane_image: "{{ __control_plane_default_image | combine(control_plane_values.image | default({}, true), recursive=true) }}"
+__control_plane_image: "{{ __control_plane_default_image | combine(__common_pull_secrets, control_plane_values.image | default({}, true), recursive=true) }}"
 __control_plane_default_image:
   registry: "{{ __common_docker }}"
   tag: "{{ kubeblocks_version }}"
   tools: {repository: apecloud/kubeblocks-tools}
   imagePullSecrets: []
+__control_plane_pods: "{{ __common_operator_pods | combine({'dataProtection': __common_operator_pods}) }}"
 __control_plane_values:
   image:
     registry: "{{ __common_docker }}"

@@ -18,6 +18,9 @@ __load_balancer_values:
     excludeInterfaces: {enabled: true}
     frr: {enabled: false}
   frrk8s: {enabled: false, external: false}
+__load_balancer_pods:
+  controller: "{{ __common_tolerations }}"
+  speaker: "{{ __common_tolerations }}"
 # Pod Security: the speaker uses the node's network and raw sockets.
 __load_balancer_namespace:
   apiVersion: v1
@@ -33,4 +36,4 @@ __load_balancer_charts:
   - release: metallb
     ref: "{{ load_balancer_chart_ref }}"
     version: "{{ load_balancer_version }}"
-    values: "{{ __load_balancer_values | combine(load_balancer_values, recursive=true) }}"
+    values: "{{ __load_balancer_values | combine(__common_pull_secrets, __load_balancer_pods, load_balancer_values, recursive=true) }}"

@@ -11,6 +11,9 @@ postgresql_storage_class: ""
 postgresql_resources:
   requests: {cpu: 100m, memory: 512Mi}
   limits: {cpu: "2", memory: 2Gi}
+postgresql_proxy_resources:
+  requests: {cpu: 10m, memory: 32Mi}
+  limits: {cpu: "1", memory: 256Mi}
 postgresql_parameters: {}
 postgresql_failover_seconds: 3
 postgresql_termination_policy: Delete

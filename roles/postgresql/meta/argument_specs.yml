@@ -49,6 +49,10 @@ argument_specs:
         description: Requests and limits of each member. The defaults of C(shared_buffers) and others follow the memory.
         type: dict
         default: {requests: {cpu: 100m, memory: 512Mi}, limits: {cpu: "2", memory: 2Gi}}
+      postgresql_proxy_resources:
+        description: Requests and limits of HAProxy and of PgBouncer, in each of the two proxies of a data plane.
+        type: dict
+        default: {requests: {cpu: 10m, memory: 32Mi}, limits: {cpu: "1", memory: 256Mi}}
       postgresql_parameters:
         description: Parameters of PostgreSQL, such as C(work_mem).
         type: dict

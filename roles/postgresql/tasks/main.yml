@@ -11,6 +11,7 @@
     storage: "{{ item.storage | default(postgresql_storage) }}"
     storage_class: "{{ item.storage_class | default(postgresql_storage_class) }}"
     resources: "{{ item.resources | default(postgresql_resources) }}"
+    proxy_resources: "{{ item.proxy_resources | default(postgresql_proxy_resources) }}"
     parameters: "{{ item.parameters | default(postgresql_parameters) }}"
     failover_seconds: "{{ item.failover_seconds | default(postgresql_failover_seconds) }}"
     termination_policy: "{{ item.termination_policy | default(postgresql_termination_policy) }}"

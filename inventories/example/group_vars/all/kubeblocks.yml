@@ -10,6 +10,10 @@ kubeblocks_version: 1.0.2
 # kubeblocks_etcd_chart_ref: etcd
 # kubeblocks_crds: https://github.com/apecloud/kubeblocks/releases/download/v1.0.2/kubeblocks_crds.yaml
 # kubeblocks_image_registry: docker.io                  # set it for a private registry; etcd's image is pulled from it too
+# kubeblocks_pull_secrets: [registry]
+# kubeblocks_tolerations: [{key: dedicated, value: database}]
+# kubeblocks_node_selector: {pool: database}
+# kubeblocks_priority_class: database
 # kubeblocks_helm_binary: helm
 # kubeblocks_etcd_chart_version: 1.0.2
 # kubeblocks_experimental: true                         # allow versions that were not tested with this collection

@@ -50,14 +50,17 @@ app.kubernetes.io/component: {{ .component }}
 - --zap-encoder=console
 {{- end }}
 
+{{/* From the values of the operator, or those of data protection. */}}
+{{- define "kubeblocks.podSettings" -}}
+imagePullSecrets: {{ toJson .image.imagePullSecrets }}
+tolerations: {{ toJson .tolerations }}
+{{- end }}
+
 {{/* The Pod spec of both Deployments, without the container. */}}
 {{- define "kubeblocks.podSpec" -}}
 serviceAccountName: {{ include "kubeblocks.name" . }}
 securityContext:
   runAsNonRoot: true
-{{- with .Values.image.imagePullSecrets }}
-imagePullSecrets: {{- toYaml . | nindent 2 }}
-{{- end }}
 terminationGracePeriodSeconds: 10
 initContainers:
   - name: tools

@@ -19,6 +19,7 @@ spec:
       labels: {{- include "kubeblocks.selector" (dict "root" . "component" "dataprotection") | nindent 8 }}
     spec:
       {{- include "kubeblocks.podSpec" . | nindent 6 }}
+      {{- include "kubeblocks.podSettings" .Values.dataProtection | nindent 6 }}
       containers:
         - name: dataprotection
           image: {{ include "kubeblocks.image" (dict "root" . "registry" .Values.dataProtection.image.registry "repository" .Values.dataProtection.image.repository) }}

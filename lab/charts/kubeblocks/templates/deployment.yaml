@@ -19,6 +19,7 @@ spec:
       labels: {{- include "kubeblocks.selector" (dict "root" . "component" "apps") | nindent 8 }}
     spec:
       {{- include "kubeblocks.podSpec" . | nindent 6 }}
+      {{- include "kubeblocks.podSettings" .Values | nindent 6 }}
       containers:
         - name: manager
           image: {{ include "kubeblocks.image" (dict "root" . "registry" "" "repository" .Values.image.repository) }}

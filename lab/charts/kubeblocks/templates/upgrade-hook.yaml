@@ -14,6 +14,7 @@ spec:
       name: {{ .Release.Name }}-upgrade-hook-job
     spec:
       restartPolicy: Never
+      {{- include "kubeblocks.podSettings" .Values | nindent 6 }}
       serviceAccountName: {{ include "kubeblocks.name" . }}
       securityContext:
         runAsNonRoot: true

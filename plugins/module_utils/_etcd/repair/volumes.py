@@ -5,9 +5,10 @@ from __future__ import annotations
 
 from ..._kube.client import Client
 from ..._kube.errors import ModuleError
+from ..._kube.quantities import parse_size
 from ..._kubeblocks.clusters import cluster_path
 from ..._kubeblocks.roll import get_pod_path
-from ..._kubeblocks.rules.cluster_object import get_storage, parse_size
+from ..._kubeblocks.rules.cluster_object import get_storage
 from ..._kubeblocks.volumes import Volumes, await_volume, get_claim_path, is_size_new
 from ..._module import Module
 from ..etcdctl import choose_container

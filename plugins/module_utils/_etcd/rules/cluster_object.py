@@ -3,11 +3,14 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ..._kube.exposure import GLOBAL_SERVICE, LOAD_BALANCER, MESH, make_annotations
-from ..._kubeblocks.rules.cluster_object import get_storage, make_claim, make_placed_cluster, parse_size
+from ..._kube.quantities import parse_size
+from ..._kubeblocks.rules.agreement import make_id
+from ..._kubeblocks.rules.cluster_object import get_storage, make_claim, make_placed_cluster
 from ..._kubeblocks.rules.database import UNIQUE, UNIQUE_KEY
 from ..._kubeblocks.rules.tls import CERTIFICATE, KEY, SIGNERS, get_files_name
 
@@ -15,6 +18,7 @@ ETCD = "etcd"  # name of the engine, and prefix of its ComponentDefinitions
 # The Service only exists in the cluster of its member. KubeBlocks would copy it, and take the address from any of the
 # clusters.
 _UNIQUE_SERVICE = {UNIQUE_KEY: UNIQUE}
+_SCHEDULING, _SETTINGS = ("nodeSelector", "tolerations"), "kubeblocks.multicluster/pod-settings"
 _SERVICE_TYPES = {MESH: "ClusterIP", LOAD_BALANCER: "LoadBalancer"}
 
 
@@ -37,6 +41,27 @@ def make_cluster(params: Mapping[str, Any]) -> dict[str, Any]:
         component |= {"tls": True, "issuer": {"name": "UserProvided", "secretRef": secret | keys}}
     names = (params["namespace"], params["name"])
     return make_placed_cluster(*names, params["placement"], params["termination_policy"], component)
+
+
+def add_pod_settings(cluster: dict[str, Any], settings: Mapping[str, Any]) -> None:
+    """Its pull Secrets come from the operator. The annotation lets that notice another priority class."""
+    component = next(each for each in cluster["spec"]["componentSpecs"] if each["name"] == ETCD)
+    own = {field: settings[field] for field in (*_SCHEDULING, "priorityClassName") if field in settings}
+    if own or get_settings_id(cluster):
+        others = {
+            field: each for field, each in component.get("schedulingPolicy", {}).items() if field not in _SCHEDULING
+        }
+        component["schedulingPolicy"] = others | {field: own[field] for field in _SCHEDULING if field in own}
+        component["annotations"] = {
+            **component.get("annotations", {}),
+            _SETTINGS: make_id(json.dumps(own, sort_keys=True)),
+        }
+
+
+def get_settings_id(cluster: Mapping[str, Any]) -> str:
+    """Empty if it has never had any."""
+    components = [each for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == ETCD]
+    return "".join((each.get("annotations") or {}).get(_SETTINGS, "") for each in components)
 
 
 def has_tls(cluster: Mapping[str, Any]) -> bool:

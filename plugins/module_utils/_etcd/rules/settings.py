@@ -9,7 +9,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from statistics import median
 
-from ..._kubeblocks.rules.cluster_object import _SIZE, parse_size
+from ..._kube.quantities import parse_size
+from ..._kubeblocks.rules.cluster_object import _SIZE
 
 HEARTBEAT, ELECTION = "heartbeat-interval", "election-timeout"
 QUOTA, RETENTION = "quota-backend-bytes", "auto-compaction-retention"

@@ -3,21 +3,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from .database import PLACEMENT_ANNOTATION, Database, is_unique
 
 ABSENT = "absent"  # in place of a phase
-_SIZE = re.compile(r"(\d+(?:\.\d+)?)([KMGT]i|[kMGT]|)")
-_UNITS = {"": 1, "Ki": 2**10, "Mi": 2**20, "Gi": 2**30, "Ti": 2**40, "k": 10**3, "M": 10**6, "G": 10**9, "T": 10**12}
-
-
-def parse_size(text: str) -> int:
-    """A size as in Kubernetes, in bytes. 0 if it is empty or has another form."""
-    match = _SIZE.fullmatch(text)
-    return int(float(match[1]) * _UNITS[match[2]]) if match else 0
 
 
 def get_placement(cluster: Mapping[str, Any]) -> list[str]:

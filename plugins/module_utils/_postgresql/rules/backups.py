@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
+from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
-from ..._kubeblocks.rules.cluster_object import parse_size
 from ..._report import DAY, FatalFinding, Finding, describe_duration, format_size, make_line
 from ..pod import places
 from ..pod.archive import describe_time

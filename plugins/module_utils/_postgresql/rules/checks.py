@@ -9,7 +9,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..._kubeblocks.rules.cluster_object import parse_database, parse_size
+from ..._kube.quantities import parse_quantity, parse_size
+from ..._kubeblocks.rules.cluster_object import parse_database
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.quorum import QuorumState, get_failure_domain
 from ..._report import FatalFinding, Finding, format_size, make_line
@@ -28,7 +29,7 @@ _NAME = re.compile(r"[a-z]([-a-z0-9]{0,28}[a-z0-9])?")
 _RESOURCE = re.compile(r"cpu|memory|ephemeral-storage|hugepages-.+|.+/.+")
 # Above, Patroni's leader key ends first. Below, a few lost packets would be a failover.
 _FAILOVER_SECONDS = range(2, 16)
-_LEAST_MEMORY = 2**28
+_LEAST_MEMORY, _LEAST_PROXY_MEMORY = 2**28, 2**26
 _MOVE = (
     "Set it back. Or create a second PostgreSQL, and copy the data with pg_dump. If it has never worked since it was "
     "created, uninstall this database, and run site again"
@@ -36,10 +37,9 @@ _MOVE = (
 
 
 def check_options(name: str, setup: Setup) -> list[Finding]:
-    problems, volume = (
-        [*find_refused(setup.parameters), *_find_resource_problems(setup.resources)],
-        parse_size(setup.storage),
-    )
+    problems, volume = [*find_refused(setup.parameters)], parse_size(setup.storage)
+    problems += _find_resource_problems(setup.resources, "postgresql_resources", _LEAST_MEMORY)
+    problems += _find_resource_problems(setup.proxy_resources, "postgresql_proxy_resources", _LEAST_PROXY_MEMORY)
     if not _NAME.fullmatch(name):
         cure = "Use at most 30 small letters, digits and dashes, with a letter first"
         problems.append((f"postgresql_name is {name!r}", "it becomes a part of the names of Services", cure))
@@ -54,37 +54,29 @@ def check_options(name: str, setup: Setup) -> list[Finding]:
     return [FatalFinding("postgresql.option", name, *texts) for texts in problems]
 
 
-def _find_resource_problems(resources: Mapping[str, Any]) -> list[Problem]:
+def _find_resource_problems(resources: Mapping[str, Any], variable: str, least_memory: int) -> list[Problem]:
     """What Kubernetes would only refuse when the old Pod is gone."""
-    impact, cure = "a new Pod would not start", "Correct postgresql_resources"
+    impact, cure = "a new Pod would not start", f"Correct {variable}"
     if resources.keys() - {"requests", "limits"} or not all(isinstance(each, dict) for each in resources.values()):
-        return [("postgresql_resources has something else than requests and limits", impact, cure)]
+        return [(f"{variable} has something else than requests and limits", impact, cure)]
     requests, limits = (
-        {name: _parse_quantity(value) for name, value in resources.get(kind, {}).items()}
+        {name: parse_quantity(value) for name, value in resources.get(kind, {}).items()}
         for kind in ("requests", "limits")
     )
     invalid = [name for name, value in [*requests.items(), *limits.items()] if not value]
-    problems = [f"{name} in postgresql_resources is no quantity, such as 500m or 2Gi" for name in invalid]
+    problems = [f"{name} in {variable} is no quantity, such as 500m or 2Gi" for name in invalid]
     unknown = [name for name in requests | limits if not _RESOURCE.fullmatch(str(name))]
-    problems += [f"{name} in postgresql_resources is no resource, such as cpu or memory" for name in unknown]
+    problems += [f"{name} in {variable} is no resource, such as cpu or memory" for name in unknown]
     problems += [
         f"{name} is requested with {resources['requests'][name]}, but its limit is {resources['limits'][name]}"
         for name, value in requests.items()
         if value > (limits.get(name) or value)
     ]
-    if 0 < limits.get("memory", 0) < _LEAST_MEMORY:
+    if 0 < limits.get("memory", 0) < least_memory:
         problems.append(
-            f"the limit of memory is {resources['limits']['memory']}, but a member needs {format_size(_LEAST_MEMORY)}"
+            f"the limit of memory is {resources['limits']['memory']}, but it needs {format_size(least_memory)}"
         )
     return [(problem, impact, cure) for problem in problems]
-
-
-def _parse_quantity(value: object) -> float:
-    """0 if it is none."""
-    text = str(value)
-    if re.fullmatch(r"\d+(\.\d+)?m?", text):
-        return float(text.removesuffix("m")) / (1000 if text.endswith("m") else 1)
-    return parse_size(text)
 
 
 def check_change(database: Database, existing: Setup, requested: Setup, placement: Sequence[str]) -> list[Finding]:

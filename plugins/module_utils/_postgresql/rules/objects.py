@@ -10,8 +10,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..._kube.ownership import OWN_LABELS
+from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
-from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster, parse_size
+from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.services import make_ports
 from ..._kubeblocks.rules.tls import get_files_name
@@ -65,6 +66,7 @@ def render(database: Database, setup: Setup, policy: str) -> Rendering:
     volumes = [make_volume("programs", programs), make_volume("settings", settings), make_tls_volume(database)]
     volumes.append(_make_secret_volume("etcd", get_etcd_secret_name(database)))
     spec = _make_definition_spec(setup.version, _make_container(database, setup), volumes)
+    spec["runtime"] |= setup.pod_settings
     if setup.backup_image:
         _add_backups(spec["runtime"], database, setup)
     name = setup.definitions + make_id(json.dumps([spec, setup.resources], sort_keys=True))[:8]
@@ -206,7 +208,7 @@ def _make_cluster(database: Database, setup: Setup, definition: Mapping[str, Any
         "replicas": MEMBERS,
         # If a cluster is lost during a rolling update, KubeBlocks cannot create the Pod that it has just deleted.
         "instanceUpdateStrategy": {"type": "OnDelete"},
-        "resources": {kind: _format_quantities(each) for kind, each in setup.resources.items()},
+        "resources": format_resources(setup.resources),
         "services": [] if setup.has_balancers else [service],  # see links.py
         "volumeClaimTemplates": [make_claim(setup.storage, setup.storage_class)],
     }
@@ -215,8 +217,12 @@ def _make_cluster(database: Database, setup: Setup, definition: Mapping[str, Any
     return cluster
 
 
-def _format_quantities(quantities: Mapping[str, Any]) -> dict[str, Any]:
+def format_resources(resources: Mapping[str, Any]) -> dict[str, Any]:
     """A Cluster takes whole numbers and texts, but not 0.5."""
+    return {kind: _format_quantities(each) for kind, each in resources.items()}
+
+
+def _format_quantities(quantities: Mapping[str, Any]) -> dict[str, Any]:
     return {name: f"{round(1000 * each)}m" if isinstance(each, float) else each for name, each in quantities.items()}
 
 

@@ -9,8 +9,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
-from ..._kubeblocks.rules.cluster_object import parse_size
 from ..._report import format_size
 
 # A parameter of our own, whose value shows which of the others a server has read.

@@ -3,12 +3,14 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ..._kube.exposure import LOAD_BALANCER, NODE_PORT
 from ..._kube.networks import format_host_port
+from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import RenderSettings
 from ..._kubeblocks.rules.services import DATABASE_LABEL, MEMBER_LABEL, Exposure, expose_service, make_ports
@@ -22,6 +24,7 @@ from .objects import (
     POD_SECURITY,
     PORTS,
     TLS_MOUNT,
+    format_resources,
     make_files,
     make_metadata,
     make_password_variable,
@@ -34,7 +37,9 @@ from .proxy_files import HAPROXY_CA, PGBOUNCER, READ_PORT, START_HAPROXY, STOP_H
 from .settings import POSTGRESQL
 from .setup import Setup
 
-_RESOURCES = {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"cpu": "1", "memory": "256Mi"}}
+PROXIES = 2  # in each data plane
+# Annotation of the Deployment. Without it, a setting that was removed would look like one of somebody else.
+_SETTINGS = "kubeblocks.multicluster/pod-settings"
 _DRAIN_SECONDS = 30  # for open transactions, when a Pod is replaced
 
 
@@ -62,7 +67,7 @@ def make_proxy(database: Database, setup: Setup, context: str, trusted: str) -> 
         ]
     config_map = make_files(database, "proxy", files)
     volumes.append(make_volume("programs", config_map))
-    return [*services, config_map, _make_deployment(database, containers, volumes, setup.pull_secrets)]
+    return [*services, config_map, _make_deployment(database, containers, volumes, setup)]
 
 
 def make_external_services(database: Database, context: str, exposure: Exposure) -> list[dict[str, Any]]:
@@ -96,14 +101,13 @@ def _make_container(name: str, image: str, command: Sequence[str], port: int) ->
         "image": image,
         "command": list(command),
         "volumeMounts": [{"name": "programs", "mountPath": str(PROGRAMS), "readOnly": True}],
-        "resources": _RESOURCES,
         "securityContext": CONTAINER_SECURITY,
         "startupProbe": {"tcpSocket": {"port": port}, "periodSeconds": 1, "failureThreshold": 120},
     }
 
 
 def _make_deployment(
-    database: Database, containers: list[dict[str, Any]], volumes: list[dict[str, Any]], pull_secrets: Sequence[str]
+    database: Database, containers: list[dict[str, Any]], volumes: list[dict[str, Any]], setup: Setup
 ) -> dict[str, Any]:
     labels = {LABEL: database.name}
     apart = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": labels}}
@@ -112,16 +116,17 @@ def _make_deployment(
         "automountServiceAccountToken": False,
         "terminationGracePeriodSeconds": _DRAIN_SECONDS,
         "topologySpreadConstraints": [{**apart, "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"}],
-        "imagePullSecrets": [{"name": name} for name in pull_secrets],
-        "containers": containers,
+        "containers": [each | {"resources": format_resources(setup.proxy_resources)} for each in containers],
         "volumes": volumes,
+        **setup.pod_settings,
     }
+    annotations = {_SETTINGS: make_id(json.dumps([setup.pod_settings, setup.proxy_resources], sort_keys=True))}
     return {
         "apiVersion": "apps/v1",
         "kind": "Deployment",
-        "metadata": make_metadata(database, f"{database.name}-proxy"),
+        "metadata": make_metadata(database, f"{database.name}-proxy") | {"annotations": annotations},
         "spec": {
-            "replicas": 2,
+            "replicas": PROXIES,
             "strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}},
             "selector": {"matchLabels": labels},
             "template": {"metadata": {"labels": labels}, "spec": pod},

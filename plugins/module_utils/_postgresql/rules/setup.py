@@ -9,8 +9,9 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from ..._kube.errors import ModuleError
+from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
-from ..._kubeblocks.rules.cluster_object import parse_size
+from ..._kubeblocks.rules.pod_settings import POD_OPTIONS, PodSettings, make_pod_settings
 from .parameters import get_memory, make_parameters
 from .settings import ARCHIVING, make_settings
 
@@ -19,7 +20,8 @@ ANNOTATION = "kubeblocks.multicluster/postgresql"
 # The options of the module that are in a Setup.
 OPTIONS = (
     *("etcd", "version", "storage_class", "storage", "resources"),
-    *("image", "proxy_image", "pull_secrets", "parameters", "failover_seconds", "primary"),
+    *("image", "proxy_image", "proxy_resources", "parameters", "failover_seconds", "primary"),
+    *POD_OPTIONS,
 )
 
 
@@ -52,6 +54,10 @@ class Setup:
     failover_seconds: int
     backup_image: str = ""
     primary: str = ""
+    proxy_resources: Mapping[str, Any] = field(default_factory=dict)
+    tolerations: Sequence[Mapping[str, Any]] = field(default_factory=list)
+    node_selector: Mapping[str, Any] = field(default_factory=dict)
+    priority_class: str = ""
     has_tls: bool = False
     etcd_contexts: Mapping[str, str] = field(default_factory=dict)
     restore: Mapping[str, Any] = field(default_factory=dict)
@@ -62,6 +68,10 @@ class Setup:
     @property
     def has_balancers(self) -> bool:
         return bool(self.etcd_contexts)
+
+    @property
+    def pod_settings(self) -> PodSettings:
+        return make_pod_settings(vars(self))
 
     @property
     def definitions(self) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import (
+    POD_OPTIONS,
     adapt_pod_settings,
     copy_pod_settings,
     make_settings_from_values,
@@ -48,15 +49,27 @@ def test_values_of_the_chart() -> None:
     assert make_settings_from_values({}) == {}
 
 
+NONE = {name: each["default"] for name, each in POD_OPTIONS.items()}
+OWN = {
+    "pull_secrets": ["mine"],
+    "tolerations": [{"key": "own"}],
+    "node_selector": {"db": True},
+    "priority_class": "high",
+}
+
+
 def test_control_plane() -> None:
-    assert adapt_pod_settings(SETTINGS, in_control_plane=True) == SETTINGS
+    assert adapt_pod_settings(SETTINGS, NONE, in_control_plane=True) == SETTINGS
 
 
 def test_other_cluster() -> None:
     expected = {"imagePullSecrets": [{"name": "registry"}], "tolerations": TOLERATIONS}
-    assert adapt_pod_settings(SETTINGS, in_control_plane=False) == expected
+    assert adapt_pod_settings(SETTINGS, NONE, in_control_plane=False) == expected
 
 
-def test_pull_secrets_of_the_user() -> None:
-    settings = adapt_pod_settings(SETTINGS, in_control_plane=True, pull_secrets=["mine", "other"])
-    assert settings == {**SETTINGS, "imagePullSecrets": [{"name": "mine"}, {"name": "other"}]}
+def test_settings_of_the_user() -> None:
+    """The control plane may lack the nodes and the class of the databases."""
+    everywhere = {"imagePullSecrets": [{"name": "mine"}], "tolerations": [*TOLERATIONS, {"key": "own"}]}
+    of_data_planes = {"nodeSelector": {"db": "true"}, "priorityClassName": "high"}
+    assert adapt_pod_settings(SETTINGS, OWN, in_control_plane=True) == SETTINGS | everywhere
+    assert adapt_pod_settings(SETTINGS, OWN, in_control_plane=False) == everywhere | of_data_planes

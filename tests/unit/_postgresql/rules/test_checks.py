@@ -94,7 +94,7 @@ INVALID: list[tuple[dict[str, Any], str]] = [
     ({"resources": {"memory": "2Gi"}}, "something else than requests and limits"),
     ({"resources": {"limits": {"memory": "2GB"}}}, "is no quantity"),
     ({"resources": {"limits": {"mem": "2Gi"}}}, "mem in postgresql_resources is no resource"),
-    ({"resources": {"limits": {"memory": "128Mi"}}}, "a member needs 256.0 MiB"),
+    ({"resources": {"limits": {"memory": "128Mi"}}}, "it needs 256.0 MiB"),
     ({"resources": {"requests": {"cpu": 2}, "limits": {"cpu": "1500m"}}}, "requested with 2, but its limit is 1500m"),
 ]
 INVALID_PARAMETERS: list[tuple[dict[Any, Any], str]] = [
