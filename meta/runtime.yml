@@ -33,4 +33,5 @@ action_groups:
     - postgresql_cluster
     - preflight_info
     - status_info
+    - storage_class_copies
     - uninstall

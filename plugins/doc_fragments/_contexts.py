@@ -46,6 +46,10 @@ options:
       failure_domain:
         description: Failure domain of this context, if several contexts can fail together.
         type: str
+      storage_classes:
+        description: The name of each StorageClass that is a copy in this context, and that of its original.
+        type: dict
+        default: {}
       pools:
         description: Address ranges for load balancers in this context.
         type: list

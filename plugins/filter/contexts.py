@@ -62,6 +62,8 @@ def _make_context(name: str, plane: str, variables: Mapping[str, Any]) -> dict[s
         }
     if plane == "data":
         context |= _get_load_balancer_options(variables)
+    if plane == "data" and variables.get("kubeblocks_storage_classes"):
+        context["storage_classes"] = variables["kubeblocks_storage_classes"]
     if plane == "data" and boolean(variables.get("kubeblocks_control_plane_is_data_plane", False), strict=False):
         context["may_be_control_plane"] = True
     return context

@@ -28,6 +28,7 @@ CONTEXTS_OPTION: dict[str, Any] = {
         "server": {"type": "str"},
         "expected_uid": {"type": "str"},
         "failure_domain": {"type": "str"},
+        "storage_classes": {"type": "dict", "default": {}},
         "pools": {"type": "list", "elements": "str", "default": []},
         "clients": {
             "type": "dict",

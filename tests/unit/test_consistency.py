@@ -87,6 +87,7 @@ def test_names_of_variables_and_entry_points(role: str) -> None:
 def test_shared_variables_are_documented() -> None:
     """Those of other hosts have no default, because the filter ``contexts`` would not see it."""
     of_hosts = {"kubeblocks_name", "kubeblocks_server", "kubeblocks_control_plane_is_data_plane", "failure_domain"}
+    of_hosts.add("kubeblocks_storage_classes")
     assert variables.read_spec("common")["options"].keys() == {
         *read_yaml(ROOT / "roles/common/defaults/main.yml"),
         *of_hosts,

@@ -188,6 +188,11 @@ def get_link_permissions(namespaces: Iterable[str]) -> list[Permission]:
     return [each for name in namespaces for each in make_permissions(*kind, namespace=name)]
 
 
+def get_storage_class_permissions() -> list[Permission]:
+    """For a data plane with copies."""
+    return make_permissions(_STORAGE_GROUP, "storageclasses", ("get", "create", "patch", "delete"))
+
+
 def get_budget_permissions(namespaces: Iterable[str]) -> list[Permission]:
     """For a data plane with several members of a database."""
     verbs = ("get", "create", "patch")

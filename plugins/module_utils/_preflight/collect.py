@@ -32,6 +32,7 @@ from .._kubeblocks.permissions import (
     get_load_balancer_permissions,
     get_mesh_permissions,
     get_renewal_permission,
+    get_storage_class_permissions,
 )
 from .._kubeblocks.rules.marks import is_replaced
 from .._kubeblocks.rules.operator import get_pull_secrets
@@ -230,6 +231,7 @@ def _make_questions(
         for each in params["databases"]:
             if each["replicas"] > len(each["placement"] or Contexts(params).data):
                 needed += get_budget_permissions([each["namespace"]])
+        needed += get_storage_class_permissions() if context.get("storage_classes") else []
         if dependents and has_balanced_members(params["databases"]):
             needed += get_link_permissions(databases)
         if _has_load_balancers(context, params):

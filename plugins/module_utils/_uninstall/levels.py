@@ -154,6 +154,7 @@ def remove_access(remover: Remover) -> None:
         remover.keep(f"ClusterRole {POD_ROLE}", "Pods of other databases use it")
     else:
         _remove_named(remover, _RBAC, ("ClusterRole",), [POD_ROLE])
+        remover.delete_all(lambda: [*filter(is_own_object, remover.list_kind("storage.k8s.io/v1", "StorageClass"))])
 
 
 def _remove_named(remover: Remover, api_version: str, kinds: Sequence[str], names: Sequence[str]) -> None:

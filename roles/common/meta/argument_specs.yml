@@ -26,6 +26,10 @@ argument_specs:
       kubeblocks_control_plane_is_data_plane:
         description: In the inventory, for each host. Set it to C(true) if this data plane is the control plane's own cluster.
         type: bool
+      kubeblocks_storage_classes:
+        description: 'Of a data plane whose StorageClass has another name than the databases use, such as C({database: gp3}).
+          It gets a copy with their name.'
+        type: dict
       failure_domain:
         description: In the inventory, for each host. Data planes with the same value can fail together.
         type: str

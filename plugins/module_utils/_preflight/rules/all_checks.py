@@ -216,7 +216,8 @@ def _check_storage_of_databases(
     ]
     findings = []
     for engine, storage_class in dict.fromkeys((each["engine"], each["storage_class"]) for each in placed):
-        findings += rename_variables(_check_storage(context["name"], facts, storage_class), engine)
+        original = str((context.get("storage_classes") or {}).get(storage_class, storage_class))
+        findings += rename_variables(_check_storage(context["name"], facts, original), engine)
     return findings
 
 

@@ -136,7 +136,7 @@ def check_storage_classes(
                 name,
                 f"StorageClass {storage_class!r} does not exist (existing: {', '.join(available) or 'none'})",
                 "a member's volume would stay Pending",
-                "Create it, or set etcd_storage_class to one that exists on every data plane",
+                "Correct etcd_storage_class. If it has another name here, set kubeblocks_storage_classes of this host",
             )
         ]
     if not storage_class and len(defaults) != 1:

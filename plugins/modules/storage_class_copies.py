@@ -1,0 +1,106 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Gives the StorageClasses of a data plane the names that databases use in all clusters."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: storage_class_copies
+short_description: Copy StorageClasses to the names that databases use in all clusters
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - A Cluster of KubeBlocks has one name of a StorageClass for all its members. This creates a class of that name with the
+    settings of one that the data plane has.
+  - A copy is never the default class. It follows its original. Volumes that exist keep their settings.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.writes
+options:
+  classes:
+    description: The name of each copy, and that of its original.
+    type: dict
+    required: true
+"""
+
+EXAMPLES = r"""
+- name: Let the class database be gp3 in this cluster
+  kubeblocks.multicluster.storage_class_copies:
+    context: k8s-1
+    classes: {database: gp3}
+"""
+
+RETURN = r"""
+results:
+  description: The objects that were written, with C(kind) and C(name).
+  returned: success
+  type: list
+  elements: dict
+"""
+
+from collections.abc import Mapping
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import (
+    Change,
+    collection_path,
+    object_path,
+    summarize_steps,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import (
+    OWN_LABELS,
+    describe_foreign_object,
+    is_own_object,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+
+ARGUMENT_SPEC: dict[str, Any] = {**AUTH_OPTIONS, "classes": {"type": "dict", "required": True}}
+_PATH = collection_path("storage.k8s.io/v1", "StorageClass")
+# Other annotations configure some drivers.
+_OF_THE_ORIGINAL = ("storageclass.", "kubectl.kubernetes.io/", "meta.helm.sh/", "argocd.argoproj.io/")
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Raises ModuleError if an original is missing, or a class of that name is somebody else's."""
+    client = module.client()
+    pairs = [(str(name), str(original)) for name, original in module.params["classes"].items() if name != original]
+    planned = [Change(client.get(f"{_PATH}/{name}"), _make_copy(client, name, original)) for name, original in pairs]
+    if foreign := [each.observed for each in planned if each.observed and not is_own_object(each.observed)]:
+        raise ModuleError(describe_foreign_object(client.context, foreign[0]))
+    changes = [each for each in planned if not each.observed or _reduce(each.observed) != _reduce(each.desired)]
+    for change in () if module.check_mode else changes:
+        if change.observed:  # most fields cannot be changed
+            client.delete(object_path(change.desired), uid=change.observed["metadata"]["uid"])
+        client.apply(object_path(change.desired), change.desired)
+    return summarize_steps(changes)
+
+
+def _make_copy(client: Client, name: str, original: str) -> dict[str, Any]:
+    body = client.get(f"{_PATH}/{original}")
+    if body is None:
+        raise ModuleError(
+            f"{client.context}: cannot copy StorageClass {original}: it does not exist. Correct "
+            "kubeblocks_storage_classes of this host."
+        )
+    copy = _reduce(body)
+    copy["metadata"] |= {"name": name, "labels": dict(OWN_LABELS)}
+    return copy
+
+
+def _reduce(body: Mapping[str, Any]) -> dict[str, Any]:
+    annotations = body["metadata"].get("annotations") or {}
+    kept = {key: value for key, value in annotations.items() if not key.startswith(_OF_THE_ORIGINAL)}
+    return {**body, "metadata": {"annotations": kept}}
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()
