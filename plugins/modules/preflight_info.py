@@ -39,6 +39,7 @@ options:
       peer_annotations: {description: Additional annotations of these., type: dict, default: {}}
       placement: {description: Its contexts., type: list, elements: str, default: []}
       resources: {description: Resources of each of its members., type: dict, default: {}}
+      proxy_resources: {description: Resources of each container of its proxies., type: dict, default: {}}
       storage_class: {description: Its StorageClass., type: str, default: ""}
   operator_release: {description: Helm release of the operator., type: str, default: kubeblocks}
   secret:
@@ -239,6 +240,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
             "peer_annotations": {"type": "dict", "default": {}},
             "placement": {"type": "list", "elements": "str", "default": []},
             "resources": {"type": "dict", "default": {}},
+            "proxy_resources": {"type": "dict", "default": {}},
             "storage_class": {"type": "str", "default": ""},
         },
     },
@@ -279,7 +281,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
 # Facts that are not returned: they are long, or the findings contain them.
 _PRIVATE_FACTS = frozenset(
     {"denied", "kubeconfig", "in_cluster_endpoint", "problem", "api_endpoint", "operator_pod", "pods"}
-    | {"seconds_since_renewal", "replaced_entries", "crd_version"}
+    | {"seconds_since_renewal", "replaced_entries", "crd_version", "nodes"}
 )
 
 

@@ -202,8 +202,7 @@ def _first_line(text: str) -> str:
     return text.split("\n", maxsplit=1)[0][:200]
 
 
-def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
-    labels = {PROBE_LABEL: name}
+def make_probe_spec(probe: ProbePod) -> dict[str, Any]:
     folders = {"/tmp": {"name": "tmp", "emptyDir": {}}, **probe.folders}  # noqa: S108 - the container's own
     container = {
         "name": PROBE_CONTAINER,
@@ -215,7 +214,7 @@ def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
         "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
         "volumeMounts": [{"name": volume["name"], "mountPath": path} for path, volume in folders.items()],
     }
-    pod = {
+    return {
         "restartPolicy": "Never",
         "automountServiceAccountToken": False,
         "enableServiceLinks": False,
@@ -225,6 +224,10 @@ def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
         "volumes": [*folders.values()],
         **probe.settings,
     }
+
+
+def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
+    labels = {PROBE_LABEL: name}
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",
@@ -235,7 +238,7 @@ def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
             "ttlSecondsAfterFinished": _DEFAULT_DEADLINE,
             "template": {
                 "metadata": {**WITHOUT_SIDECAR, "labels": labels | WITHOUT_SIDECAR["labels"]},
-                "spec": pod,
+                "spec": make_probe_spec(probe),
             },
         },
     }

@@ -45,7 +45,7 @@ from .rules.members import (
     parse_view,
 )
 from .rules.objects import CONTAINER_PORTS, CONTAINER_SECURITY, POD_SECURITY
-from .rules.proxy import render_urls
+from .rules.proxy import PROXIES, render_urls
 from .rules.settings import POSTGRESQL
 from .rules.setup import DEFINITION, get_setup
 from .rules.tls import list_copies
@@ -144,3 +144,8 @@ class PostgreSQL(Engine):
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
         container = {"name": POSTGRESQL, "image": image, "ports": CONTAINER_PORTS, "resources": resources}
         return {"securityContext": POD_SECURITY, "containers": [container | {"securityContext": CONTAINER_SECURITY}]}
+
+    def make_proxy_specs(self, image: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
+        container = {"image": image, "resources": resources, "securityContext": CONTAINER_SECURITY}
+        containers = [container | {"name": name} for name in ("haproxy", "pgbouncer")]
+        return PROXIES * [{"securityContext": POD_SECURITY, "containers": containers}]

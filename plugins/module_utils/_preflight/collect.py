@@ -36,6 +36,7 @@ from .._kubeblocks.permissions import (
 )
 from .._kubeblocks.rules.marks import is_replaced
 from .._kubeblocks.rules.operator import get_pull_secrets
+from .._kubeblocks.rules.pod_settings import make_pod_settings
 from .facts import FactScope, read_control_plane, read_data_plane
 from .rules.context_facts import ContextFacts
 from .rules.networks import has_balanced_members
@@ -206,17 +207,7 @@ def _make_questions(
     databases = [database["namespace"] for database in params["databases"]]
     dependents = [database["namespace"] for database in params["databases"] if database["etcd"]]
     may_be_control_plane = bool(context.get("may_be_control_plane"))
-    scope = FactScope(
-        namespace,
-        params["secret"],
-        params["databases"],
-        release=params["operator_release"],
-        pull_secrets=get_pull_secrets(params["operator_values"]),
-        crd_content=crds_belong_on_data_planes(params["kubeblocks_version"]),
-        load_balancers=_has_load_balancers(context, params),
-        charts=rendered["control"],
-        member_image=params["round_trip_image"] or FactScope.member_image,
-    )
+    scope = _make_scope(context, params, rendered["control"])
 
     def on_control_plane() -> list[Permission]:
         needed = get_control_plane_permissions(namespace, databases) + _get_mesh_permissions(context, params)
@@ -246,6 +237,28 @@ def _make_questions(
         return ContextQuestions("control", on_control_plane, scope)
     account = "" if manages_access else params["service_account"]
     return ContextQuestions("data", on_data_plane, scope, account, context.get("server") or "", may_be_control_plane)
+
+
+def _make_scope(context: Mapping[str, Any], params: Mapping[str, Any], charts: RenderedCharts) -> FactScope:
+    of_operator = get_pull_secrets(params["operator_values"]) if context["plane"] == "control" else []
+    has_cilium = bool(make_mesh_config(context).id) and is_managed(context)
+    installed = {
+        params["load_balancer_namespace"]: context.get("pools"),
+        NAMESPACE: has_cilium and params["pull_secrets"],
+    }
+    return FactScope(
+        params["operator_namespace"],
+        params["secret"],
+        params["databases"],
+        release=params["operator_release"],
+        pull_secrets=of_operator or params["pull_secrets"],
+        crd_content=crds_belong_on_data_planes(params["kubeblocks_version"]),
+        load_balancers=_has_load_balancers(context, params),
+        charts=charts,
+        member_image=params["round_trip_image"] or FactScope.member_image,
+        pod_settings=make_pod_settings(params),
+        chart_namespaces=[name for name, is_used in installed.items() if is_used],
+    )
 
 
 def _has_load_balancers(context: Mapping[str, Any], params: Mapping[str, Any]) -> bool:

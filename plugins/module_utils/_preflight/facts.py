@@ -39,7 +39,13 @@ from .._run_lock import (
     get_named_releases,
     read_lease,
 )
-from .pods import read_member_pods, read_operator_pods
+from .pods import (
+    find_missing_priority_class,
+    list_assigned_namespaces,
+    list_missing_secrets,
+    read_member_pods,
+    read_operator_pods,
+)
 
 _DEFAULT_CLASS = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
 # Older clouds only have the second one.
@@ -54,8 +60,9 @@ _BACKEND = ("clusterid", "server", "monitors", "endpoint", "portal", "portals", 
 @dataclass(frozen=True)
 class FactScope:
     """Which facts to read: the operator's namespace, its Secret of contexts, databases (``namespace``, ``name``), the
-    operator's release, the imagePullSecrets of its chart, whether to compare the content of the CRDs, whether to look
-    for other load balancer controllers, the charts of the control plane, and an image for members."""
+    operator's release, the imagePullSecrets of this plane, whether to compare the content of the CRDs, whether to look
+    for other load balancer controllers, the charts of the control plane, an image for members, the settings of all
+    Pods, and the namespaces of MetalLB and Cilium if they are installed."""
 
     namespace: str
     secret: str
@@ -66,6 +73,8 @@ class FactScope:
     load_balancers: bool = False
     charts: RenderedCharts = field(default_factory=RenderedCharts)
     member_image: str = "etcd"
+    pod_settings: Mapping[str, Any] = field(default_factory=dict)
+    chart_namespaces: Sequence[str] = ()
 
 
 def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
@@ -80,9 +89,7 @@ def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
                     get_database_key(database): _list_labelled_objects(client, database) for database in scope.databases
                 }
             },
-            "Pods": lambda: {
-                "pods": [read_member_pods(client, database, scope.member_image) for database in scope.databases]
-            },
+            "Pods": lambda: _read_pods(client, scope),
             "storage": lambda: _read_storage(client),
             "nodes": lambda: _read_nodes(client),
             "service networks": lambda: read_service_networks(client),
@@ -91,13 +98,20 @@ def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
     )
 
 
+def _read_pods(client: Client, scope: FactScope) -> dict[str, Any]:
+    namespaces = [scope.namespace, *(database["namespace"] for database in scope.databases)]
+    return {
+        "pods": [read_member_pods(client, each, scope.member_image, scope.pod_settings) for each in scope.databases],
+        "missing_secrets": list_missing_secrets(client, [*namespaces, *scope.chart_namespaces], scope.pull_secrets),
+        "missing_priority_class": find_missing_priority_class(client, scope.pod_settings.get("priorityClassName", "")),
+        "assigned_namespaces": list_assigned_namespaces(client, namespaces),
+    }
+
+
 def read_control_plane(client: Client, scope: FactScope) -> dict[str, Any]:
     """The record of contexts, Helm releases, the Clusters of the databases, and the operator's tokens and Secrets."""
     secrets = f"/api/v1/namespaces/{scope.namespace}/secrets"
-
-    def missing() -> dict[str, Any]:
-        return {"missing_secrets": [name for name in scope.pull_secrets if client.get(f"{secrets}/{name}") is None]}
-
+    namespaces = [scope.namespace, *scope.chart_namespaces]
     return _read_parts(
         {
             "CRDs": lambda: {"crds": _read_crds(client, scope) if scope.crd_content else {}},
@@ -120,7 +134,10 @@ def read_control_plane(client: Client, scope: FactScope) -> dict[str, Any]:
             "the renewal of its tokens": lambda: {
                 "seconds_since_renewal": read_seconds_since_renewal(client, scope.namespace)
             },
-            "pull Secrets": missing,
+            "Pods": lambda: {
+                "missing_secrets": list_missing_secrets(client, namespaces, scope.pull_secrets),
+                "assigned_namespaces": list_assigned_namespaces(client, [scope.namespace]),
+            },
             "nodes": lambda: _read_nodes(client),
             "service networks": lambda: read_service_networks(client),
         }
@@ -281,6 +298,14 @@ def _read_nodes(client: Client) -> dict[str, Any]:
         "ready_nodes": sum(1 for node in nodes if is_ready(node)),
         "boot_ids": unique_sorted(info["bootID"] for info in infos),
         "machine_ids": unique_sorted(info["machineID"] for info in infos),
+        "nodes": [
+            {
+                "labels": node["metadata"].get("labels") or {},
+                "taints": node["spec"].get("taints") or [],
+                "allocatable": node["status"].get("allocatable") or {},
+            }
+            for node in nodes
+        ],
         "zones": unique_sorted(map(get_zone, nodes)),
     }
 

@@ -4,16 +4,22 @@ and lists NetworkPolicies. Nothing is created."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+from itertools import product
 from typing import Any
 
 from .._engines import ENGINES
 from .._helm.releases import RenderedCharts
 from .._kube.client import Client
 from .._kube.errors import ApiError
+from .._kube.probe_pod import ProbePod, make_probe_spec
+from .._kube.rbac import Permission
 from .._kubeblocks.rules.database import Database
-from .rules.pods import OPERATOR, is_refusal
+from .rules.pods import OPERATOR, PROXIES, TEMPORARY, is_refusal
+from .rules.scheduling import OPENSHIFT_RULE
 
+_OPENSHIFT = "security.openshift.io"
 _ENFORCED_LEVEL = "pod-security.kubernetes.io/enforce"
 # They are created together with the operator. The API server would refuse a Pod without them.
 _CREATED_BY_CHART = ("priorityClassName", "serviceAccountName")
@@ -22,7 +28,7 @@ _CREATED_BY_CHART = ("priorityClassName", "serviceAccountName")
 def read_operator_pods(
     client: Client, namespace: str, deployments: list[dict[str, Any]], charts: RenderedCharts
 ) -> dict[str, Any]:
-    """``owner``, ``namespace``, ``labels``, ``running``, ``refusal`` (the API server's words) and ``policies``
+    """``owner``, ``namespace``, ``labels``, ``running``, ``spec``, ``refusal`` (the API server's words) and ``policies``
     (NetworkPolicies).
 
     Before the first installation, the chart tells what the Pods look like.
@@ -38,25 +44,74 @@ def read_operator_pods(
         "namespace": namespace,
         "labels": labels,
         "running": has_pods,
+        "spec": spec,
         "refusal": refusal,
         "policies": _list_policies(client, namespace),
     }
 
 
-def read_member_pods(client: Client, database: Mapping[str, Any], image: str) -> dict[str, Any]:
-    """The same for the members of a database."""
+def read_member_pods(
+    client: Client, database: Mapping[str, Any], image: str, settings: Mapping[str, Any]
+) -> dict[str, Any]:
+    """The same for the members of a database. Also ``spec``, ``others`` (the ``kind``, ``specs`` and ``refusal`` of
+    its other Pods) and ``quotas``. ``settings``: of all Pods."""
     engine = next(each for each in ENGINES if each.name == database["engine"])
     namespace, labels = database["namespace"], Database(database["namespace"], database["name"], engine.name).labels
-    spec: dict[str, Any] = engine.make_pod_spec(image, database["resources"])
+    spec: dict[str, Any] = {**engine.make_pod_spec(image, database["resources"]), **settings}
+    others = {
+        PROXIES: [{**each, **settings} for each in engine.make_proxy_specs(image, database.get("proxy_resources", {}))],
+        TEMPORARY: [make_probe_spec(ProbePod(namespace, image, [], {}, settings))],
+    }
     return {
         "owner": f"{namespace}/{database['name']}",
         "engine": engine.name,
         "ports": {port["name"]: port["containerPort"] for port in spec["containers"][0].get("ports", [])},
         "namespace": namespace,
         "labels": labels,
+        "spec": spec,
         "refusal": find_refusal(client, namespace, labels, spec),
+        "others": [
+            {"kind": kind, "specs": specs, "refusal": find_refusal(client, namespace, {}, specs[0])}
+            for kind, specs in others.items()
+            if specs
+        ],
         "policies": _list_policies(client, namespace),
+        "quotas": _unless_forbidden(lambda: client.list(f"/api/v1/namespaces/{namespace}/resourcequotas")) or [],
     }
+
+
+def list_missing_secrets(client: Client, namespaces: Iterable[str], names: Sequence[str]) -> list[str]:
+    """As namespace/name. Not those that the credential may not read."""
+
+    def is_missing(namespace: str, name: str) -> bool:
+        return bool(_unless_forbidden(lambda: client.get(f"/api/v1/namespaces/{namespace}/secrets/{name}") is None))
+
+    return ["/".join(each) for each in product(dict.fromkeys(namespaces), dict.fromkeys(names)) if is_missing(*each)]
+
+
+def find_missing_priority_class(client: Client, name: str) -> str:
+    path = f"/apis/scheduling.k8s.io/v1/priorityclasses/{name}"
+    return name if name and _unless_forbidden(lambda: client.get(path) is None) else ""
+
+
+def list_assigned_namespaces(client: Client, namespaces: Iterable[str]) -> list[str]:
+    """Those in which OpenShift chooses the user IDs. A dry run would be judged by the rights of this credential."""
+    if not _unless_forbidden(lambda: client.get(f"/apis/{_OPENSHIFT}")):
+        return []
+
+    def is_allowed(namespace: str) -> bool:
+        review = Permission("use", _OPENSHIFT, "securitycontextconstraints", "", OPENSHIFT_RULE, namespace).review()
+        review["kind"] = "SubjectAccessReview"
+        review["spec"]["groups"] = [
+            "system:authenticated",
+            "system:serviceaccounts",
+            f"system:serviceaccounts:{namespace}",
+        ]
+        return bool(
+            client.create("/apis/authorization.k8s.io/v1/subjectaccessreviews", review)["status"].get("allowed")
+        )
+
+    return [each for each in dict.fromkeys(namespaces) if not _unless_forbidden(partial(is_allowed, each))]
 
 
 def find_refusal(client: Client, namespace: str, labels: Mapping[str, str], spec: Mapping[str, Any]) -> str:

@@ -9,7 +9,8 @@ __common_pull_secrets: >-
   {{ {'imagePullSecrets': dict(kubeblocks_pull_secrets | zip(kubeblocks_pull_secrets)) | dict2items(key_name='name', value_name='name')}
      if kubeblocks_pull_secrets else {} }}
 __common_tolerations: "{{ {'tolerations': kubeblocks_tolerations} if kubeblocks_tolerations else {} }}"
-__common_operator_pods: "{{ __common_tolerations | combine({'image': __common_pull_secrets} if kubeblocks_pull_secrets else {}) }}"
+__common_operator_pod: "{{ __common_tolerations | combine({'image': __common_pull_secrets} if kubeblocks_pull_secrets else {}) }}"
+__common_operator_pods: "{{ __common_operator_pod | combine({'dataProtection': __common_operator_pod}) }}"
 __common_declared:
   etcd:
     name: "{{ etcd_name | default('') }}"

@@ -4,7 +4,7 @@ __control_plane_charts:
   - release: "{{ kubeblocks_release }}"
     ref: "{{ kubeblocks_chart_ref }}"
     version: "{{ kubeblocks_version }}"
-    values: "{{ __control_plane_values | combine(__control_plane_pods, control_plane_values, recursive=true) }}"
+    values: "{{ __control_plane_values | combine(__common_operator_pods, control_plane_values, recursive=true) }}"
   - release: kb-addon-etcd
     ref: "{{ kubeblocks_etcd_chart_ref }}"
     version: "{{ kubeblocks_etcd_chart_version }}"
@@ -21,7 +21,6 @@ __control_plane_default_image:
   tag: "{{ kubeblocks_version }}"
   tools: {repository: apecloud/kubeblocks-tools}
   imagePullSecrets: []
-__control_plane_pods: "{{ __common_operator_pods | combine({'dataProtection': __common_operator_pods}) }}"
 __control_plane_values:
   image:
     registry: "{{ __common_docker }}"

@@ -16,6 +16,7 @@ __preflight_defaults:
   postgresql:
     placement: "{{ postgresql_placement | default([]) }}"
     resources: "{{ postgresql_resources | default(__preflight_postgresql_defaults.postgresql_resources) }}"
+    proxy_resources: "{{ postgresql_proxy_resources | default(__preflight_postgresql_defaults.postgresql_proxy_resources) }}"
     storage_class: "{{ postgresql_storage_class | default('') }}"
 __preflight_keys: "{{ __common_chosen | map(attribute='key') + __common_chosen | selectattr('etcd', 'defined') | map(attribute='etcd') }}"
 __preflight_databases: "{{ __common_databases | selectattr('key', 'in', __preflight_keys) | kubeblocks.multicluster.with_defaults(__preflight_defaults) }}"
@@ -24,7 +25,7 @@ __preflight_metallb_ref: "{{ load_balancer_chart_ref | default(__preflight_metal
 __preflight_metallb_repo: "{{ load_balancer_chart_repo | default(__preflight_metallb.load_balancer_chart_repo) }}"
 __preflight_charts:
   - release: "{{ kubeblocks_release }}"
-    values: "{{ control_plane_values | default({}) }}"
+    values: "{{ __common_operator_pods | combine(control_plane_values | default({}, true), recursive=true) }}"
     ref: "{{ kubeblocks_chart_ref }}"
     version: "{{ kubeblocks_version }}"
     repo: "{{ kubeblocks_chart_repo | kubeblocks.multicluster.chart_repository(kubeblocks_chart_ref) }}"

@@ -14,6 +14,7 @@ from helpers.labs import StartLab, make_lab, shorten_restart_pauses
 from helpers.playbooks import SITE, kubectl
 from helpers.postgresql import NAMESPACE
 from helpers.waiting import wait_for
+from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 LIBRARIES = {"shared_preload_libraries": ["pg_stat_statements", "auto_explain"]}
@@ -52,7 +53,7 @@ def test_creation_that_fails_does_not_stop_the_others(lab: Lab) -> None:
     refused = {"name": "shop", "parameters": {"shared_preload_libraries": ["absent"]}}
     write_inventory(lab, refused, ORDERS | {"resources": {"requests": {"cpu": "900"}}, "parameters": {}}, BILLING)
     succeed(lab, "site", kubeblocks_database="first")
-    failed = run(lab, SITE, kubeblocks_wait_timeout=180)
+    failed = run(lab, SITE, kubeblocks_wait_timeout=180, kubeblocks_accept=[*ACCEPTED, "pods.no_node"])
     assert failed.code != 0 and "site has not finished postgresql/shop, postgresql/orders." in failed.joined_output, (
         failed.output
     )

@@ -91,3 +91,7 @@ class EngineRules(ABC):
     @abstractmethod
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
         """Like that of a member, for a dry run."""
+
+    def make_proxy_specs(self, image: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
+        """The same of each proxy that a data plane has."""
+        return []

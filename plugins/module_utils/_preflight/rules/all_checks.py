@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Any
 
 from ..._kube import exposure
-from ..._kube.networks import split_server
 from ..._kubeblocks.rules import marks
 from ..._kubeblocks.rules.context_record import (
     check_control_plane,
@@ -19,6 +18,7 @@ from ..._kubeblocks.rules.context_record import (
     get_operator_endpoints,
     list_possible_control_planes,
 )
+from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import EngineRules
 from ..._kubeblocks.rules.former_members import check_taken_names, find_former_clusters
 from ..._kubeblocks.rules.placement import (
@@ -30,6 +30,7 @@ from ..._kubeblocks.rules.placement import (
 from ..._kubeblocks.rules.tokens import check_operator_tokens, check_renewal_permission, check_token_renewal
 from ..._report import FAIL, INFO, WARN, Finding
 from . import versions
+from .all_pods import check_pods, check_sum
 from .cluster import (
     check_absent_crds,
     check_completeness,
@@ -62,7 +63,6 @@ from .networks import (
     has_balanced_members,
 )
 from .operator_values import check_operator_values
-from .pods import OPERATOR, check_network_policies, check_pod_refusal
 from .releases import check_installed_operators, check_releases
 
 
@@ -93,7 +93,7 @@ def run_all_checks(
         )
     findings += _check_crds(contexts, facts, params)
     findings += _check_all_contexts(contexts, facts, params)
-    findings += _check_load_balancers(contexts, facts, params)
+    findings += _check_load_balancers(contexts, facts, params) + _check_sums(contexts, facts, params["databases"])
     return sort_by_severity(findings + _check_failure_domains(contexts, facts, params, engines))
 
 
@@ -184,24 +184,32 @@ def _check_context(
         )
         findings += _check_storage_of_databases(context, facts, params["databases"])
         findings += check_ipv6(name, facts.get("primary_addresses", []), context.get("pools") or [])
-    findings += _check_pods(name, facts, [entry["server"] for entry in endpoints.values()])
-    findings += check_pull_secrets(name, facts.get("missing_secrets", []), params["operator_namespace"])
+    findings += check_pods(name, facts, [entry["server"] for entry in endpoints.values()])
+    findings += check_pull_secrets(name, facts.get("missing_secrets", []))
     release, version = (params["operator_namespace"], params["operator_release"]), params["kubeblocks_version"]
     findings += check_installed_operators(name, facts.get("installed_operators", []), release, version)
     return findings + check_releases(name, facts.get("releases", []))
 
 
-def _check_pods(name: str, facts: ContextFacts, operator_servers: Sequence[str]) -> list[Finding]:
-    """Whether the Pods that this run creates are accepted and connected. ``operator_servers``: the API servers that the
-    operator uses."""
-    findings = []
-    for pods in facts.get("pods", []):
-        servers = operator_servers if pods["owner"] == OPERATOR else [facts["server"]]
-        existing = facts.get("orphans", {}).get(pods["owner"], [])
-        is_running = pods.get("running", any(item.startswith("Pod ") for item in existing))
-        findings += rename_variables(check_pod_refusal(name, pods, running=is_running), pods.get("engine", "etcd"))
-        findings += check_network_policies(name, pods, [split_server(server)[1] for server in servers])
-    return findings
+def _check_sums(
+    contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], databases: Sequence[Mapping[str, Any]]
+) -> list[Finding]:
+    data = {each["context"]: name for name, each in contexts.items() if each["plane"] == "data"}
+    control, placed = _get_control_plane(contexts, facts), dict[str, Database]()
+    for each in databases:
+        default = placed[each["etcd"]].placement if each["etcd"] in placed else list(data)
+        database = Database(
+            each["namespace"], each["name"], each["engine"], _get_placement(each, control, default), each["replicas"]
+        )
+        placed[f"{database.namespace}/{database.name}"] = database
+    return [
+        finding
+        for context, name in data.items()
+        if name in facts
+        for finding in check_sum(
+            name, facts[name], {key: len(each.members_in(context)) for key, each in placed.items()}
+        )
+    ]
 
 
 def _check_storage_of_databases(

@@ -318,18 +318,11 @@ def check_pod_role(name: str, rules: Sequence[Any] | None, desired: Sequence[Any
     ]
 
 
-def check_pull_secrets(name: str, missing: Iterable[str], namespace: str) -> list[Finding]:
-    """``missing``: imagePullSecrets of the operator's chart that do not exist."""
-    return [
-        Finding(
-            "image.pull_secret_missing",
-            name,
-            f"Secret {namespace}/{secret} does not exist, but the operator's chart uses it as imagePullSecret",
-            "the operator would not start",
-            f"Create it in namespace {namespace}, or remove it from control_plane_values.image.imagePullSecrets",
-        )
-        for secret in missing
-    ]
+def check_pull_secrets(name: str, missing: Sequence[str]) -> list[Finding]:
+    """``missing``: as namespace/name."""
+    message, impact = f"the pull Secret {', '.join(missing)} does not exist", "Pods could not get their images"
+    cure = "Create it, with its namespace. Or correct kubeblocks_pull_secrets and control_plane_values"
+    return [Finding("image.pull_secret_missing", name, message, impact, cure)] if missing else []
 
 
 # Provisioners that were part of Kubernetes → the CSI drivers that do their work since Kubernetes 1.25.

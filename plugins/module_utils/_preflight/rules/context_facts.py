@@ -26,6 +26,7 @@ class ContextFacts(TypedDict, total=False):
     credential_left: float | None
     # Nodes and networks
     ready_nodes: int
+    nodes: list[dict[str, Any]]  # labels, taints and allocatable of each
     node_addresses: list[str]
     primary_addresses: list[str]  # of the first family of dual-stack nodes
     pod_networks: list[str]
@@ -39,6 +40,9 @@ class ContextFacts(TypedDict, total=False):
     namespaces: dict[str, str]
     pod_role: list[Any] | None
     pods: list[dict[str, Any]]  # whether Pods like the operator's or the members' are accepted, and NetworkPolicies
+    missing_secrets: list[str]  # pull Secrets, as namespace/name
+    missing_priority_class: str
+    assigned_namespaces: list[str]  # in which OpenShift chooses the user IDs
     # The control plane
     record: dict[str, dict[str, str]] | None
     crd_version: str  # of the CRDs that site has applied
@@ -53,7 +57,6 @@ class ContextFacts(TypedDict, total=False):
     tokens: dict[str, dict[str, float]]
     seconds_since_renewal: float | None  # of these tokens
     kubeconfig: str
-    missing_secrets: list[str]
     # A data plane
     named_control_plane: str
     api_endpoint: dict[str, str]  # how the operator reaches it

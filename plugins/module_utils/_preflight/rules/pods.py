@@ -10,38 +10,49 @@ from typing import Any
 from ..._kube.network_policies import has_port, select_isolating
 from ..._report import WARN, Finding
 
-OPERATOR = "the operator"
+OPERATOR, PROXIES, TEMPORARY = "the operator", "proxies", "temporary Pods"
 # Ports that must be open: etcd's clients and peers, DNS and API servers.
 _CLIENT, _PEER, _DNS = 2379, 2380, 53
 _PORT_NAMES = {"client": _CLIENT, "peer": _PEER, "postgresql": 5432, "patroni": 8008}
-# The user's permissions, a ServiceAccount or quota that was just created, and a namespace that is being deleted.
-_OTHER_REASONS = ("cannot create resource", "service account", "status unknown for quota", "being terminated")
+# The user's permissions, a ServiceAccount or quota that was just created, a namespace that is being deleted, and
+# what another check reports.
+_OTHER_REASONS = (
+    "cannot create resource",
+    "service account",
+    "status unknown for quota",
+    "being terminated",
+    "no PriorityClass",
+)
 _PEERS_FIELD = {"ingress": "from", "egress": "to"}
 
 
 def is_refusal(status: int, reason: str) -> bool:
     """Whether the response to a dry run means that such a Pod can never be created, because of PodSecurity, a quota, a
-    limit or a webhook."""
+    limit, a webhook or its own settings."""
     if any(words in reason for words in _OTHER_REASONS):
         return False
-    return status == 403 or "denied the request" in reason or "failed calling webhook" in reason
+    is_wrong_setting = status in (400, 422) and any(field in reason for field in ("tolerations", "nodeSelector"))
+    return status == 403 or is_wrong_setting or "denied the request" in reason or "failed calling webhook" in reason
 
 
 def check_pod_refusal(name: str, pods: Mapping[str, Any], *, running: bool) -> list[Finding]:
-    """``pods``: ``owner``, ``namespace`` and ``refusal``, the API server's words. ``running``: whether such Pods exist,
+    """``pods``: ``owner``, ``namespace`` and ``refusal``, the API server's words, and ``kind`` unless they are members.
+    ``running``: whether such Pods exist,
     which may use up a quota themselves."""
     refusal, namespace = pods["refusal"], pods["namespace"]
     if not refusal or (running and "exceeded quota" in refusal):
         return []
+    kind = pods.get("kind", "Pods")
     resources = "control_plane_values.resources" if pods["owner"] == OPERATOR else "etcd_resources"
+    other = {PROXIES: ", or set etcd_proxy_resources", TEMPORARY: ""}.get(kind, f", or set {resources}")
     words = refusal.rpartition("is forbidden: ")[2].rstrip(".")
     remediation = (
         f"Run in this cluster: kubectl label namespace {namespace} --overwrite "
         "pod-security.kubernetes.io/enforce=baseline"
         if "PodSecurity" in refusal
-        else f"Change the quota, limit or policy that refuses them, or set {resources}"
+        else f"Change the quota, limit or policy that refuses them{other}"
     )
-    message = f"namespace {namespace} refuses Pods of {pods['owner']}: {words}"
+    message = f"namespace {namespace} refuses {kind} of {pods['owner']}: {words}"
     return [Finding("pods.refused", name, message, "they would never start", remediation)]
 
 

@@ -224,9 +224,9 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "role: missing": (lambda: check_pod_role(A, None, ROLE), []),
     "role: operator not installed yet": (lambda: check_pod_role(A, ROLE, None), []),
     "role: empty": (lambda: check_pod_role(A, [], ROLE), [("pod_role.differs", A, INFO)]),
-    "pull Secrets: complete": (lambda: check_pull_secrets(A, [], "kb"), []),
+    "pull Secrets: complete": (lambda: check_pull_secrets(A, []), []),
     "pull Secrets: one is missing": (
-        lambda: check_pull_secrets(A, ["x"], "kb"),
+        lambda: check_pull_secrets(A, ["kb/x"]),
         [("image.pull_secret_missing", A, FAIL)],
     ),
     "provisioner: not CSI": (lambda: check_provisioner(A, "s", "rancher.io/local-path", []), []),
