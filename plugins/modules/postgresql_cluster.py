@@ -94,6 +94,18 @@ options:
       backup: {description: 'V(latest), or one of the archives that check mode lists.', type: str, default: ""}
       target_time: {description: With a zone. Empty for the end., type: str, default: ""}
       timeout: {description: 'Seconds to restore the data, and to copy it to the replicas.', type: int, default: 3600}
+  preflight:
+    description:
+      - Write nothing, and fail if it could not be created. That needs no operator. One that exists is not checked.
+      - These are the settings of its etcd, which need not exist yet.
+    type: dict
+    suboptions:
+      placement: {description: Its contexts. By default all data planes., type: list, elements: str, default: []}
+      replicas: {description: Number of its members., type: int, default: 3}
+      version: {description: 'Its version, if that is known.', type: str, default: ""}
+      tls: {description: Whether it has TLS., type: bool, default: true}
+      peer_exposure: {description: How its members reach each other., type: str, default: mesh, choices: [mesh, load_balancer]}
+      peer_scope: {description: Whether their addresses are internal or public., type: str, default: internal, choices: [internal, internet]}
   wait_timeout: {description: Seconds for each step., type: int, default: 300}
 """
 
@@ -142,7 +154,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.me
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import CLIENT_EXPOSURES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import (
+    CLIENT_EXPOSURES,
+    INTERNAL,
+    MESH,
+    PEER_EXPOSURES,
+    SCOPES,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import (
     CLUSTER_OPTIONS,
     cluster_path,
@@ -175,6 +193,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     finish_restore,
     show_times,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.preflight import check_new_database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import (
     LEASE_OPTIONS,
@@ -224,6 +243,17 @@ ARGUMENT_SPEC: dict[str, Any] = {
             "timeout": {"type": "int", "default": 3600},
         },
     },
+    "preflight": {
+        "type": "dict",
+        "options": {
+            "placement": {"type": "list", "elements": "str", "default": []},
+            "replicas": {"type": "int", "default": 3},
+            "version": {"type": "str", "default": ""},
+            "tls": {"type": "bool", "default": True},
+            "peer_exposure": {"type": "str", "default": MESH, "choices": list(PEER_EXPOSURES)},
+            "peer_scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},
+        },
+    },
     "wait_timeout": {"type": "int", "default": 300},
 }
 
@@ -233,6 +263,10 @@ def run(module: Module) -> dict[str, Any]:
     params, control = module.params, module.client()
     path, stores = cluster_path(params["namespace"], params["name"]), partial(open_store, module, control)
     observed, restore = control.get(path), params["restore"]
+    if params["preflight"]:
+        if not observed:
+            check_new_database(module, control.get(cluster_path(*params["etcd"].split("/"))))
+        return {"changed": False}
     if restore and module.check_mode and not (restore["backup"] or restore["target_time"]):
         show_times(module)
         return {"changed": False, "exists": bool(observed)}

@@ -1,5 +1,5 @@
 ---
-- name: Create or update each PostgreSQL, and wait until it works
+- name: Create or update each PostgreSQL, and wait until it works{{ __postgresql_remark | default('') }}
   kubeblocks.multicluster.postgresql_cluster:
     namespace: "{{ item.namespace }}"
     name: "{{ item.name }}"
@@ -28,6 +28,7 @@
       image: "{{ item.backup_image | default(postgresql_backup_image) }}"
     accept: "{{ kubeblocks_accept + __postgresql_accept if __postgresql_accept is defined else omit }}"
     restore: "{{ __postgresql_restore | default(omit) }}"
+    preflight: "{{ __postgresql_preflight | default(omit) }}"
   loop: >-
     {{ __postgresql_entries | default(__common_chosen | selectattr('engine', 'eq', 'postgresql') | rejectattr('etcd', 'in', __common_failed_etcds)) }}
   loop_control:

@@ -40,3 +40,23 @@
   when: preflight_result.preflight_report.verdict == "fail"
   run_once: true
   tags: [preflight, always]
+
+# Once its etcd exists, site refuses it before anything of it is written, and goes on with the other databases.
+- name: Try each new PostgreSQL, without creating it
+  ansible.builtin.include_role:
+    name: kubeblocks.multicluster.postgresql
+    rolespec_validate: false
+    apply:
+      tags: [preflight]
+  vars:
+    __postgresql_entries: "{{ __preflight_new }}"
+    __postgresql_remark: ". This only checks that it could"
+    __postgresql_preflight:
+      placement: "{{ __preflight_its_etcd.placement }}"
+      replicas: "{{ __preflight_its_etcd.replicas }}"
+      version: "{{ __preflight_its_etcd.version | default(etcd_version) | default('') }}"
+      tls: "{{ __preflight_its_etcd.tls }}"
+      peer_exposure: "{{ __preflight_its_etcd.peer_exposure }}"
+      peer_scope: "{{ __preflight_its_etcd.peer_scope }}"
+  when: inventory_hostname in groups.control_plane and __preflight_new | length > 0
+  tags: [preflight]

@@ -40,3 +40,10 @@ __preflight_charts:
     ref: "{{ __preflight_metallb_ref }}"
     version: "{{ load_balancer_version | default(__preflight_metallb.load_balancer_version) }}"
     repo: "{{ __preflight_metallb_repo | kubeblocks.multicluster.chart_repository(__preflight_metallb_ref) }}"
+# The PostgreSQLs that do not exist, and what the inventory says of their etcds.
+__preflight_absent: >-
+  {{ preflight_result.preflight_report.contexts[inventory_hostname].clusters | default({}) | dict2items | rejectattr('value') | map(attribute='key') }}
+__preflight_new: >-
+  {{ __common_chosen | selectattr('engine', 'eq', 'postgresql') | selectattr('key', 'in', __preflight_absent)
+     | selectattr('etcd', 'in', __preflight_keys if preflight_in_cluster == 'always' else __preflight_absent) }}
+__preflight_its_etcd: "{{ __preflight_defaults.etcd | combine(__common_databases | selectattr('key', 'eq', item.etcd) | list) }}"

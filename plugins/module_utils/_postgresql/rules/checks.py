@@ -165,25 +165,28 @@ def check_etcd(
 ) -> list[Finding]:
     """``key``, ``cluster`` and ``state``: of the etcd, None if it does not exist. ``placement``: of the PostgreSQL."""
     if cluster is None or state is None:
-        problems = [("this etcd does not exist", "Patroni elects the primary in it", "Run site without --tags")]
-    else:
-        problems = _find_etcd_problems(cluster, state, placement)
-    return [FatalFinding("postgresql.etcd", key, *texts) for texts in problems]
+        texts = ("this etcd does not exist", "Patroni elects the primary in it", "Run site without --tags")
+        return [FatalFinding("postgresql.etcd", key, *texts)]
+    return check_etcd_layout(parse_database(cluster, "etcd"), state, placement, is_secure=has_tls(cluster))
 
 
-def _find_etcd_problems(
-    cluster: Mapping[str, Any], state: QuorumState, placement: Sequence[str]
-) -> list[tuple[str, str, str]]:
-    etcd, problems = parse_database(cluster, "etcd"), []
+def has_tls(etcd: Mapping[str, Any]) -> bool:
+    return any(each.get("tls") for each in etcd["spec"]["componentSpecs"] if each["name"] == "etcd")
+
+
+def check_etcd_layout(
+    etcd: Database, state: QuorumState, placement: Sequence[str], *, is_secure: bool
+) -> list[Finding]:
+    problems = []
     if min([state.spare, *state.spare_after_next.values()]) < 0:
         cure = "Repair it, see status, or use an etcd over three failure domains"
         problems.append((state.message, "without its quorum nobody replaces a lost primary", cure))
     if others := [context for context in placement if not etcd.members_in(context)]:
         cure = "Set postgresql_placement to clusters of this etcd"
         problems.append((f"it has no member in {', '.join(others)}", "Patroni would not reach it from there", cure))
-    if not any(each.get("tls") for each in cluster["spec"]["componentSpecs"] if each["name"] == etcd.component):
+    if not is_secure:
         problems.append(("it has no TLS", "every Pod could control PostgreSQL", "Use one with etcd_tls"))
-    return problems
+    return [FatalFinding("postgresql.etcd", etcd.key, *texts) for texts in problems]
 
 
 def _parse_version(text: str) -> tuple[int, ...]:

@@ -1,0 +1,77 @@
+# Private to this collection.
+"""Finds what would refuse a new PostgreSQL, before the operator and its etcd are installed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from .._context_names import make_aliases
+from .._contexts import Contexts
+from .._kube.client import Client
+from .._kube.cluster_info import is_ready
+from .._kube.exposure import INTERNET, LOAD_BALANCER, check_database_ports
+from .._kube.objects import collection_path
+from .._kubeblocks.marks import connect_unmarked
+from .._kubeblocks.rules.cluster_object import parse_database
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.quorum import Member, calculate_quorum
+from .._module import Module
+from .._report import Finding
+from .backups import check_store, read_store_settings
+from .cluster import check_request, make_setup, refuse
+from .pod.election import MEMBERS
+from .rules.checks import check_etcd_layout, check_etcd_version, check_home, get_etcd_version, has_tls
+from .rules.settings import POSTGRESQL
+from .rules.setup import Setup
+from .trial import try_in_new_pod
+from .volumes import check_claims
+
+
+def check_new_database(module: Module, etcd_cluster: Mapping[str, Any] | None) -> None:
+    """``etcd_cluster``: None if it does not exist yet. Raises ModuleError with all reasons against it."""
+    params, contexts, planned = module.params, Contexts(module.params), module.params["preflight"]
+    etcd = parse_database(etcd_cluster, "etcd") if etcd_cluster else _plan_etcd(params, contexts)
+    placement = params["placement"] or etcd.placement[:MEMBERS]
+    database = Database(params["namespace"], params["name"], POSTGRESQL, placement, MEMBERS)
+    setup = make_setup(params, None, placement)
+    members = [Member(name=pod, domain=etcd.get_context(pod), voter=True, healthy=True) for pod in etcd.pods]
+    state = calculate_quorum(members, (), contexts.failure_domains)
+    is_secure = has_tls(etcd_cluster) if etcd_cluster else planned["tls"]
+    findings = check_request(module, setup) + check_home(database.key, setup.primary, placement)
+    findings += check_etcd_layout(etcd, state, placement, is_secure=is_secure)
+    if (planned["peer_exposure"], planned["peer_scope"]) == (LOAD_BALANCER, INTERNET):
+        findings += check_database_ports(database.key)
+    settings, of_store = read_store_settings(module, database, setup)
+    refuse(module, findings + of_store + check_claims(contexts.clients(), database, setup), "create")
+    if not module.check_mode:
+        version = get_etcd_version(etcd_cluster) or planned["version"]
+        refuse(module, _try_in_pods(module, database, setup, settings, version), "create")
+
+
+def _plan_etcd(params: Mapping[str, Any], contexts: Contexts) -> Database:
+    planned, aliases = params["preflight"], make_aliases(params["contexts"])
+    placement = [aliases.get(name, name) for name in planned["placement"]] or contexts.data
+    namespace, _slash, name = params["etcd"].partition("/")
+    return Database(namespace, name, "etcd", placement, planned["replicas"])
+
+
+def _try_in_pods(module: Module, database: Database, setup: Setup, settings: str, etcd_version: str) -> list[Finding]:
+    """Without a network, which site may have to install first, no node is ready. Backups of that name are no reason:
+    restore needs what site installs."""
+    available = connect_unmarked(module)
+    clients = {name: available[name] for name in database.placement if _has_ready_node(available[name])}
+    if not clients:
+        return []
+    first = next(iter(clients.values()))
+    exists = first.get(f"{collection_path('v1', 'Namespace')}/{database.namespace}")
+    tried, findings = try_in_new_pod(
+        module, first, database if exists else replace(database, namespace="default"), setup
+    )
+    findings += check_etcd_version(tried, etcd_version)
+    return findings + (check_store(module, clients, database, setup, settings, is_empty=False) if settings else [])
+
+
+def _has_ready_node(client: Client) -> bool:
+    return any(map(is_ready, client.list("/api/v1/nodes")))
