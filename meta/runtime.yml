@@ -21,6 +21,7 @@ action_groups:
     - etcd_services
     - etcd_write_check
     - helm_release_lock
+    - images_info
     - lost_control_plane
     - mesh_certificates
     - mesh_connectivity

@@ -72,7 +72,7 @@ _NOT_IN_DEMO = (
 
 
 # Used by the connectivity test of the mesh: Debian's Python under the name of the default image.
-PYTHON = Image("library/python:3.13-alpine", python, NOBODY)
+PYTHON = Image("library/python:3.13.7-alpine", python, NOBODY)
 
 
 def for_network(network: str) -> tuple[Image, ...]:

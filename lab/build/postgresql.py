@@ -91,7 +91,7 @@ def _haproxy() -> Files:
     return busybox() | libraries(program) | {"usr/local/bin/haproxy": program}
 
 
-IMAGES = (Image("zalando/spilo-18:4.1-p2", _spilo), Image("library/haproxy:3.2-alpine", _haproxy))
+IMAGES = (Image("zalando/spilo-18:4.1-p2", _spilo), Image("library/haproxy:3.2.21-alpine", _haproxy))
 # For tests of an update, which build it themselves.
 OLDER_IMAGE = Image("zalando/spilo-18:4.1-p1", lambda: _spilo((OLDER_SERVER,)))
 # The same for tests of backups.

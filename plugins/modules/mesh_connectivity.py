@@ -33,7 +33,7 @@ options:
   image:
     description: Image of the Pods. It needs C(python3) 3.10 or newer.
     type: str
-    default: docker.io/library/python:3.13-alpine
+    default: docker.io/library/python:3.13.7-alpine
   start_timeout:
     description: Seconds that a Pod may take to start.
     type: float
@@ -131,7 +131,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     **POD_OPTIONS,
     **AUTH_OPTIONS,
     "contexts": CONTEXTS_OPTION,
-    "image": {"type": "str", "default": "docker.io/library/python:3.13-alpine"},
+    "image": {"type": "str", "default": "docker.io/library/python:3.13.7-alpine"},
     "start_timeout": {"type": "float", "default": 60.0},
 }
 RUN_PROGRAM = "import os; exec(os.environ['PROGRAM'])"

@@ -116,7 +116,7 @@ EXAMPLES = r"""
     name: db
     etcd: etcd/etcd
     image: ghcr.io/zalando/spilo-18:4.1-p2
-    proxy_image: docker.io/library/haproxy:3.2-alpine
+    proxy_image: docker.io/library/haproxy:3.2.21-alpine
 """
 
 RETURN = r"""
@@ -140,6 +140,7 @@ restarted:
   elements: str
 """
 
+from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import asdict
 from functools import partial
@@ -178,6 +179,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     QuorumState,
     calculate_quorum,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.store import OpenStore
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.change import change, complete
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import (
@@ -261,8 +263,8 @@ ARGUMENT_SPEC: dict[str, Any] = {
 def run(module: Module) -> dict[str, Any]:
     """Raises ModuleError if it is refused, or does not work in time."""
     params, control = module.params, module.client()
-    path, stores = cluster_path(params["namespace"], params["name"]), partial(open_store, module, control)
-    observed, restore = control.get(path), params["restore"]
+    observed = control.get(cluster_path(params["namespace"], params["name"]))
+    restore, stores = params["restore"], partial(open_store, module, control)
     if params["preflight"]:
         if not observed:
             check_new_database(module, control.get(cluster_path(*params["etcd"].split("/"))))
@@ -275,24 +277,28 @@ def run(module: Module) -> dict[str, Any]:
         lock = make_lock(module, stack)
         if observed:
             return (continue_restore if restore else change)(module, observed, lock, stores)
-        etcd, state = _read_etcd(module, control)
-        if module.check_mode and etcd is None and not restore:  # the same run would create it
-            refuse(module, check_request(module, make_setup(params, None, ())), "create")
-            return {"changed": True, "results": []}
-        rendering, settings = plan_new_cluster(module, etcd, state)
-        if module.check_mode:
-            return create(module, rendering, settings, stores)
-        with hold_lock(module, control, params["operator_namespace"], []):
-            if control.get(path):  # with another scope and other passwords
-                raise ModuleError(
-                    f"{params['namespace']}/{params['name']}: another run has just created it. Run again."
-                )
-            created = create(module, rendering, settings, stores)
-        if restore:
-            return join_results(created, finish_restore(module, rendering.cluster, lock, stores))
-        return join_results(
-            complete(SetupRoll(module, connect_unmarked(module), rendering.cluster, lock), is_new=True), created
-        )
+        return _create(module, lock, stores)
+
+
+def _create(module: Module, lock: Callable[[], object], stores: OpenStore) -> dict[str, Any]:
+    params, control = module.params, module.client()
+    path, restore = cluster_path(params["namespace"], params["name"]), params["restore"]
+    etcd, state = _read_etcd(module, control)
+    if module.check_mode and etcd is None and not restore:  # the same run would create it
+        refuse(module, check_request(module, make_setup(params, None, ())), "create")
+        return {"changed": True, "results": []}
+    rendering, settings = plan_new_cluster(module, etcd, state)
+    if module.check_mode:
+        return create(module, rendering, settings, stores)
+    with hold_lock(module, control, params["operator_namespace"], []):
+        if control.get(path):  # with another scope and other passwords
+            raise ModuleError(f"{params['namespace']}/{params['name']}: another run has just created it. Run again.")
+        created = create(module, rendering, settings, stores)
+    if restore:
+        return join_results(created, finish_restore(module, rendering.cluster, lock, stores))
+    return join_results(
+        complete(SetupRoll(module, connect_unmarked(module), rendering.cluster, lock), is_new=True), created
+    )
 
 
 def _read_etcd(module: Module, control: Client) -> tuple[dict[str, Any] | None, QuorumState | None]:

@@ -7,6 +7,7 @@ import base64
 import gzip
 import io
 import json
+import re
 import shutil
 import subprocess
 from collections.abc import Iterable, Mapping, Sequence
@@ -50,6 +51,11 @@ class RenderedCharts:
 def get_supported_helm(kubernetes_core: str) -> HelmVersions:
     """The versions of helm that a version of the collection kubernetes.core supports."""
     return _HELM_4 if parse_minor(kubernetes_core) >= (6, 4) else _HELM_3
+
+
+def choose_repository(repository: str, chart: str) -> str:
+    """The repository for a chart that is given by name. Empty for a directory, an archive or a URL."""
+    return repository if re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_-]*", chart) else ""
 
 
 def render_charts(

@@ -28,8 +28,8 @@ _CREATED_BY_CHART = ("priorityClassName", "serviceAccountName")
 def read_operator_pods(
     client: Client, namespace: str, deployments: list[dict[str, Any]], charts: RenderedCharts
 ) -> dict[str, Any]:
-    """``owner``, ``namespace``, ``labels``, ``running``, ``spec``, ``refusal`` (the API server's words) and ``policies``
-    (NetworkPolicies).
+    """``owner``, ``namespace``, ``labels``, ``running``, ``spec``, ``refusal`` (the API server's words) and
+    ``policies`` (NetworkPolicies).
 
     Before the first installation, the chart tells what the Pods look like.
     """

@@ -120,7 +120,7 @@ argument_specs:
         description: Image of the Pods that test the mesh. It needs C(python3). The registry is
           C(kubeblocks_image_registry) or docker.io.
         type: str
-        default: docker.io/library/python:3.13-alpine
+        default: docker.io/library/python:3.13.7-alpine
       cluster_mesh_connectivity_junit:
         description: File for the results of the playbook mesh_connectivity, as JUnit XML. Empty to write none.
         type: path
@@ -129,5 +129,11 @@ argument_specs:
     short_description: Test all connections of the mesh
     description:
       - Creates a temporary Pod in every cluster, and tests the connections between all of them.
+    author: The kubeblocks.multicluster authors
+    options: *options
+  images:
+    short_description: List the images of Cilium
+    description:
+      - Sets C(cluster_mesh_images), and changes nothing.
     author: The kubeblocks.multicluster authors
     options: *options

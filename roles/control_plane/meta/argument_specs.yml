@@ -29,3 +29,9 @@ argument_specs:
         replace_control_plane does this first.
     author: The kubeblocks.multicluster authors
     options: *options
+  images:
+    short_description: List the images of the operator and the etcd addon
+    description:
+      - Sets C(control_plane_images), and changes nothing.
+    author: The kubeblocks.multicluster authors
+    options: *options

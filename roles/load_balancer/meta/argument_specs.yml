@@ -5,7 +5,7 @@ argument_specs:
     description:
       - Installs MetalLB if C(load_balancer_addresses) of this host is set. Otherwise does nothing.
     author: The kubeblocks.multicluster authors
-    options:
+    options: &options
       load_balancer_addresses:
         description: Address ranges for this context's load balancers, each a CIDR or C(first-last). Set it for each
           host. Ranges of different contexts must not overlap. Empty to install no MetalLB.
@@ -53,3 +53,9 @@ argument_specs:
         type: list
         elements: dict
         default: []
+  images:
+    short_description: List the images of MetalLB
+    description:
+      - Sets C(load_balancer_images), and changes nothing.
+    author: The kubeblocks.multicluster authors
+    options: *options

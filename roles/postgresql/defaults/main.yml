@@ -20,7 +20,7 @@ postgresql_termination_policy: Delete
 postgresql_client_exposure: ""
 postgresql_tls_names: []
 postgresql_image: "{{ kubeblocks_image_registry or 'ghcr.io' }}/zalando/spilo-18:4.1-p2"
-postgresql_proxy_image: "{{ __common_docker }}/library/haproxy:3.2-alpine"
+postgresql_proxy_image: "{{ __common_docker }}/library/haproxy:3.2.21-alpine"
 postgresql_backup_s3: "{{ backup_s3 | default({}) }}"
 postgresql_backup_key_file: ""
 postgresql_backup_keep_days: "{{ backup_keep_days | default(0) }}"

@@ -5,7 +5,7 @@ argument_specs:
     description:
       - Creates three members with Patroni, of which two have each commit, and a proxy in each data plane.
     author: The kubeblocks.multicluster authors
-    options:
+    options: &options
       postgresql_name:
         description: Name of the PostgreSQL, as the short form for one. Without it and C(postgresql_clusters), C(site) creates none.
         type: str
@@ -83,7 +83,7 @@ argument_specs:
       postgresql_proxy_image:
         description: Image with HAProxy 2.6 or newer, and a shell.
         type: str
-        default: docker.io/library/haproxy:3.2-alpine
+        default: docker.io/library/haproxy:3.2.21-alpine
       postgresql_backup_s3:
         description: Store for its backups, C(backup_s3). They are on if it has a C(secret).
         type: dict
@@ -104,3 +104,9 @@ argument_specs:
         description: Image with rclone.
         type: str
         default: docker.io/rclone/rclone:1.73.3
+  images:
+    short_description: List the images of each PostgreSQL
+    description:
+      - Sets C(postgresql_images), and changes nothing.
+    author: The kubeblocks.multicluster authors
+    options: *options
