@@ -112,6 +112,11 @@ vantages:
     C(reason)."
   returned: success
   type: dict
+commits:
+  description: For a PostgreSQL, the milliseconds that a commit from each data plane waits for the network. That is one
+    round trip to the primary, and one from there to the nearest replica.
+  returned: success
+  type: dict
 left_out:
   description: Contexts that are marked as unavailable.
   returned: success
@@ -236,12 +241,15 @@ def run(module: Module) -> dict[str, Any]:
         "endpoints": [_make_endpoint_result(member, protocols) for member in sorted_members],
         "engine": engine.name,
         "vantages": vantages,
+        "commits": rules.estimate_commits(sorted_members, contexts.data) if engine.shows_commit_times else {},
         "left_out": marked,
         "problems": problems,
         "rendered": {},
         "table": format_endpoints(sorted_members, protocols, list(vantages)),
     }
-    module.display(*result["table"] + _list_skipped_vantages(vantages) + problems)
+    module.display(
+        *result["table"] + _describe_commits(result["commits"]) + _list_skipped_vantages(vantages) + problems
+    )
     # The control plane has no addresses of members, so it may be down.
     unanswered = [context for context, entry in data_planes.items() if entry["error"] and context not in marked]
     endpoints = rules.select_endpoints(sorted_members, params["vantage"])
@@ -320,6 +328,11 @@ def _make_endpoint_result(member: rules.Member, protocols: Mapping[str, str]) ->
         for address in member["addresses"]
     ]
     return {**member, "addresses": addresses, "reached": rules.is_reached(member)}
+
+
+def _describe_commits(commits: Mapping[str, float]) -> list[str]:
+    times = ", ".join(f"from {context} {milliseconds:.1f} ms" for context, milliseconds in commits.items())
+    return [f"a commit waits for the network: {times}. Disks and queries add to that"] if commits else []
 
 
 def _list_skipped_vantages(vantages: Mapping[str, Mapping[str, str]]) -> list[str]:

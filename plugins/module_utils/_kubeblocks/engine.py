@@ -110,7 +110,8 @@ class Parts:
     ``restore``: also gets the key prefixes of the databases that depend on it. ``open_store``: makes it a coordinator,
     and gets the marked contexts. ``get_config_map_name``: of its configuration in the control plane.
     ``read_member_list``: for a database without a leader. ``read_space``: of a member that does not respond.
-    ``time_addresses``: where a TCP connection does not show that an address works. ``inspect``: more checks of status
+    ``time_addresses``: where a TCP connection does not show that an address works, or DNS would distort its time.
+    ``inspect``: more checks of status
     for a database that can write, with the data planes that respond. ``inspect_member``: status calls it in place of
     ``read_member``, so that one command also finds out what ``inspect`` needs. ``list_tls_copies``: the Secrets with
     certificates that the Pods of this Cluster mount, its own first. Empty if it has no TLS. ``read_links``: of all its

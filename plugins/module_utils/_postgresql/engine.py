@@ -24,7 +24,7 @@ from .home import bring_all_home
 from .leader import Switchover
 from .links import read_links
 from .passwords import find_changed_passwords
-from .patroni import inspect_member, make_probe, parse_state, read_member, read_reports
+from .patroni import inspect_member, make_probe, parse_state, read_member, read_reports, time_addresses
 from .pod.election import MEMBERS
 from .pod.places import API_PORT, PORT, get_database_name
 from .remains import delete_remains, list_etcds
@@ -91,7 +91,7 @@ class PostgreSQL(Engine):
     leader_move = Switchover
     formats = MappingProxyType({"env": render_urls})
     shown_format = "env"
-    fills_empty_volumes = True
+    fills_empty_volumes = shows_commit_times = True
     parts = Parts(
         back_up_itself=back_up,
         repair=repair,
@@ -106,6 +106,7 @@ class PostgreSQL(Engine):
         takeover=Takeover(_check_takeover, prepare_takeover),
         home=Home(lambda cluster: get_setup(cluster).primary, bring_all_home),
         list_tls_copies=list_copies,
+        time_addresses=time_addresses,
         read_links=read_links,
         inspect_member=_inspect_member,
         inspect=_inspect,

@@ -4,13 +4,17 @@
 from __future__ import annotations
 
 import json
+import statistics
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ApiError
+from .._kube.networks import format_host_port
 from .._kube.parallel import query_all
+from .._kube.probe_pod import parse_connect_times
 from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.engine import Target, Times
 from .._kubeblocks.rules.members import MemberState, parse_sizes
 from .._report import make_line
 from .pod import commands, volume
@@ -67,6 +71,16 @@ def try_ports(client: Client, namespace: str, pod: str) -> str:
     """For ``parse_closed_ports``. Raises ApiError."""
     command = _make_command(commands.try_ports, f"{_READ_SECONDS:g}")
     return client.execute(namespace, pod, POSTGRESQL, command, 4 * _READ_SECONDS)[1]
+
+
+def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[Target]) -> Times:
+    """Empty if this Pod is too old for that. Raises ApiError."""
+    names = [*map(format_host_port, targets)]
+    code, output = client.execute(
+        namespace, pod, POSTGRESQL, _make_command(commands.time_connections, *names), _READ_SECONDS
+    )
+    times = {} if code else parse_connect_times(output, names)
+    return {name: statistics.median(each) if each else None for name, each in times.items()}
 
 
 def parse_state(pod: str, output: str) -> MemberState | None:

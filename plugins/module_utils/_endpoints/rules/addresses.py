@@ -204,3 +204,19 @@ def find_endpoint_problems(members: Sequence[Member], left_out: Iterable[str], d
             "planes have the same copy of it"
         )
     return problems
+
+
+def estimate_commits(members: Sequence[Member], contexts: Iterable[str]) -> dict[str, float]:
+    """Context → milliseconds that a commit waits for the network: the round trip to the leader, and from there to the
+    nearest other member. Only those in which that was measured."""
+
+    def find_fastest(targets: Iterable[Member], vantage: str) -> float | None:
+        times = [_get_fastest_time(address, vantage) for member in targets for address in member["addresses"]]
+        return min((each for each in times if each is not None), default=None)
+
+    leaders = [member for member in members if member["leader"]]
+    if len(leaders) != 1:
+        return {}
+    to_replica = find_fastest([member for member in members if not member["leader"]], leaders[0]["context"])
+    to_leader = {context: find_fastest(leaders, context) for context in contexts}
+    return {name: each + to_replica for name, each in to_leader.items() if each is not None and to_replica is not None}

@@ -215,6 +215,23 @@ def probe(*apis: str) -> None:
     _say_state(_REACH_SECONDS, targets)
 
 
+def _time_connection(target: str) -> str:
+    """Microseconds of each attempt. DNS can take longer than the network, and clients seldom ask it."""
+    host, _colon, port = target.rpartition(":")
+    address, times = socket.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_STREAM)[0][4], []
+    for _attempt in range(5):
+        began = time.monotonic()
+        with socket.create_connection((str(address[0]), int(port)), 1.0):
+            times.append(f"{1e6 * (time.monotonic() - began):.0f}")
+    return " ".join(times)
+
+
+def time_connections(*targets: str) -> None:
+    """Print a line for each HOST:PORT that it reaches."""
+    for target, times in _ask_all({each: partial(_time_connection, each) for each in targets}, _REACH_SECONDS).items():
+        _say(target, times)
+
+
 def run_sql() -> None:
     """It reads a line with a list of statements in JSON. An error does not show them."""
     import psycopg2
@@ -272,7 +289,18 @@ def try_copy(primary: str) -> None:
     _connect(5, host=places.get_host(primary), **login).close()
 
 
-COMMANDS: list[Callable[..., None]] = [report, try_ports, inspect, probe, run_sql, send, stop_primary, hold, try_copy]
+COMMANDS: list[Callable[..., None]] = [
+    report,
+    try_ports,
+    inspect,
+    probe,
+    run_sql,
+    send,
+    stop_primary,
+    hold,
+    try_copy,
+    time_connections,
+]
 
 if __name__ == "__main__":
     {each.__name__: each for each in COMMANDS}[sys.argv[1]](*sys.argv[2:])
