@@ -30,11 +30,12 @@ PACKAGES = {
     "runc": "/usr/sbin/runc",
     "util-linux": "/usr/bin/unshare",
 }
-POSTGRESQL = "postgresql"
+POSTGRESQL, IMAGE_REGISTRY = "postgresql", "registry"
 _MORE_PACKAGES = {
     # Its agent compiles BPF programs and runs ipset, and its tests run Python.
     CILIUM: {"clang-19": "/usr/bin/clang-19", "ipset": "/usr/sbin/ipset", "python3": "/usr/bin/pydoc3"},
     POSTGRESQL: {"curl": "/usr/bin/curl", "pgbouncer": "/usr/sbin/pgbouncer", "python3": "/usr/bin/pydoc3"},
+    IMAGE_REGISTRY: {"docker-registry": "/usr/bin/docker-registry"},
 }
 # Debian runs this program before it starts the service of a new package.
 POLICY = Path("/usr/sbin/policy-rc.d")
@@ -120,7 +121,7 @@ def missing_packages(purpose: str) -> list[str]:
 
 
 def install_packages(purpose: str = ROUTES) -> list[str]:
-    """Install the missing Debian packages for a network or for PostgreSQL; returns their names."""
+    """Install the missing Debian packages for a network, PostgreSQL or a registry; returns their names."""
     missing = missing_packages(purpose)
     if not missing:
         return []

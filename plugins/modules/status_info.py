@@ -253,7 +253,11 @@ def _observe(
         status = _make_status(_select(params, key), cluster, own, get_cluster_phase(cluster) if clusters else "")
         samples, others = select_members(status.database, discount_strays(status.samples))
         status = replace(status, samples=samples, marked=marked)
-        absence = describe_absence(cluster, status.engine.get_home(cluster), status.leader) if cluster else []
+        absence = (
+            describe_absence(cluster, get_engine(status.database.definition).get_home(cluster), status.leader)
+            if cluster
+            else []
+        )
         statuses.append(replace(status, notes=absence))
         refused += others + (_check_cluster(contexts, found.keys() - {*marked}, cluster, status) if cluster else [])
         for sample in samples:

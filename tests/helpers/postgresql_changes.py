@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import subprocess
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from typing import Any
@@ -129,9 +129,11 @@ def lose_cluster_during_site(lab: Lab, lost: str, *patterns: str, accept: Collec
     return str(stopped["msg"])
 
 
-def replace_control_plane(lab: Lab, accept: Collection[str] = ()) -> None:
+def replace_control_plane(lab: Lab, accept: Collection[str] = (), prepare: Callable[[], object] = bool) -> None:
+    """``prepare``: gets the new cluster ready."""
     lost = get_control_plane_uid(lab)
     fail(lab, Fault("control", "rebuild"), print)
+    prepare()
     succeed(lab, "replace_control_plane", control_plane_lost=lost, kubeblocks_accept=[*ACCEPTED, *accept])
 
 

@@ -6,13 +6,13 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-_SIZE = re.compile(r"(\d+(?:\.\d+)?)([KMGT]i|[kMGT]|)")
+SIZE = re.compile(r"(\d+(?:\.\d+)?)([KMGT]i|[kMGT]|)")
 _UNITS = {"": 1, "Ki": 2**10, "Mi": 2**20, "Gi": 2**30, "Ti": 2**40, "k": 10**3, "M": 10**6, "G": 10**9, "T": 10**12}
 
 
 def parse_size(text: str) -> int:
     """In bytes. 0 if it is empty or has another form."""
-    match = _SIZE.fullmatch(text)
+    match = SIZE.fullmatch(text)
     return int(float(match[1]) * _UNITS[match[2]]) if match else 0
 
 

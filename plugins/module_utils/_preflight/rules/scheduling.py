@@ -63,7 +63,7 @@ def is_tolerated(taint: Mapping[str, Any], tolerations: Iterable[Mapping[str, An
             return False
         if each.get("operator") == "Exists":
             return each.get("key") in (None, "", taint["key"])
-        return each.get("key") == taint["key"] and each.get("value", "") == taint.get("value", "")
+        return bool(each.get("key") == taint["key"] and each.get("value", "") == taint.get("value", ""))
 
     return (
         taint["effect"] == "PreferNoSchedule"

@@ -1,0 +1,184 @@
+"""Clusters as companies run them: tainted nodes, a registry with a password, and other StorageClasses in each."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+import yaml
+
+from helpers.etcd_repairs import run, succeed
+from helpers.failover import retry_until_unmarked, retry_while_uncertain, run_with_short_window
+from helpers.lab_backups import DB, make_store, prepare_lab
+from helpers.labs import StartLab, inject_faults, make_lab, shorten_restart_pauses
+from helpers.playbooks import PATIENT, SITE, kubectl
+from helpers.postgresql import (
+    MEMBERS,
+    NAMESPACE,
+    add_postgresql,
+    await_leader,
+    await_writes,
+    check_rows,
+    start_writers,
+    stop_writers,
+)
+from helpers.postgresql_changes import replace_control_plane
+from helpers.registry import PULL_NAME, create_pull_secret, get_address, push_images, serving_registry
+from lab.cluster.processes import STORAGE_CLASS
+from lab.faults import Fault
+from lab.settings import Lab
+
+TOLERATION = {"key": "dedicated", "operator": "Equal", "value": "database", "effect": "NoSchedule"}
+PROXY_RESOURCES = {"requests": {"cpu": 0.02, "memory": "48Mi"}, "limits": {"memory": "1024Mi"}}
+SETTINGS: dict[str, Any] = {
+    "kubeblocks_tolerations": [TOLERATION],
+    "kubeblocks_node_selector": {"pool": "database"},
+    "kubeblocks_priority_class": "high",
+    "kubeblocks_pull_secrets": [PULL_NAME],
+}
+pytestmark = pytest.mark.timeout(900)
+
+
+def restrict(lab: Lab, context: str) -> None:
+    kubectl(lab, context, "taint", "node", context, "dedicated=database:NoSchedule", "--overwrite")
+    if context in MEMBERS:
+        body = json.loads(kubectl(lab, context, "get", "storageclass", STORAGE_CLASS, "-o", "json"))
+        kubectl(lab, context, "create", "-f", "-", stdin=json.dumps(body | {"metadata": {"name": f"of-{context}"}}))
+        kubectl(lab, context, "delete", "storageclass", STORAGE_CLASS)
+
+
+def set_variables(lab: Lab, **variables: Any) -> None:
+    path = lab.inventory / "group_vars/all/postgresql.yml"
+    path.write_text(json.dumps(json.loads(path.read_text()) | variables))
+
+
+@pytest.fixture(scope="module")
+def lab(start_lab: StartLab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
+    new_lab = start_lab(make_lab())
+    shorten_restart_pauses(new_lab)
+    for node in new_lab.nodes:
+        restrict(new_lab, node.name)
+    store = make_store(new_lab, tmp_path_factory.mktemp("store"))
+    with serving_registry(new_lab, tmp_path_factory.mktemp("registry")), store.serving():
+        prepare_lab(new_lab, store)
+        backups = {"backup_s3": store.options, "postgresql_backup_key_file": str(store.key_file)}
+        add_postgresql(new_lab, **backups, kubeblocks_image_registry=get_address(new_lab))
+        yield new_lab
+
+
+def list_findings(lab: Lab) -> set[tuple[str, str]]:
+    """Context and id of those that stop the run."""
+    result = run(lab, "playbooks/preflight.yml", preflight_in_cluster="never")
+    refusal = result.output.partition("must be fixed before anything is written")[2]
+    assert result.code and refusal, result
+    return {*re.findall(r"^ +([a-z0-9-]+): .*\[([a-z_.]+)\]$", refusal, re.MULTILINE)}
+
+
+def test_preflight_says_what_is_missing(lab: Lab) -> None:
+    of_data_planes = {(context, name) for context in MEMBERS for name in ("pods.no_node", "storage.default_class")}
+    assert list_findings(lab) == {("control", "pods.no_node"), *of_data_planes}
+    set_variables(lab, **SETTINGS, etcd_storage_class="database", postgresql_storage_class="database")
+    names = ("pods.no_node", "pods.priority_class", "image.pull_secret_missing", "storage.class_missing")
+    assert list_findings(lab) == {("control", names[2]), *((context, name) for context in MEMBERS for name in names)}
+
+
+def list_pods(lab: Lab, context: str) -> list[dict[str, Any]]:
+    """Not those of the lab and of the tests."""
+    pods = json.loads(kubectl(lab, context, "get", "pods", "-A", "-o", "json"))["items"]
+    return [
+        each for each in pods if each["metadata"]["namespace"] != "kube-system" and each["metadata"]["name"] != "writer"
+    ]
+
+
+def test_site_needs_only_the_listed_images(lab: Lab) -> None:
+    hosts = yaml.safe_load((lab.inventory / "hosts.yml").read_text())
+    create_pull_secret(lab, "control", "kb-system")
+    for context, variables in hosts["data_plane"]["hosts"].items():
+        variables["kubeblocks_storage_classes"] = {"database": f"of-{context}"}
+        kubectl(lab, context, "label", "node", context, "pool=database")
+        for name in ("high", "higher"):
+            kubectl(lab, context, "create", "priorityclass", name, f"--value={len(name)}")
+        for namespace in ("kb-system", "etcd", NAMESPACE, "metallb-system"):
+            create_pull_secret(lab, context, namespace)
+    (lab.inventory / "hosts.yml").write_text(yaml.safe_dump(hosts, sort_keys=False))
+    set_variables(lab, postgresql_proxy_resources=PROXY_RESOURCES)
+    listed = {*re.findall(r"- image (\S+)", succeed(lab, "images"))}
+    push_images(lab, listed)
+    succeed(lab, "site")
+    specs = [pod["spec"] for node in lab.nodes for pod in list_pods(lab, node.name)]
+    assert {
+        each["image"] for spec in specs for each in [*spec["containers"], *spec.get("initContainers", [])]
+    } == listed
+    assert all(
+        spec["imagePullSecrets"] == [{"name": PULL_NAME}] and TOLERATION in spec["tolerations"] for spec in specs
+    )
+    check_databases(lab, "high")
+    again = run(lab, SITE)
+    assert again.code == 0 and not any(again.changed.values()), again
+    start_writers(lab)
+
+
+def check_databases(lab: Lab, priority_class: str) -> None:
+    for context in MEMBERS:
+        pods = [each for each in list_pods(lab, context) if each["metadata"]["namespace"] in ("etcd", NAMESPACE)]
+        specs = [each["spec"] for each in pods if not each["metadata"].get("deletionTimestamp")]
+        assert [(each["nodeSelector"], each["priorityClassName"]) for each in specs] == 4 * [
+            ({"pool": "database"}, priority_class)
+        ]
+        (limits,) = {
+            each["containers"][0]["resources"]["limits"]["memory"]
+            for each in specs
+            if each["containers"][0]["name"] == "haproxy"
+        }
+        assert limits == "1Gi"
+        assert kubectl(lab, context, "get", "pv", "-o", "jsonpath={..storageClassName}").split()[:2] == 2 * ["database"]
+
+
+def test_playbooks_with_temporary_pods(lab: Lab) -> None:
+    assert "not tested from there" not in succeed(lab, "endpoints")
+    succeed(lab, "backup", **DB, backup_restore_test=True)
+    succeed(lab, "restore", "--check", **DB)
+    succeed(lab, "switchover", **DB, switchover_avoid=[await_leader(lab)])
+    replica = min(MEMBERS.keys() - {await_leader(lab)})
+    succeed(lab, "repair", **DB, repair_new_volumes=[MEMBERS[replica]])
+    check_rows(lab)
+
+
+def test_cluster_is_lost(lab: Lab) -> None:
+    """Members must not restart for other settings meanwhile."""
+    with inject_faults(lab, Fault("k8s-3", "partition")):
+        marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover"))
+        assert marked.code == 0, marked
+        refused = run(lab, SITE, "--tags", "etcd", kubeblocks_priority_class="higher")
+        assert refused.code and "etcd-etcd-2 is in a marked cluster" in refused.joined_output, refused
+    await_writes(lab, MEMBERS)
+    retry_until_unmarked(lambda: run_with_short_window(lab, "failback"))
+
+
+def test_another_priority_class(lab: Lab) -> None:
+    set_variables(lab, kubeblocks_priority_class="higher")
+    succeed(lab, "site")
+    check_databases(lab, "higher")
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
+
+
+def test_new_control_plane(lab: Lab) -> None:
+    def prepare() -> None:
+        restrict(lab, "control")
+        create_pull_secret(lab, "control", "kb-system")
+
+    before = {each["metadata"]["uid"] for context in MEMBERS for each in list_pods(lab, context)}
+    replace_control_plane(lab, prepare=prepare)
+    assert before == {each["metadata"]["uid"] for context in MEMBERS for each in list_pods(lab, context)}
+    check_rows(lab)
+
+
+def test_uninstall_deletes_the_copies_of_storage_classes(lab: Lab) -> None:
+    stop_writers(lab)
+    succeed(lab, "uninstall", uninstall_databases="etcd/etcd,postgresql/db", **PATIENT)
+    for context in MEMBERS:
+        assert kubectl(lab, context, "get", "storageclasses,pv", "-o", "jsonpath={..metadata.name}") == f"of-{context}"
