@@ -16,6 +16,10 @@ releases:
         - etcd 3.5 and 3.6 across clusters, with updates, larger volumes, ``repair``, ``backup`` and ``restore``.
         - "``site`` installs the operator, connects the clusters with Cilium Cluster Mesh or load balancers, and creates the databases.
           ``preflight`` checks the clusters first, and ``uninstall`` removes it all again."
+        - PostgreSQL and etcd also work without a mesh, with a load balancer for each member (``kubeblocks_network``, ``kubeblocks_clouds``).
+        - All Pods follow ``kubeblocks_tolerations``, ``kubeblocks_node_selector``, ``kubeblocks_priority_class`` and ``kubeblocks_pull_secrets``,
+          and each cluster can have its own StorageClass. The playbook ``images`` lists all images and charts.
+        - With ``postgresql_primary``, ``site`` and ``failback`` move the primary to its home.
         - All connections use TLS. ``site`` makes a CA for each database or takes yours, renews the certificates, and changes the CA.
           ``status`` warns before they expire, and ``endpoints`` writes the files for clients. Only an etcd can do without, by ``etcd_tls``.
         - "``site`` closes the agent of KubeBlocks with a NetworkPolicy, and checks that from another Pod. It takes back what others have set
@@ -26,6 +30,6 @@ releases:
         - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` rehearses both.
           ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
       known_issues:
-        - PostgreSQL needs Cilium Cluster Mesh, cannot get another major version, and only has full backups. Its default images were not tested.
+        - PostgreSQL cannot get another major version, and only has full backups. Its default images were not tested.
         - Each client of the etcd of a PostgreSQL controls that PostgreSQL. Only ``site`` renews certificates, so it must run once a year.
     release_date: "2026-12-27"

@@ -16,9 +16,13 @@ description:
   - A copy is never the default class. It follows its original. Volumes that exist keep their settings.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 options:
+  contexts:
+    required: false
+    default: []
   classes:
     description: The name of each copy, and that of its original.
     type: dict

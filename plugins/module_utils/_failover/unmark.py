@@ -89,7 +89,7 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
             if engine.parts.returning:
                 engine.parts.returning.finish(module, control_plane, clients)
     for home in (engine.parts.home for engine in ENGINES if engine.parts.home and not module.params["drill"]):
-        result["changed"] |= home.bring_all(module)
+        result["changed"] |= home.move_all(module)
     return result
 
 

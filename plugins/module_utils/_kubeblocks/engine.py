@@ -95,10 +95,10 @@ class Takeover:
 @dataclass(frozen=True)
 class Home:
     """The context in which people want the leader. ``get``: from its Cluster, empty if they do not care.
-    ``bring_all``: for failback, and for all databases of the engine. Returns whether it has changed anything."""
+    ``move_all``: for failback, and for all databases of the engine. Returns whether it has changed anything."""
 
     get: Callable[[Body], str]
-    bring_all: Callable[[Module], bool]
+    move_all: Callable[[Module], bool]
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ from .addresses import find_closed_addresses
 from .alone import restore
 from .backups import back_up
 from .cluster import prepare_takeover
-from .home import bring_all_home
+from .home import move_all_home
 from .leader import Switchover
 from .links import read_links
 from .passwords import find_changed_passwords
@@ -104,7 +104,7 @@ class PostgreSQL(Engine):
             list_created=list_etcds,
         ),
         takeover=Takeover(_check_takeover, prepare_takeover),
-        home=Home(lambda cluster: get_setup(cluster).primary, bring_all_home),
+        home=Home(lambda cluster: get_setup(cluster).primary, move_all_home),
         list_tls_copies=list_copies,
         time_addresses=time_addresses,
         read_links=read_links,

@@ -55,7 +55,7 @@ def _is_cordoned(client: Client, member: Member) -> bool:
     return any(node["spec"].get("unschedulable") for node in nodes)
 
 
-def bring_all_home(module: Module) -> bool:
+def move_all_home(module: Module) -> bool:
     """Also those that switchover has moved away. Returns whether anything has changed. Raises ApiError and
     ModuleError."""
     control, is_changed = module.client(), False

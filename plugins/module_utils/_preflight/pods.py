@@ -95,7 +95,7 @@ def find_missing_priority_class(client: Client, name: str) -> str:
 
 
 def list_assigned_namespaces(client: Client, namespaces: Iterable[str]) -> list[str]:
-    """Those in which OpenShift chooses the user IDs. A dry run would be judged by the rights of this credential."""
+    """Those in which OpenShift chooses the user IDs. A dry run would only show the rights of this credential."""
     if not _unless_forbidden(lambda: client.get(f"/apis/{_OPENSHIFT}")):
         return []
 

@@ -19,6 +19,7 @@ from helpers.local_etcd import LocalEtcd, SteadyEtcd
 from helpers.objects import create_objects, delete_objects, delete_paths, write_objects
 from helpers.playbooks import AuditLog, get_control_plane_uid, kubectl, make_contexts, run_modules
 from lab.build.oci import REGISTRY
+from lab.build.packages import tools
 from lab.inventory import CHARTS
 from lab.settings import Lab
 
@@ -48,6 +49,11 @@ def make_options(lab: Lab, crds: str = "", ports: Sequence[int] = ()) -> dict[st
             "charts": [{"ref": str(CHARTS / "etcd")}],
             **LONG,
         },
+        "images_info": {
+            "charts": [{"ref": str(CHARTS / "etcd"), "version": "1.0.2", "release": "etcd"}],
+            "helm_binary": str(tools() / "helm"),
+        },
+        "storage_class_copies": {**data, "classes": {}},
         "context_health_info": {"contexts": make_contexts(lab), "databases": [CLUSTER], **SHORT},
         # Writes nothing, because no context is dead. tests/shards/failover tests it with an operator.
         "context_mark": {

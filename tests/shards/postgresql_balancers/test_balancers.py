@@ -93,8 +93,8 @@ def test_primary_and_control_plane_are_lost(lab: Lab) -> None:
         assert marked.code == 0, marked
         for context in OTHERS:
             move_address(lab, context, 0)
-        mended = apply_postgresql(lab)
-        assert not mended.get("failed"), mended
+        repaired = apply_postgresql(lab)
+        assert not repaired.get("failed"), repaired
         await_writes(lab, OTHERS)
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback"))
     assert await_leader(lab) == HOME

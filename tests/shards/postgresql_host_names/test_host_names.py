@@ -58,7 +58,7 @@ def test_load_balancer_is_deleted(lab: Lab) -> None:
     before = get_target(lab, other, MEMBERS[context])
     kubectl(lab, context, "delete", "service", "-n", NAMESPACE, MEMBERS[context])
     assert f"the load balancer of {MEMBERS[context]} in {context} has no address" in str(read_status(lab)["failures"])
-    mended = apply_postgresql(lab)
-    assert not mended.get("failed") and get_target(lab, other, MEMBERS[context]) != before, mended
+    repaired = apply_postgresql(lab)
+    assert not repaired.get("failed") and get_target(lab, other, MEMBERS[context]) != before, repaired
     await_writes(lab, MEMBERS)
     check_rows(lab)

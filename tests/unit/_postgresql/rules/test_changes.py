@@ -17,6 +17,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     Member,
     Members,
     find_data_obstacle,
+    find_home_obstacle,
     is_stopped,
     must_delay_parameters,
     offer_one_copy,
@@ -287,3 +288,17 @@ def test_settings_of_a_hostile_member(text: str) -> None:
 def test_wrong_password(other: str) -> None:
     verifiers = dict.fromkeys(ROLES, make_verifier("right", b"salt")) | {"postgres": other}
     assert list_wrong_roles(verifiers, dict.fromkeys(ROLES, "right")) == ["postgres"]
+
+
+def test_obstacles_on_the_way_home() -> None:
+    def find(pod: str, *reports: Report, is_cordoned: bool = False, is_moved_away: bool = False) -> str:
+        members = Members({each.pod: Member(each.pod, report=each) for each in reports})
+        return find_home_obstacle(members, pod, is_cordoned=is_cordoned, is_moved_away=is_moved_away)
+
+    assert find("r", *SAFE.values()) == ""
+    assert "switchover" in find("r", *SAFE.values(), is_moved_away=True)
+    assert "cordoned" in find("r", *SAFE.values(), is_cordoned=True)
+    assert "marked" in find("r", PRIMARY, STOPPED)
+    assert "caught up" in find("s", *SAFE.values())
+    assert "no primary" in find("r", REPLICA, STOPPED)
+    assert "paused" in find("r", PRIMARY, replace(REPLICA, settings={"pause": True}))

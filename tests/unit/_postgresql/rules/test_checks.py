@@ -59,7 +59,7 @@ ETCDS: dict[str, tuple[str, str, dict[str, Any], str]] = {
         "abc",
         "abc",
         {"services": [{"podService": True, "annotations": {UNIQUE_KEY: UNIQUE}}]},
-        "load balancers",
+        "",
     ),
 }
 

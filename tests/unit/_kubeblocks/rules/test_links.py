@@ -1,0 +1,53 @@
+"""Where links lead, and what status says of them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.links import (
+    Key,
+    Link,
+    find_wrong_links,
+    get_key,
+    make_local_link,
+    make_remote_link,
+)
+
+LINK = Link(Database("ns", "db", "postgresql"), "db-postgresql-0", "a", {"port": 1}, {}, ["a", "b"], {})
+
+
+def index(*bodies: dict[str, Any]) -> dict[Key, dict[str, Any]]:
+    return {get_key(body): body for body in bodies}
+
+
+def make_balancer(*ingress: dict[str, str]) -> dict[Key, dict[str, Any]]:
+    return index(make_local_link(LINK) | {"status": {"loadBalancer": {"ingress": list(ingress)}}})
+
+
+@pytest.mark.parametrize(
+    "ingress", [{"ip": "192.0.2.1"}, {"ip": "2001:db8::1"}, {"hostname": "Lb.example.com"}], ids=str
+)
+def test_link_is_right_only_with_the_present_address(ingress: dict[str, str]) -> None:
+    (address,), own = ingress.values(), make_balancer(ingress)
+    assert find_wrong_links([LINK], {"a": own, "b": index(*make_remote_link(LINK, address)), "not needed": {}}) == []
+    others = [make_remote_link(LINK, each) for each in ("192.0.2.2", "old.example.com")]
+    for bodies in (*others, make_remote_link(LINK, address)[1:]):
+        (line,) = find_wrong_links([LINK], {"a": own, "b": index(*bodies)})
+        assert f"{address}, which is unknown in b" in line
+
+
+def test_order_of_addresses_does_not_matter() -> None:
+    ingress = [{"ip": "192.0.2.2"}, {"ip": "1::1"}, {"ip": "192.0.2.1"}]
+    assert {LINK.find_address({"a": make_balancer(*each)}) for each in (ingress, ingress[::-1])} == {"192.0.2.1"}
+
+
+@pytest.mark.parametrize("own", [{}, make_balancer(), make_balancer({"hostname": "a b; c"})])
+def test_no_address(own: dict[Key, dict[str, Any]]) -> None:
+    assert "has no address" in find_wrong_links([LINK], {"a": own})[0]
+
+
+def test_cluster_that_does_not_respond() -> None:
+    assert find_wrong_links([LINK], {"b": {}}) == []
