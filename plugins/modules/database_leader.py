@@ -117,9 +117,10 @@ def run(module: Module) -> dict[str, Any]:
     before, after = choice.leader, choice.target or choice.leader
     if choice.target and not module.check_mode:
         with hold_lock(module, client, params["operator_namespace"], []):  # another run may be moving it away
-            note_leader(module, cluster, engine.get_home(cluster), after.context)  # in case this run is killed
             after = move.apply(choice).leader or before
-    is_noted = note_leader(module, cluster, engine.get_home(cluster), after.context)
+    home = engine.get_home(cluster)
+    is_meant = choice.target or params["member"] or home in params["avoid"]
+    is_noted = bool(is_meant) and note_leader(module, cluster, home, after.context)
     verb = "would move" if module.check_mode else "moved"
     module.display(
         f"{database.key}: {f'the leader {verb} from {before} to {after}' if choice.target else f'{after} leads'}"

@@ -181,6 +181,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.services import (
     list_client_services,
+    list_local_links,
     list_peer_services,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
@@ -287,7 +288,8 @@ def _read_data_plane(client: Client, params: Mapping[str, Any]) -> dict[str, Any
         engine: {
             "engine": engine,
             "own": list(list_client_services(client, database).values()),
-            "peers": list_peer_services(client, database, engine.peer_port),
+            "peers": list_peer_services(client, database, engine.peer_port)
+            or list_local_links(client, database, engine.peer_port),
             "samples": read_members(client, database, engine.name, engine.read_member, params["deadline"] / 4),
         }
         for engine, database in guess_databases(params).items()

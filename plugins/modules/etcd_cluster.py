@@ -35,6 +35,7 @@ description:
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
   - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._database.credentials
   - kubeblocks.multicluster._lease
   - kubeblocks.multicluster._pods
   - kubeblocks.multicluster._attributes
@@ -221,6 +222,7 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import require_usable_version
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import list_tls_copies
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.addresses import update_peer_urls
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import (
     apply_cluster,
     require_requested_tls,
@@ -244,6 +246,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.expo
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import (
     save_copies,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
+    CREDENTIALS_SECRET_OPTION,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
@@ -279,6 +284,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "peer_annotations": {"type": "dict"},
     "wait_timeout": {"type": "int", "default": 300},
     "probe_image": {"type": "str", "default": "docker.io/apecloud/bash-busybox:1.37.0-musl-curl"},
+    "credentials_secret": CREDENTIALS_SECRET_OPTION,
     "operator_release": {"type": "str", "default": "kubeblocks"},
 }
 
@@ -297,6 +303,7 @@ def run(module: Module) -> dict[str, Any]:
         require_usable_version(module.client(), key, params["version"])
     applied = join_results(update_version(module), apply_cluster(module, sign))
     applied = join_results(update_certificates(module, list_tls_copies), applied)
+    applied = join_results(update_peer_urls(module), applied)
     members = check_members(module, params | _WAIT)
     if not (members["healthy"] or module.check_mode):
         raise ModuleError(

@@ -97,9 +97,10 @@ options:
   preflight:
     description:
       - Write nothing, and fail if it could not be created. That needs no operator. One that exists is not checked.
-      - These are the settings of its etcd, which need not exist yet.
+      - Most of these are the settings of its etcd, which need not exist yet.
     type: dict
     suboptions:
+      in_cluster: {description: Whether temporary Pods try its image and its store., type: bool, default: true}
       placement: {description: Its contexts. By default all data planes., type: list, elements: str, default: []}
       replicas: {description: Number of its members., type: int, default: 3}
       version: {description: 'Its version, if that is known.', type: str, default: ""}
@@ -249,6 +250,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
         "type": "dict",
         "options": {
             "placement": {"type": "list", "elements": "str", "default": []},
+            "in_cluster": {"type": "bool", "default": True},
             "replicas": {"type": "int", "default": 3},
             "version": {"type": "str", "default": ""},
             "tls": {"type": "bool", "default": True},

@@ -11,7 +11,7 @@ import pytest
 
 from helpers.kubeblocks import make_client
 from helpers.objects import create_objects
-from helpers.playbooks import AuditLog, call_module, run_playbook
+from helpers.playbooks import AuditLog, call_module, make_contexts, run_playbook
 from helpers.preflight import DATA_PLANES, Setup, apply_objects, make_namespace, provoke_findings
 from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
@@ -29,6 +29,12 @@ def make_object(kind: str, spec: dict[str, Any]) -> dict[str, Any]:
 
 def in_data_planes(finding: str) -> set[tuple[str, str, str]]:
     return {(finding, context, "fail") for context in DATA_PLANES}
+
+
+def copy_to_taken_name(lab: Lab, *_others: object) -> dict[str, Any]:
+    contexts = make_contexts(lab)
+    contexts[1]["storage_classes"], contexts[2]["storage_classes"] = {"standard": "absent"}, {"standard": "standard"}
+    return {"contexts": contexts}
 
 
 CASES: dict[str, tuple[Setup, set[tuple[str, str, str]]]] = {
@@ -50,6 +56,10 @@ CASES: dict[str, tuple[Setup, set[tuple[str, str, str]]]] = {
     "invalid toleration": (
         apply_objects("k8s-1", make_namespace("etcd"), tolerations=[{"key": "a", "operator": "exists"}]),
         {("pods.refused", "k8s-1", "fail")},
+    ),
+    "name of a copy is taken": (
+        copy_to_taken_name,
+        {("storage.name_taken", "k8s-1", "fail"), ("storage.class_missing", "k8s-1", "fail")},
     ),
     "missing PriorityClass": (lambda *_: {"priority_class": "none-such"}, in_data_planes("pods.priority_class")),
     "missing pull Secret": (

@@ -10,7 +10,7 @@ from typing import Any
 from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError
-from .._kube.exposure import LOAD_BALANCER, check_load_balancers
+from .._kube.exposure import CLOUDS, LOAD_BALANCER, check_load_balancers
 from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
 from .._kube.quantities import parse_size
 from .._kubeblocks.cluster_copies import require_unused_name
@@ -26,7 +26,7 @@ from .._report import select_blocking
 from .pod_settings import require_unmarked, set_priority_class
 from .ports import close_ports
 from .rules.cluster_changes import require_safe_change, require_same_tls
-from .rules.cluster_object import add_pod_settings, get_settings_id, keep_other_settings, make_cluster
+from .rules.cluster_object import add_pod_settings, get_pod_settings, keep_other_settings, make_cluster, select_clouds
 from .rules.configuration import make_config_map, make_reference
 from .rules.placement import check_replicas
 from .rules.versions import find_tls_problem
@@ -49,15 +49,14 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     params, client = module.params, module.client()
     observed = client.get(object_path(make_cluster(params)))
     data_planes = Contexts(params).data
-    desired = make_cluster({**params, "placement": _choose_placement(params, data_planes, observed)})
+    placement, clouds = _choose_placement(params, data_planes, observed), _choose_clouds(module, observed)
+    desired = make_cluster({**params, "placement": placement, "peer_clouds": clouds})
     _require_safe_exposure(params)
     if observed:
         _require_protection(module, observed)
     require_safe_change(client.context, observed, desired)
     if observed is None and data_planes:
-        placement = _choose_placement(params, data_planes, None)
-        findings = check_placement_names(placement, data_planes) + check_replicas(params["replicas"])
-        if findings:
+        if findings := check_placement_names(placement, data_planes) + check_replicas(params["replicas"]):
             raise ModuleError("\n".join(str(finding) for finding in findings))
         require_unused_name(params, client, desired)
     _keep_resolved_definition(observed, desired)
@@ -70,10 +69,7 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
         _require_growing_volumes(params, observed)
     if observed is None and NAME_TAKEN in params["accept"]:
         desired["metadata"]["annotations"][NAME_ACCEPTED_ANNOTATION] = "true"
-    changes, settings = (
-        plan_changes([observed], [desired]),
-        _plan_configuration(client, params, observed, desired),
-    )
+    changes, settings = plan_changes([observed], [desired]), _plan_configuration(client, params, observed, desired)
     result = summarize_steps([*changes, *settings]) | {
         "cluster": {"namespace": params["namespace"], "name": params["name"]}
     }
@@ -83,8 +79,10 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
         result = join_results(create_certificates(desired), result)
     if module.check_mode:
         return result
+    if get_pod_settings(desired) or (observed and get_pod_settings(observed)):
+        result["changed"] |= set_priority_class(client, desired)
     if changes:
-        _prepare_definition(module, observed, desired)
+        _require_definition(module)
     # The Cluster is written last. If the run is killed before that, the next one creates a new token, and the operator
     # never reads an old one.
     for change in [*settings, *changes]:
@@ -92,13 +90,21 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     return result
 
 
-def _prepare_definition(module: Module, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> None:
+def _require_definition(module: Module) -> None:
     params, client = module.params, module.client()
-    if get_settings_id(desired) != (get_settings_id(observed) if observed else ""):
-        set_priority_class(module, params["definition"])
     wait_for_definition(module, client, params["definition"], params["wait_timeout"])
     if params["version"]:
         require_version(client, params["definition"], params["version"])
+
+
+def _choose_clouds(module: Module, observed: Mapping[str, Any] | None) -> list[str]:
+    params = module.params
+    clouds = select_clouds(observed, params["peer_clouds"])
+    others = [each for each in params["peer_clouds"] if each not in clouds and CLOUDS[each][params["peer_scope"]]]
+    if others and params["peer_exposure"] == LOAD_BALANCER:
+        key = f"{params['namespace']}/{params['name']}"
+        module.warn(f"{key}: the load balancers of its members stay without the annotations for {', '.join(others)}.")
+    return clouds
 
 
 def _require_protection(module: Module, observed: Mapping[str, Any]) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from .._kube.client import Client
-from .._kubeblocks.engine import Engine, Parts, Returning
+from .._kubeblocks.engine import Engine, Parts, Returning, Takeover
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
 from .._module import Module
@@ -15,6 +15,7 @@ from .._report import Finding
 from .last_log import read_start_failure
 from .leader import EtcdLeaderMove
 from .members import read_member, read_member_list, read_space
+from .pod_settings import prepare_takeover
 from .ports import inspect_ports
 from .probe import make_member_command
 from .reach import time_addresses
@@ -65,6 +66,7 @@ class Etcd(Engine):
         restore=_restore,
         open_store=EtcdStore,
         returning=Returning(_prepare_return, _finish_return, read_start_failure),
+        takeover=Takeover(lambda _cluster, _clients: [], prepare_takeover),
         get_config_map_name=get_config_map_name,
         read_member_list=read_member_list,
         read_space=read_space,

@@ -6,12 +6,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import collection_path
 from .._kubeblocks.marks import read_unavailable_contexts
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._module import Module
-from .rules.cluster_object import ETCD, get_settings_id
+from .rules.cluster_object import ETCD, PRIORITY, get_pod_settings
 
 _DEFINITIONS = collection_path("apps.kubeblocks.io/v1", "ComponentDefinition")
 _MAY_CHANGE = {"apps.kubeblocks.io/skip-immutable-check": "true"}
@@ -19,7 +20,7 @@ _MAY_CHANGE = {"apps.kubeblocks.io/skip-immutable-check": "true"}
 
 def require_unmarked(module: Module, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> None:
     """Raises ModuleError if the operator would restart members while others are away."""
-    if observed is None or get_settings_id(observed) == get_settings_id(desired):
+    if observed is None or get_pod_settings(observed) == get_pod_settings(desired):
         return
     database = parse_database(observed, ETCD)
     marked = read_unavailable_contexts(module.client(), module.params["operator_namespace"])
@@ -31,12 +32,24 @@ def require_unmarked(module: Module, observed: Mapping[str, Any] | None, desired
         )
 
 
-def set_priority_class(module: Module, definition: str) -> None:
+def set_priority_class(control: Client, cluster: Mapping[str, Any]) -> bool:
     """A Cluster has no field for it, and the addon's chart no value. So all etcds of a definition have the same.
-    ``definition``: its name, or the beginning of that. Raises ApiError."""
-    client, requested = module.client(), module.params["priority_class"]
-    for body in client.list(_DEFINITIONS):
-        name = body["metadata"]["name"]
-        if name.startswith(definition) and body["spec"]["runtime"].get("priorityClassName", "") != requested:
-            spec = {"runtime": {"priorityClassName": requested or None}}
-            client.patch(f"{_DEFINITIONS}/{name}", {"metadata": {"annotations": _MAY_CHANGE}, "spec": spec})
+    Returns whether that had another. Raises ApiError."""
+    requested, prefix = get_pod_settings(cluster).get(PRIORITY), parse_database(cluster, ETCD).definition
+    definitions = [body for body in control.list(_DEFINITIONS) if body["metadata"]["name"].startswith(prefix)]
+    names = [body["metadata"]["name"] for body in definitions if body["spec"]["runtime"].get(PRIORITY) != requested]
+    for name in names:
+        control.patch(
+            f"{_DEFINITIONS}/{name}",
+            {"metadata": {"annotations": _MAY_CHANGE}, "spec": {"runtime": {PRIORITY: requested}}},
+        )
+    return bool(names)
+
+
+def prepare_takeover(
+    control: Client, _clients: object, cluster: Mapping[str, Any], _namespace: str
+) -> Mapping[str, Any]:
+    """Or the new operator would replace the members."""
+    if PRIORITY in get_pod_settings(cluster) and parse_database(cluster, ETCD).definition:
+        set_priority_class(control, cluster)
+    return cluster

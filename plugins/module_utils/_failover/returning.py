@@ -10,7 +10,7 @@ from .._health.observe import is_stable
 from .._health.rules.verdict import HOST
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
-from .._kube.errors import ApiError
+from .._kube.errors import ApiError, ModuleError
 from .._kube.parallel import query_all
 from .._kubeblocks.context_record import read_record
 from .._kubeblocks.links import read_objects, update_remote_links
@@ -34,9 +34,13 @@ def reconnect(module: Module, control: Client, clients: Mapping[str, Client], re
     returned = [each for name, each in verified.items() if name in returning]
     if not returned:
         return False
-    links = [link for of_one in read_links(control, namespace).values() for link in of_one]
-    is_linked = update_remote_links(module, verified, links, read_objects(verified, links))["changed"]
-    return update_copies(module, returned, list_tls_copies(control, namespace)) or is_linked
+    is_changed = update_copies(module, returned, list_tls_copies(control, namespace))
+    for key, links in read_links(control, namespace).items():
+        try:
+            is_changed |= bool(update_remote_links(module, verified, links, read_objects(verified, links)))
+        except (ApiError, ModuleError) as problem:  # its members are checked later
+            module.warn(f"{key}: {problem}")
+    return is_changed
 
 
 def _select_recorded(module: Module, control: Client, clients: Mapping[str, Client]) -> dict[str, Client]:

@@ -38,6 +38,14 @@ def is_ip(text: str) -> bool:
     return True
 
 
+def is_local(host: str) -> bool:
+    """Whether it means something else in each cluster, or to each node."""
+    if not is_ip(host):
+        return host.rstrip(".").endswith((".svc", ".local", "localhost")) or "." not in host
+    address = ipaddress.ip_address(host)
+    return address.is_loopback or address.is_link_local or address.is_unspecified or address.is_multicast
+
+
 def is_url(text: str) -> bool:
     """Whether a text is ``scheme://host:port``, and nothing else."""
     match = _URL.fullmatch(text)

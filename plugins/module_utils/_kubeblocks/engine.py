@@ -82,7 +82,7 @@ class Returning:
 
 @dataclass(frozen=True)
 class Takeover:
-    """For a new control plane, and a database that is not made by a chart.
+    """For a new control plane, and a database that needs more than a chart.
 
     ``check``: why this Cluster must not be created again. ``prepare``: writes what it needs, and returns the Cluster.
     It also gets the namespace of the operator.

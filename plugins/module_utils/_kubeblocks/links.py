@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import product
 from typing import Any
 
@@ -17,6 +17,7 @@ from .._module import Module
 from .rules.links import SLICES, Key, Link, Objects, find_wrong_links, get_key, make_local_link, make_remote_link
 from .services import find_missing_addresses
 
+Check = Callable[[Objects], None]
 _SECONDS = 30.0
 
 
@@ -42,33 +43,41 @@ def check_links(clients: Mapping[str, Client], links: Sequence[Link]) -> list[st
     return find_wrong_links(links, objects)
 
 
-def update_local_links(module: Module, clients: Mapping[str, Client], links: Sequence[Link]) -> dict[str, Any]:
-    """And wait for the addresses of their load balancers. Raises ApiError and ModuleError."""
-    objects, changes = read_objects(clients, links), list[Change]()
-    local = [link for link in links if link.context in clients]
-    for link in (each for each in local if each.is_needed_in(each.context)):
-        changes += _write(module, clients[link.context], objects[link.context], [make_local_link(link)])
+def update_links(module: Module, clients: Mapping[str, Client], links: Sequence[Link], check: Check) -> dict[str, Any]:
+    """And wait for the addresses. A member without one does not keep the others from theirs. ``check``: gets the
+    objects before each write. Raises ApiError and ModuleError."""
+    changes, local = list[Change](), [link for link in links if link.context in clients]
 
     def find_missing() -> list[str]:
-        return [line for link in local for line in _find_missing_address(clients[link.context], link)]
+        objects = read_objects(clients, links)
+        check(objects)
+        for link in (each for each in local if each.is_needed_in(each.context)):
+            changes.extend(_write(module, clients[link.context], objects[link.context], [make_local_link(link)]))
+        changes.extend(update_remote_links(module, clients, links, objects))
+        waiting = [] if module.check_mode else [link for link in local if not link.find_address(objects)]
+        return [_explain(clients[link.context], link, objects) for link in waiting]
 
     timeout = module.params["wait_timeout"]
-    if not module.check_mode and (missing := wait_until(find_missing, timeout, module.display)):
+    if missing := wait_until(find_missing, timeout, module.display):
         raise ModuleError(
             f"{'; '.join(missing)}, after {timeout} s. Add addresses to the pool, or fix the load balancer controller, "
-            "then run again. The run continues from here."
+            "then run again. The run continues from here.",
+            changed=bool(changes),
         )
     return summarize_steps(changes)
 
 
-def _find_missing_address(client: Client, link: Link) -> list[str]:
-    service = client.get(f"{collection_path('v1', 'Service', link.database.namespace)}/{link.pod}")
-    return find_missing_addresses(client, [service]) if service else [f"{client.context} {link.pod}: no Service"]
+def _explain(client: Client, link: Link, objects: Objects) -> str:
+    service = link.find_balancer(objects)
+    reasons = find_missing_addresses(client, [service]) if service else []
+    return (
+        reasons[0] if reasons else f"{client.context} {link.pod}: no load balancer with an address for other clusters"
+    )
 
 
 def update_remote_links(
     module: Module, clients: Mapping[str, Client], links: Sequence[Link], objects: Objects
-) -> dict[str, Any]:
+) -> list[Change]:
     """Those to members in other clusters than these stay as they are. Raises ApiError and ModuleError."""
     changes = list[Change]()
     for link, (context, client) in product(links, clients.items()):
@@ -77,7 +86,7 @@ def update_remote_links(
             written = _write(module, client, objects[context], make_remote_link(link, address))
             module.display(*([f"{context}: lead {link.name} to {address}"] if written else []))
             changes += written
-    return summarize_steps(changes)
+    return changes
 
 
 def _write(

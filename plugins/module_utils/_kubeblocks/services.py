@@ -25,12 +25,18 @@ def list_client_services(client: Client, database: Database) -> dict[str, dict[s
 
 
 def list_peer_services(client: Client, database: Database, port: int) -> list[dict[str, Any]]:
-    """Those of the members in a context: of KubeBlocks, or else links."""
-    services = _list_services(client, database, database.labels)
-    services = services or _list_services(client, database, {rules.LINK_LABEL: database.workload})
-    peers = [body for body in services if port in rules.get_ports(body)]
+    """KubeBlocks' peer Services of the members in a context."""
+    peers = [body for body in _list_services(client, database, database.labels) if port in rules.get_ports(body)]
     own = [body for body in peers if rules.STAND_IN_LABEL not in body["metadata"]["labels"]]
     return [body for body in own if POD_NAME_LABEL in body["spec"].get("selector", {})]
+
+
+def list_local_links(client: Client, database: Database, port: int) -> list[dict[str, Any]]:
+    """Those that stand in their place."""
+    links = _list_services(client, database, {rules.LINK_LABEL: database.workload})
+    return [
+        body for body in links if port in rules.get_ports(body) and POD_NAME_LABEL in body["spec"].get("selector", {})
+    ]
 
 
 def _list_services(client: Client, database: Database, labels: Mapping[str, str]) -> list[dict[str, Any]]:

@@ -163,10 +163,9 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     finish_deletion(module, cluster)
     work = Change(module, cluster, lock, connect_unmarked(module))
     refuse(module, check_tls(work.database.key, get_setup(cluster)), "change")
-    # These first, because nothing else works with old addresses, or with certificates that have expired.
-    connected = connect_members(module, work.clients, cluster)
+    # These first, because nothing else works with certificates that have expired, or with old addresses.
     renewal = make_renewal(module, work.clients, cluster, lock)
-    renewed = renewal.update()
+    renewed, connected = renewal.update(), connect_members(module, work.clients, cluster)
     members = read_members(work.clients, work.database)
     if members.unreachable or not members.by_pod:
         reason = "; ".join(members.unreachable) or "all its clusters are marked"
@@ -210,7 +209,7 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
     files = read_files(roll.control, database, roll.clients)
     opened = [update_proxy(module, client, database, roll.setup, files) for client in roll.clients.values()]
     opened += [_open_to_clients(module, client, database) for client in roll.clients.values()]
-    if is_new or roll.replaced or any(each["changed"] for each in opened):  # its certificate may lack their addresses
+    if roll.replaced or any(each["changed"] for each in opened):  # its certificate may lack their addresses
         opened.append(make_renewal(module, roll.clients, roll.cluster, roll.lock).update())
     if not (module.check_mode or roll.members.marked):
         was_helped |= delete_unused(roll.control, roll.clients, database, roll.setup, roll.lock)

@@ -127,6 +127,10 @@ def create(module: Module, rendering: Rendering, settings: str, open_store: Open
     key = f"{module.params['namespace']}/{module.params['name']}"
     delete_remains(module, module.client(), open_store, lambda other: other == key)
     clients = connect_unmarked(module)
+    database, control = parse_database(rendering.cluster, POSTGRESQL), module.client()
+    record = extend_record(control, module.params["operator_namespace"], database, get_setup(rendering.cluster))
+    if not module.check_mode:  # first, so that a run that ends here leaves no load balancer behind for ever
+        apply_objects(plan_objects(control, [record]))
     connected = connect_members(module, clients, rendering.cluster)
     renewal = make_renewal(module, clients, rendering.cluster, bool)
     signed = renewal.create()

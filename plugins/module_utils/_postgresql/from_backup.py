@@ -19,6 +19,7 @@ from .._module import Module, join_results
 from .backups import open_pod, read_store_settings
 from .change import complete, lock_cluster
 from .cluster import check_request, make_setup, plan_store, refuse, write_objects
+from .links import connect_members
 from .restore import await_data, get_request, list_times, read_plan, read_result
 from .roll import SetupRoll
 from .rules.backups import format_target_time, is_requested
@@ -73,6 +74,7 @@ def continue_restore(
     """An attempt that has failed is followed by a new one, which may have another time. Raises ModuleError."""
     database, setup = parse_database(cluster, POSTGRESQL), get_setup(cluster)
     client = Contexts(module.params).client(database.placement[0])
+    connect_members(module, connect_unmarked(module), cluster)
     if "error" in read_result(client, database, setup.restore["attempt"]):
         refuse(module, check_request(module, setup), "restore")
         setup, settings = plan_store(module, database, setup, "restore")

@@ -8,7 +8,7 @@ from contextlib import ExitStack
 from typing import Any
 
 from .._kube.client import Client
-from .._kube.errors import ModuleError
+from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import object_path
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.home import note_leader
@@ -56,15 +56,18 @@ def _is_cordoned(client: Client, member: Member) -> bool:
 
 
 def move_all_home(module: Module) -> bool:
-    """Also those that switchover has moved away. Returns whether anything has changed. Raises ApiError and
-    ModuleError."""
+    """Also those that switchover has moved away. Returns whether anything has changed. One that cannot move works where
+    it is, so that is only a warning."""
     control, is_changed = module.client(), False
     with ExitStack() as stack:
         lock = make_lock(module, stack)
         for key, setup in read_setups(control, module.params["operator_namespace"]).items():
-            if cluster := setup.primary and control.get(cluster_path(*key.split("/"))):
-                clients = connect_unmarked(module)
-                is_changed |= note_leader(module, cluster, setup.primary, setup.primary)
-                members = read_members(clients, parse_database(cluster, POSTGRESQL))
-                is_changed |= move_home(module, clients, cluster, members, lock)
+            try:
+                if cluster := setup.primary and control.get(cluster_path(*key.split("/"))):
+                    clients = connect_unmarked(module)
+                    is_changed |= note_leader(module, cluster, setup.primary, setup.primary)
+                    members = read_members(clients, parse_database(cluster, POSTGRESQL))
+                    is_changed |= move_home(module, clients, cluster, members, lock)
+            except (ApiError, ModuleError) as problem:
+                module.warn(f"{key}: its primary was not moved to {setup.primary}, which site tries again: {problem}")
     return is_changed

@@ -11,8 +11,10 @@ from .._context_names import make_aliases
 from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.cluster_info import is_ready
+from .._kube.errors import ApiError, ModuleError
 from .._kube.exposure import INTERNET, LOAD_BALANCER, check_database_ports
 from .._kube.objects import collection_path
+from .._kube.probe_pod import ProbeError
 from .._kubeblocks.marks import connect_unmarked
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
@@ -45,9 +47,17 @@ def check_new_database(module: Module, etcd_cluster: Mapping[str, Any] | None) -
         findings += check_database_ports(database.key)
     settings, of_store = read_store_settings(module, database, setup)
     refuse(module, findings + of_store + check_claims(contexts.clients(), database, setup), "create")
-    if not module.check_mode:
-        version = get_etcd_version(etcd_cluster) or planned["version"]
-        refuse(module, _try_in_pods(module, database, setup, settings, version), "create")
+    if planned["in_cluster"] and not module.check_mode:
+        try:
+            findings = _try_in_pods(
+                module, database, setup, settings, get_etcd_version(etcd_cluster) or planned["version"]
+            )
+        except (ApiError, ModuleError) as problem:
+            if isinstance(problem.__cause__, ProbeError) and problem.__cause__.kind == "image":
+                raise
+            module.warn(f"{database.key} is only tried when site has made its namespace: {problem}")
+        else:
+            refuse(module, findings, "create")
 
 
 def _plan_etcd(params: Mapping[str, Any], contexts: Contexts) -> Database:

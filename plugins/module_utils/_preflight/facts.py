@@ -23,6 +23,7 @@ from .._kube.cluster_info import (
 from .._kube.crd_source import read_crd_record
 from .._kube.errors import ApiError
 from .._kube.objects import decode_secret, parse_yaml
+from .._kube.ownership import is_own_object
 from .._kubeblocks.clusters import cluster_path, list_clusters
 from .._kubeblocks.context_record import get_control_plane_uid, read_record
 from .._kubeblocks.marks import read_mark_state
@@ -261,6 +262,7 @@ def _read_storage(client: Client) -> dict[str, Any]:
     ]
     return {
         "storage_classes": sorted(entry["metadata"]["name"] for entry in classes),
+        "copied_classes": sorted(entry["metadata"]["name"] for entry in classes if is_own_object(entry)),
         "default_classes": sorted(entry["metadata"]["name"] for entry in defaults),
         "provisioners": {entry["metadata"]["name"]: entry["provisioner"] for entry in classes},
         "drivers": sorted(driver["metadata"]["name"] for driver in drivers),

@@ -44,6 +44,7 @@
     election_timeout: "{{ item.election_timeout | default(etcd_election_timeout) }}"
     quota: "{{ item.quota | default(etcd_quota) }}"
     retention: "{{ item.retention | default(etcd_retention) }}"
+    credentials_secret: "{{ __common_secret | combine({'namespace': item.namespace}) if kubeblocks_credentials_secret else omit }}"
     probe_image: "{{ kubeblocks_bash_image }}"
     peer_annotations: "{{ item.peer_annotations | default(etcd_peer_annotations) }}"
   loop: "{{ __common_chosen_etcds | rejectattr('key', 'in', __common_failed_etcds) }}"

@@ -52,6 +52,7 @@
     __postgresql_entries: "{{ __preflight_new }}"
     __postgresql_remark: ". This only checks that it could"
     __postgresql_preflight:
+      in_cluster: "{{ preflight_in_cluster != 'never' }}"
       placement: "{{ __preflight_its_etcd.placement }}"
       replicas: "{{ __preflight_its_etcd.replicas }}"
       version: "{{ __preflight_its_etcd.version | default(etcd_version) | default('') }}"

@@ -9,7 +9,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from helpers.etcd_repairs import run, succeed
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import ETCD_CA, ETCD_CLIENT
+from helpers.etcd_repairs import run, run_in_member, succeed
 from helpers.failover import get_object, retry_until_unmarked, retry_while_uncertain, run_with_short_window
 from helpers.labs import StartLab, inject_faults, make_lab, shorten_restart_pauses
 from helpers.playbooks import PATIENT, SITE, kubectl
@@ -24,6 +25,7 @@ from helpers.postgresql import (
     check_rows,
     read_rows,
     read_status,
+    run_in_postgresql,
     start_writers,
     stop_writers,
 )
@@ -51,12 +53,13 @@ def before(lab: Lab) -> set[str]:
     return list_before_site(lab)
 
 
-def move_address(lab: Lab, context: str, offset: int) -> str:
-    """Let MetalLB give the member another one, counted from the end of its range."""
+def move_address(lab: Lab, context: str, offset: int, service: tuple[str, str] | None = None) -> str:
+    """Let MetalLB give the member another one, counted from the end of its range. ``service``: of another database."""
+    namespace, name = service or (NAMESPACE, MEMBERS[context])
     network, _dot, last = str(lab.node(context).pool).partition("-")[2].rpartition(".")
-    address, words = f"{network}.{int(last) - offset}", ("service", "-n", NAMESPACE, MEMBERS[context], "--overwrite")
+    address, words = f"{network}.{int(last) - offset}", ("service", "-n", namespace, name, "--overwrite")
     kubectl(lab, context, "annotate", *words, f"metallb.io/loadBalancerIPs={address}")
-    wait_until(lambda: address in str(get_object(lab, "services", MEMBERS[context], NAMESPACE, context)["status"]))
+    wait_until(lambda: address in str(get_object(lab, "services", name, namespace, context)["status"]))
     return address
 
 
@@ -109,6 +112,26 @@ def test_primary_gets_another_address(lab: Lab) -> None:
         assert expected in " ".join(read_status(lab)["summary"])
         assert apply_postgresql(lab)["changed"]
     assert wait_for(lambda: read_status(lab), lambda report: not report["failures"])["problems"] == []
+
+
+def test_member_of_etcd_gets_another_address(lab: Lab) -> None:
+    with watching(lab):
+        address = move_address(lab, "k8s-3", 1, ("etcd", "etcd-etcd-2"))
+        assert f"etcd-etcd-2 in k8s-3 has the address {address}" in " ".join(read_status(lab)["summary"])
+        succeed(lab, "site")
+    assert f"https://{address}:2380" in run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "member", "list")
+    run_in_postgresql(
+        lab,
+        "k8s-1",
+        "curl",
+        "-sf",
+        "--cacert",
+        str(ETCD_CA),
+        "--cert",
+        str(ETCD_CLIENT),
+        "https://etcd-etcd-2-link.etcd.svc:2379/health",
+    )
+    assert read_status(lab)["failures"] == []
 
 
 def test_primary_stays_where_a_person_has_moved_it(lab: Lab) -> None:

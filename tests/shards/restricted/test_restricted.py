@@ -174,6 +174,8 @@ def test_new_control_plane(lab: Lab) -> None:
     before = {each["metadata"]["uid"] for context in MEMBERS for each in list_pods(lab, context)}
     replace_control_plane(lab, prepare=prepare)
     assert before == {each["metadata"]["uid"] for context in MEMBERS for each in list_pods(lab, context)}
+    definitions = kubectl(lab, "control", "get", "componentdefinitions", "-o", "jsonpath={..priorityClassName}")
+    assert definitions.split() == 2 * ["higher"]
     check_rows(lab)
 
 

@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 
 from ..._kube.networks import format_host_port, is_host
 from ..._kubeblocks.rules.database import POD_NAME_LABEL, Database
-from ..._kubeblocks.rules.services import MEMBER_LABEL, get_load_balancer_addresses, get_ports
+from ..._kubeblocks.rules.services import LINK_LABEL, MEMBER_LABEL, get_load_balancer_addresses, get_ports
 
 HOST = "host"  # the Ansible host, which is a vantage like the contexts
 ADVERTISED, PEER, MESH = "advertised", "peer", "mesh"
@@ -117,8 +117,9 @@ def _get_client_addresses(
 
 
 def _get_peer_addresses(service: Mapping[str, Any], client_port: int) -> list[tuple[str, str, int]]:
+    """The certificate has the name of a link, and not its address."""
     metadata = service["metadata"]
-    if service["spec"].get("type") == "LoadBalancer":
+    if service["spec"].get("type") == "LoadBalancer" and LINK_LABEL not in metadata.get("labels", {}):
         return [(PEER, host, client_port) for host in get_load_balancer_addresses(service)]
     return [(PEER, f"{metadata['name']}.{metadata['namespace']}.svc", client_port)]
 
@@ -177,13 +178,12 @@ def find_moved_addresses(clusters: Mapping[str, Mapping[str, Any]]) -> list[str]
 def _describe_moved_address(context: str, service: Mapping[str, Any], listed: Mapping[str, Mapping[str, Any]]) -> str:
     pod, current = service["spec"]["selector"][POD_NAME_LABEL], get_load_balancer_addresses(service)
     member = listed.get(pod, {})
-    urls = [*member.get("peer_urls", []), *member.get("client_urls", [])]
-    advertised = sorted({urlsplit(url).hostname or "" for url in urls})
+    advertised = sorted({urlsplit(url).hostname or "" for url in member.get("peer_urls", [])})
     if not current or set(advertised) <= set(current):
         return ""
     return (
         f"{context} {pod}: its address has changed. The other members know it as {', '.join(advertised)}, but its "
-        f"Service has {', '.join(current)}. Restore the old address of the Service, or update the member's URLs"
+        f"Service has {', '.join(current)}. Run site"
     )
 
 

@@ -7,10 +7,9 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..._kube.exposure import GLOBAL_SERVICE, LOAD_BALANCER, MESH, make_annotations
+from ..._kube.exposure import CLOUDS, GLOBAL_SERVICE, LOAD_BALANCER, MESH, make_annotations
 from ..._kube.quantities import parse_size
-from ..._kubeblocks.rules.agreement import make_id
-from ..._kubeblocks.rules.cluster_object import get_storage, make_claim, make_placed_cluster
+from ..._kubeblocks.rules.cluster_object import get_member_service, get_storage, make_claim, make_placed_cluster
 from ..._kubeblocks.rules.database import UNIQUE, UNIQUE_KEY
 from ..._kubeblocks.rules.tls import CERTIFICATE, KEY, SIGNERS, get_files_name
 
@@ -18,6 +17,7 @@ ETCD = "etcd"  # name of the engine, and prefix of its ComponentDefinitions
 # The Service only exists in the cluster of its member. KubeBlocks would copy it, and take the address from any of the
 # clusters.
 _UNIQUE_SERVICE = {UNIQUE_KEY: UNIQUE}
+PRIORITY = "priorityClassName"
 _SCHEDULING, _SETTINGS = ("nodeSelector", "tolerations"), "kubeblocks.multicluster/pod-settings"
 _SERVICE_TYPES = {MESH: "ClusterIP", LOAD_BALANCER: "LoadBalancer"}
 
@@ -44,24 +44,32 @@ def make_cluster(params: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def add_pod_settings(cluster: dict[str, Any], settings: Mapping[str, Any]) -> None:
-    """Its pull Secrets come from the operator. The annotation lets that notice another priority class."""
+    """Its pull Secrets come from the operator. An annotation says which settings are ours, and lets the operator notice
+    another priority class."""
     component = next(each for each in cluster["spec"]["componentSpecs"] if each["name"] == ETCD)
-    own = {field: settings[field] for field in (*_SCHEDULING, "priorityClassName") if field in settings}
-    if own or get_settings_id(cluster):
-        others = {
-            field: each for field, each in component.get("schedulingPolicy", {}).items() if field not in _SCHEDULING
-        }
+    own, before = (
+        {field: settings[field] for field in (*_SCHEDULING, PRIORITY) if field in settings},
+        get_pod_settings(cluster),
+    )
+    if own != before:
+        others = {field: each for field, each in component.get("schedulingPolicy", {}).items() if field not in before}
         component["schedulingPolicy"] = others | {field: own[field] for field in _SCHEDULING if field in own}
-        component["annotations"] = {
-            **component.get("annotations", {}),
-            _SETTINGS: make_id(json.dumps(own, sort_keys=True)),
-        }
+        component["annotations"] = {**component.get("annotations", {}), _SETTINGS: json.dumps(own, sort_keys=True)}
 
 
-def get_settings_id(cluster: Mapping[str, Any]) -> str:
-    """Empty if it has never had any."""
+def get_pod_settings(cluster: Mapping[str, Any]) -> dict[str, Any]:
+    """Those that this collection has given it."""
     components = [each for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == ETCD]
-    return "".join((each.get("annotations") or {}).get(_SETTINGS, "") for each in components)
+    try:
+        return dict(json.loads(components[0]["annotations"][_SETTINGS]))
+    except (LookupError, TypeError, ValueError):
+        return {}
+
+
+def select_clouds(observed: Mapping[str, Any] | None, clouds: Sequence[str]) -> list[str]:
+    """One that was named after the Cluster was made has no member, because these cannot move."""
+    present = get_member_service(observed, ETCD).get("annotations") or {} if observed else {}
+    return [each for each in clouds if not observed or any(present.keys() & preset for preset in CLOUDS[each].values())]
 
 
 def has_tls(cluster: Mapping[str, Any]) -> bool:

@@ -14,7 +14,7 @@ from typing import Any
 from ..._kube.networks import is_ip
 from ..._kube.ownership import FIELD_MANAGER, OWN_LABELS
 from .database import POD_NAME_LABEL, Database
-from .services import LINK_LABEL, get_load_balancer_addresses, make_ports
+from .services import LINK_LABEL, get_ports, list_usable_addresses, make_ports
 
 # Of the name of a link, where KubeBlocks makes the load balancer. It looks for a Service with the member's own name in
 # all clusters.
@@ -47,10 +47,12 @@ class Link:
     def is_needed_in(self, context: str) -> bool:
         return self.places is None or context in self.places
 
+    def find_balancer(self, objects: Objects) -> Mapping[str, Any]:
+        """Empty if it does not exist, or was not read."""
+        return objects.get(self.context, {}).get(("Service", self.database.namespace, self.pod), {})
+
     def find_address(self, objects: Objects) -> str:
-        """Empty if its load balancer has none, or was not read."""
-        service = objects.get(self.context, {}).get(("Service", self.database.namespace, self.pod), {})
-        return next(iter(sorted(get_load_balancer_addresses(service), key=lambda each: (":" in each, each))), "")
+        return next(iter(list_usable_addresses(self.find_balancer(objects))), "")
 
 
 def get_key(body: Mapping[str, Any]) -> Key:
@@ -80,7 +82,7 @@ def make_local_link(link: Link) -> dict[str, Any]:
 def make_remote_link(link: Link, address: str) -> list[dict[str, Any]]:
     """In another cluster, the Service first. The addresses behind a host name change, so DNS resolves it."""
     if not is_ip(address):
-        return [_make_service(link, {"type": "ExternalName", "externalName": address.lower()})]
+        return [_make_service(link, {"type": "ExternalName", "externalName": address})]
     labels = {"kubernetes.io/service-name": link.name, "endpointslice.kubernetes.io/managed-by": FIELD_MANAGER}
     endpoints = {
         "apiVersion": SLICES[0],
@@ -110,6 +112,8 @@ def find_wrong_links(links: Iterable[Link], objects: Objects) -> list[str]:
         others = [context for context in objects if context != link.context and link.is_needed_in(context)]
         if not address:
             lines.append(f"{subject} has no address. Run site")
-        elif wrong := [context for context in others if get_target(link, objects[context]) != address.lower()]:
+        elif closed := sorted({*link.ports.values()} - {*get_ports(link.find_balancer(objects))}):
+            lines.append(f"{subject} lacks port {closed[0]}. Run site")
+        elif wrong := [context for context in others if get_target(link, objects[context]) != address]:
             lines.append(f"{subject} has the address {address}, which is unknown in {', '.join(wrong)}. Run site")
     return lines

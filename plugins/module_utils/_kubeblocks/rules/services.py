@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ..._kube.exposure import GLOBAL_SERVICE, LOAD_BALANCER, MESH, NODE_PORT, NONE
-from ..._kube.networks import is_host
+from ..._kube.networks import is_host, is_local
 
 _TYPES = {NODE_PORT: "NodePort", LOAD_BALANCER: "LoadBalancer", MESH: "ClusterIP"}
 # Labels of this collection's Services. They do not have KubeBlocks' labels, because KubeBlocks counts Services with
@@ -32,6 +32,14 @@ def get_load_balancer_addresses(service: Mapping[str, Any]) -> list[str]:
     ingress = service.get("status", {}).get("loadBalancer", {}).get("ingress") or []
     addresses = [str(entry.get("ip") or entry.get("hostname") or "") for entry in ingress]
     return [address for address in addresses if is_host(address)]
+
+
+def list_usable_addresses(service: Mapping[str, Any]) -> list[str]:
+    """Those to which other clusters may be led, IPv4 first. A cloud takes a while to delete a load balancer."""
+    addresses = [] if service.get("metadata", {}).get("deletionTimestamp") else get_load_balancer_addresses(service)
+    return sorted(
+        (each.lower() for each in addresses if not is_local(each.lower())), key=lambda each: (":" in each, each)
+    )
 
 
 def is_waiting_for_address(service: Mapping[str, Any]) -> bool:

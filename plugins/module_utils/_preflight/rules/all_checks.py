@@ -33,6 +33,7 @@ from . import versions
 from .all_pods import check_pods, check_sum
 from .cluster import (
     check_absent_crds,
+    check_class_copies,
     check_completeness,
     check_excess_permissions,
     check_namespaces,
@@ -222,7 +223,8 @@ def _check_storage_of_databases(
         for each in databases
         if not each["etcd"] or context["context"] in (each["placement"] or [context["context"]])
     ]
-    findings = []
+    foreign = {*facts["storage_classes"]} - {*facts.get("copied_classes", [])}
+    findings = check_class_copies(context["name"], context.get("storage_classes") or {}, foreign)
     for engine, storage_class in dict.fromkeys((each["engine"], each["storage_class"]) for each in placed):
         original = str((context.get("storage_classes") or {}).get(storage_class, storage_class))
         findings += rename_variables(_check_storage(context["name"], facts, original), engine)

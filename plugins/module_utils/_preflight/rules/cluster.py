@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -152,6 +152,16 @@ def check_storage_classes(
             )
         ]
     return []
+
+
+def check_class_copies(name: str, copies: Mapping[str, str], foreign: Collection[str]) -> list[Finding]:
+    """``copies``: name → its original. ``foreign``: the StorageClasses that are no copies."""
+    cure = "Give the databases a name that no cluster has, or remove it from kubeblocks_storage_classes of this host"
+    return [
+        Finding("storage.name_taken", name, f"StorageClass {copy} exists", f"it cannot be a copy of {original}", cure)
+        for copy, original in copies.items()
+        if copy != original and copy in foreign
+    ]
 
 
 def check_server(name: str, server: str) -> list[Finding]:

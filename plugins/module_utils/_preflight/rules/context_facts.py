@@ -65,6 +65,7 @@ class ContextFacts(TypedDict, total=False):
     orphans: dict[str, list[str]]
     storage_classes: list[str]
     placements: dict[str, list[str]]  # of all Clusters of the control plane
+    copied_classes: list[str]
     default_classes: list[str]
     provisioners: dict[str, str]
     drivers: list[str]

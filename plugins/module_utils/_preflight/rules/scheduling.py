@@ -149,4 +149,5 @@ def check_openshift(name: str, namespaces: Sequence[str]) -> list[Finding]:
     groups = " ".join(f"system:serviceaccounts:{each}" for each in namespaces)
     message = f"OpenShift assigns the user IDs of Pods in {', '.join(namespaces)}"
     cure = f"Run in this cluster: oc adm policy add-scc-to-group {OPENSHIFT_RULE} {groups}"
+    cure += ". If you have, and may not create SubjectAccessReviews, accept this finding"
     return [Finding("pods.user_ids", name, message, "ours need those of their images", cure)] if namespaces else []

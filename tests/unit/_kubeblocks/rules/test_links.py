@@ -31,7 +31,7 @@ def make_balancer(*ingress: dict[str, str]) -> dict[Key, dict[str, Any]]:
     "ingress", [{"ip": "192.0.2.1"}, {"ip": "2001:db8::1"}, {"hostname": "Lb.example.com"}], ids=str
 )
 def test_link_is_right_only_with_the_present_address(ingress: dict[str, str]) -> None:
-    (address,), own = ingress.values(), make_balancer(ingress)
+    (address,), own = map(str.lower, ingress.values()), make_balancer(ingress)
     assert find_wrong_links([LINK], {"a": own, "b": index(*make_remote_link(LINK, address)), "not needed": {}}) == []
     others = [make_remote_link(LINK, each) for each in ("192.0.2.2", "old.example.com")]
     for bodies in (*others, make_remote_link(LINK, address)[1:]):
@@ -44,9 +44,20 @@ def test_order_of_addresses_does_not_matter() -> None:
     assert {LINK.find_address({"a": make_balancer(*each)}) for each in (ingress, ingress[::-1])} == {"192.0.2.1"}
 
 
-@pytest.mark.parametrize("own", [{}, make_balancer(), make_balancer({"hostname": "a b; c"})])
-def test_no_address(own: dict[Key, dict[str, Any]]) -> None:
-    assert "has no address" in find_wrong_links([LINK], {"a": own})[0]
+@pytest.mark.parametrize(
+    "address", ["", "a b; c", "127.0.0.1", "169.254.169.254", "::", "vault", "vault.ns.svc.cluster.local"]
+)
+def test_address_that_another_cluster_must_not_use(address: str) -> None:
+    assert "has no address" in find_wrong_links([LINK], {"a": make_balancer({"ip": address})})[0]
+
+
+def test_load_balancer_that_is_being_deleted_or_lacks_a_port() -> None:
+    objects = make_balancer({"ip": "192.0.2.1"})
+    (body,) = objects.values()
+    body["spec"]["ports"] = []
+    assert "lacks port 1" in find_wrong_links([LINK], {"a": objects})[0]
+    body["metadata"]["deletionTimestamp"] = "now"
+    assert "has no address" in find_wrong_links([LINK], {"a": objects})[0]
 
 
 def test_cluster_that_does_not_respond() -> None:
