@@ -232,6 +232,8 @@ def run(module: Module) -> dict[str, Any]:
     vantages, protocols = probe_addresses(
         module, contexts, clusters, [member for member in members if member["context"] not in marked]
     )
+    if engine.protocol:
+        protocols = {format_host_port(each): engine.protocol for member in members for each in member["addresses"]}
     sorted_members = rules.sort_members(members, marked)
     problems = (
         _find_control_plane_problems(clusters, contexts.control)

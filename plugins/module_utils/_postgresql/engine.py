@@ -90,7 +90,7 @@ class PostgreSQL(Engine):
     client_port, peer_port = PORT, API_PORT
     leader_move = Switchover
     formats = MappingProxyType({"env": render_urls})
-    shown_format = "env"
+    shown_format, protocol = "env", "tls"
     fills_empty_volumes = shows_commit_times = True
     parts = Parts(
         back_up_itself=back_up,

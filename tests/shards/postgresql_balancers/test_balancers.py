@@ -82,7 +82,7 @@ def test_site(lab: Lab) -> None:
 def test_endpoints_show_what_a_commit_costs(lab: Lab) -> None:
     output = succeed(lab, "endpoints", kubeblocks_database="db")
     costs = {context: float(time) for context, time in re.findall(r"from (k8s-\d) ([\d.]+) ms", output)}
-    assert costs.keys() == MEMBERS.keys(), output
+    assert costs.keys() == MEMBERS.keys() and " plain" not in output, output
 
 
 def test_primary_and_control_plane_are_lost(lab: Lab) -> None:

@@ -138,7 +138,7 @@ def check_databases(lab: Lab, priority_class: str) -> None:
 
 
 def test_playbooks_with_temporary_pods(lab: Lab) -> None:
-    assert "not tested from there" not in succeed(lab, "endpoints")
+    assert "control: not tested from there" not in succeed(lab, "endpoints")
     succeed(lab, "backup", **DB, backup_restore_test=True)
     succeed(lab, "restore", "--check", **DB)
     succeed(lab, "switchover", **DB, switchover_avoid=[await_leader(lab)])

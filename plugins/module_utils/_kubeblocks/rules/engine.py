@@ -49,6 +49,7 @@ class EngineRules(ABC):
     formats: Mapping[str, Render] = MappingProxyType({})  # by their names in endpoints_render
     shown_format = ""  # the one that endpoints always prints
     shows_commit_times = False  # whether a commit needs the leader and one more member, and endpoints says so
+    protocol = ""  # that endpoints shows, if it is always the same and cannot be detected like that of HTTP
     is_addon = False  # whether its ComponentDefinition comes from a chart, in which users can rename it
     fills_empty_volumes = False  # whether a member without data copies that of the others by itself
 
