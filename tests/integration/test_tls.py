@@ -13,20 +13,25 @@ import trustme
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._context_names import RECORD_CONFIG_MAP
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.returning import reconnect
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import read_names
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import read_cluster_identity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import tls
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import tls as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.remains import make_record
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import DEFINITION, Setup
 from helpers.certificates import find_ca_risks, make_ca_secret, read_secret
 from helpers.kubeblocks import install_crds, make_client, make_cluster, make_namespace
 from helpers.objects import create_objects
-from helpers.playbooks import AuditLog, call_module, kubectl, make_contexts, run_in_both_ways
+from helpers.playbooks import AuditLog, call_module, kubectl, make_contexts, run_in_both_ways, write_kubeconfig
 from helpers.preflight import DATA_PLANES
 from lab.settings import Lab
 
@@ -184,6 +189,20 @@ def test_cluster_of_a_tenant_gets_no_key_of_the_etcd_that_it_names(lab: Lab, etc
         assert "tenant-etcd-client" not in list_secrets(lab, "k8s-1")
         with create_objects(lab, "control", make_record("kb-system", {database.key: setup})):
             assert etcd.update()["changed"] and "tenant-etcd-client" in list_secrets(lab, "k8s-1")
+
+
+def test_only_the_recorded_cluster_gets_keys_when_it_returns(lab: Lab, etcd: Etcd, tmp_path: Path) -> None:
+    """The second context leads to the third cluster."""
+    control, name = make_client(lab), f"{etcd.database.workload}-tls-certs"
+    record = {each.name: read_cluster_identity(make_client(lab, each.name)) for each in lab.nodes}
+    metadata = {"namespace": "kb-system", "name": RECORD_CONFIG_MAP}
+    body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"contexts": json.dumps(record)}}
+    wrong = {"k8s-2": write_kubeconfig(lab, "k8s-3", "k8s-2", tmp_path / "wrong")}
+    params = {**etcd.access, "operator_namespace": "kb-system", "contexts": make_contexts(lab, kubeconfigs=wrong)}
+    with create_objects(lab, "control", body):
+        for check_mode, expected in ((True, []), (False, ["k8s-1"])):
+            assert reconnect(Module(params, check_mode), control, Contexts(params).clients(), PLACEMENT)
+            assert [context for context in DATA_PLANES if name in list_secrets(lab, context)] == expected
 
 
 def test_unusable_cas_change_nothing(lab: Lab, etcd: Etcd) -> None:

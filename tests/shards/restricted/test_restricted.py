@@ -139,6 +139,7 @@ def check_databases(lab: Lab, priority_class: str) -> None:
 
 def test_playbooks_with_temporary_pods(lab: Lab) -> None:
     assert "control: not tested from there" not in succeed(lab, "endpoints")
+    assert retry_while_uncertain(lambda: run_with_short_window(lab, "drill", failover_names=["k8s-2"])).code == 0
     succeed(lab, "backup", **DB, backup_restore_test=True)
     succeed(lab, "restore", "--check", **DB)
     succeed(lab, "switchover", **DB, switchover_avoid=[await_leader(lab)])
