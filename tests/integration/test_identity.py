@@ -62,7 +62,8 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 @pytest.mark.parametrize("own", ["control", "k8s-1"])
 @pytest.mark.parametrize(("wrong", "finding"), [("k8s-1", "changed"), ("control", "other_control_plane")])
 def test_wrong_cluster_is_refused(lab: Lab, tmp_path: Path, name: str, own: str, wrong: str, finding: str) -> None:
-    required = {key: [] if each["type"] == "list" else "x" for key, each in SPECS[name].items() if each.get("required")}
+    empty: dict[str, object] = {"list": [], "dict": {}}
+    required = {key: empty.get(each["type"], "x") for key, each in SPECS[name].items() if each.get("required")}
     options = make_options(lab, own, {wrong: write_kubeconfig(lab, STRANGER, wrong, tmp_path / "kubeconfig")})
     audit = AuditLog(lab)
     assert f"[identity.{finding}]" in call_module(name, required | options).get("msg", "not refused")

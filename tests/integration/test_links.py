@@ -29,8 +29,8 @@ class Network:
     def __init__(self, lab: Lab, namespace: str) -> None:
         self.clients, self.namespace = {name: make_client(lab, name) for name in DATA_PLANES}, namespace
         self.database = Database(namespace, "db", "postgresql", DATA_PLANES[:2], 3)
-        options = (f"{namespace}/etcd", [], {}, 18, "", "1Gi", {}, "spilo", "haproxy", [], {}, 3)
-        self.setup = Setup("db", *options, etcd_contexts={"etcd-etcd-0": "k8s-1"})
+        etcd, contexts = f"{namespace}/etcd", {"etcd-etcd-0": "k8s-1"}
+        self.setup = Setup("db", etcd, [], {}, 18, "", "1Gi", {}, "spilo", "haproxy", [], {}, 3, etcd_contexts=contexts)
         spec = {"type": "LoadBalancer", "ports": [{"port": 2379}]}
         body = {"metadata": {"name": "etcd-etcd-0"}, "spec": spec}
         self.clients["k8s-1"].create(_SERVICES.format(namespace, ""), body)
@@ -64,7 +64,7 @@ def test_no_load_balancer_is_made_on_the_internet_without_an_acceptance(network:
     with pytest.raises(ModuleError, match=r"exposure\.client_port_internet"):
         network.connect()
     assert network.list_names("k8s-2") == []
-    with pytest.raises(ModuleError, match="no address"):
+    with pytest.raises(ModuleError, match="db-postgresql-1: no load balancer with an address"):
         network.connect("exposure.client_port_internet")
     assert network.list_names("k8s-2") == ["db-postgresql-1", "etcd-etcd-0-link"]
 
@@ -72,7 +72,7 @@ def test_no_load_balancer_is_made_on_the_internet_without_an_acceptance(network:
 def test_links_follow_addresses_and_host_names(network: Network) -> None:
     """A data plane that reports the address of the nodes' own services does not stop the others."""
     network.give("k8s-1", "etcd-etcd-0", ip="10.0.0.1")
-    with pytest.raises(ModuleError, match="no address"):
+    with pytest.raises(ModuleError, match="db-postgresql-1: no load balancer with an address"):
         network.connect()
     network.give("k8s-1", "db-postgresql-0", ip="10.0.0.2")
     network.give("k8s-1", "db-postgresql-2", ip="10.0.0.3")

@@ -50,6 +50,7 @@
       tags: [preflight]
   vars:
     __postgresql_entries: "{{ __preflight_new }}"
+    __common_goes_on: true # the next task stops all hosts
     __postgresql_remark: ". This only checks that it could"
     __postgresql_preflight:
       in_cluster: "{{ preflight_in_cluster != 'never' }}"
@@ -59,5 +60,14 @@
       tls: "{{ __preflight_its_etcd.tls }}"
       peer_exposure: "{{ __preflight_its_etcd.peer_exposure }}"
       peer_scope: "{{ __preflight_its_etcd.peer_scope }}"
-  when: inventory_hostname in groups.control_plane and __preflight_new | length > 0
+  when:
+    - inventory_hostname in groups.control_plane and __preflight_new | length > 0
+    - not etcd_take_over | default(false) # these exist in the data planes
+  tags: [preflight]
+
+- name: Stop if a PostgreSQL would be refused
+  ansible.builtin.fail:
+    msg: Nothing was written. Fix the findings above, then run again.
+  when: hostvars[groups.control_plane[0]].postgresql_result.failed | default(false)
+  run_once: true
   tags: [preflight]
