@@ -80,15 +80,27 @@ def use_operator_names(params: Mapping[str, Any], warn: Callable[[str], None]) -
         return dict(params)
     names = choose_names(entries, _find_recorded_names(params, warn) if is_record_needed(entries) else {})
     contexts = [{**entry, "context": names[entry["name"]], "kubeconfig_context": entry["context"]} for entry in entries]
-    aliases = make_aliases(contexts)
-    typed_names = {
-        option: [aliases.get(name, name) for name in value] if isinstance(value, list) else aliases.get(value, value)
-        for option, value in params.items()
-        if option in _TYPED_NAMES
-    }
     own = _find_own_entry(params, contexts)
     own_names = {key: own[key] for key in ("context", "kubeconfig_context")} if own else {}
-    return {**params, **typed_names, **own_names, "contexts": contexts}
+    return {**_replace_aliases(params, make_aliases(contexts)), **own_names, "contexts": contexts}
+
+
+def _replace_aliases(options: Mapping[str, Any], aliases: Mapping[str, str]) -> dict[str, Any]:
+    """Also in the options that describe databases."""
+    replaced = dict(options)
+    for option in options.keys() & _TYPED_NAMES:
+        value = options[option]
+        replaced[option] = (
+            [aliases.get(name, name) for name in value] if isinstance(value, list) else aliases.get(value, value)
+        )
+    if options.get("preflight"):
+        replaced["preflight"] = _replace_aliases(options["preflight"], aliases)
+    if options.get("databases"):
+        entries = options["databases"]
+        replaced["databases"] = [
+            _replace_aliases(each, aliases) if isinstance(each, Mapping) else each for each in entries
+        ]
+    return replaced
 
 
 def _find_own_entry(params: Mapping[str, Any], contexts: Sequence[Mapping[str, Any]]) -> Mapping[str, Any] | None:

@@ -41,8 +41,9 @@ def wait_for_definition(module: Module, client: Client, prefix: str, timeout: fl
 
 
 def _get_phase(body: Mapping[str, Any]) -> str:
-    status = body.get("status", {})
-    return str(status.get("phase", "")) if status.get("observedGeneration") == body["metadata"]["generation"] else ""
+    """Empty while the operator has not seen a change."""
+    status, generation = body.get("status", {}), body["metadata"]["generation"]
+    return str(status.get("phase", "")) if status.get("observedGeneration", generation) == generation else ""
 
 
 def require_version(client: Client, definition: str, version: str) -> None:

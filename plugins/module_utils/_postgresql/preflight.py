@@ -7,7 +7,6 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from .._context_names import make_aliases
 from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.cluster_info import is_ready
@@ -61,10 +60,9 @@ def check_new_database(module: Module, etcd_cluster: Mapping[str, Any] | None) -
 
 
 def _plan_etcd(params: Mapping[str, Any], contexts: Contexts) -> Database:
-    planned, aliases = params["preflight"], make_aliases(params["contexts"])
-    placement = [aliases.get(name, name) for name in planned["placement"]] or contexts.data
+    planned = params["preflight"]
     namespace, _slash, name = params["etcd"].partition("/")
-    return Database(namespace, name, "etcd", placement, planned["replicas"])
+    return Database(namespace, name, "etcd", planned["placement"] or contexts.data, planned["replicas"])
 
 
 def _try_in_pods(module: Module, database: Database, setup: Setup, settings: str, etcd_version: str) -> list[Finding]:
