@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import time
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -12,8 +14,9 @@ from .._kubeblocks.leader import LeaderMove
 from .._kubeblocks.rules.leader import MARKED, Candidate, LeaderChoice
 from .._report import format_size
 from .patroni import read_reports, send, tell_guard
+from .rules.members import Report
 
-_CATCH_UP_SECONDS, _PROMOTION_SECONDS = 60.0, 60.0
+_CATCH_UP_SECONDS, _PROMOTION_SECONDS, _NEWS_SECONDS = 60.0, 60.0, 6.0
 
 
 @dataclass
@@ -36,36 +39,51 @@ class Switchover(LeaderMove):
 
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
         """Patroni chooses if that does not matter. With a named one, the other members follow two seconds later."""
-        self._await_candidate(leader, target)
-        body = {"leader": leader.pod} | ({} if self._are_replicas_equal(leader) else {"candidate": target.pod})
+        primary = self._read_report(leader)
+        lsn = primary.lsn if primary else 0
+        self._await_candidate(leader, target, lsn)
+        body = {"leader": leader.pod} | ({} if self._are_replicas_equal(leader, lsn) else {"candidate": target.pod})
         try:
-            send(
-                self.clients[leader.context],
-                self.database.namespace,
-                leader.pod,
-                "POST switchover",
-                body,
-                holds_poolers=True,
-            )
+            self._request(leader, body)
             return self._await_promotion(leader) or target
         except ApiError:
             self._take_back()
             raise
 
-    def _are_replicas_equal(self, leader: Candidate) -> bool:
+    def _request(self, leader: Candidate, body: Mapping[str, str]) -> None:
+        """Patroni learns from etcd that a member has started, which takes a round of its loop. It stops nothing when it
+        refuses for that."""
+        client, deadline = self.clients[leader.context], time.monotonic() + _NEWS_SECONDS
+        while True:
+            try:
+                return send(client, self.database.namespace, leader.pod, "POST switchover", body, holds_poolers=True)
+            except ApiError as problem:
+                if "no good candidates" not in problem.reason or time.monotonic() > deadline:
+                    raise
+            time.sleep(_NEWS_SECONDS / 3)
+
+    def _read_report(self, member: Candidate) -> Report | None:
+        clients = {member.context: self.clients[member.context]}
+        return read_reports(clients, self.database, asks_server=True).get(member.pod)
+
+    def _are_replicas_equal(self, leader: Candidate, lsn: int) -> bool:
         """Whether each of them is as welcome, and as ready."""
         if self.requested or {*self.avoided, *self.marked} & {*self.database.placement} - {leader.context}:
             return False
-        healthy = {pod for pod, report in read_reports(self.clients, self.database).items() if report.is_healthy}
-        return healthy == {*self.database.pods}
+        reports = read_reports(self.clients, self.database, asks_server=True)
+        ready = {pod for pod, report in reports.items() if report.is_healthy and not report.is_behind(lsn)}
+        return ready == {*self.database.pods}
 
-    def _await_candidate(self, leader: Candidate, target: Candidate) -> None:
-        """Writes would stop until it has all of the WAL."""
+    def _await_candidate(self, leader: Candidate, target: Candidate, lsn: int) -> None:
+        """Writes would stop until it has replayed all of the WAL. A small lag does not show that it replays at all, so
+        it must also reach ``lsn``."""
 
         def find_missing() -> list[str]:
-            report = read_reports({target.context: self.clients[target.context]}, self.database).get(target.pod)
+            report = self._read_report(target)
             if report and report.is_streaming and report.guard and leader.pod in report.guard.heard:
-                return [] if report.is_healthy else [f"{target} lags by {format_size(report.lag)}"]
+                if not report.is_healthy:
+                    return [f"{target} lags by {format_size(report.lag)}"]
+                return [f"{target} does not replay its WAL"] if report.is_behind(lsn) else []
             return [f"{target} does not stream, or its guard does not reach the primary"]
 
         if missing := wait_until(find_missing, _CATCH_UP_SECONDS):

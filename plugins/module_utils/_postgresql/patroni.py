@@ -88,12 +88,13 @@ def parse_state(pod: str, output: str) -> MemberState | None:
     return {**make_state(report), **parse_sizes(output)} if report else None
 
 
-def read_reports(clients: Mapping[str, Client], database: Database) -> dict[str, Report]:
+def read_reports(clients: Mapping[str, Client], database: Database, *, asks_server: bool = False) -> dict[str, Report]:
     """By Pod, of the members that respond."""
+    queries = [_SERVER_QUERY] if asks_server else []
 
     def query(pod: str) -> Report | None:
         client = clients[database.get_context(pod)]
-        return parse_report(pod, _read(client, database.namespace, pod, _READ_SECONDS))
+        return parse_report(pod, _read(client, database.namespace, pod, _READ_SECONDS, *queries))
 
     pods = [pod for pod in database.pods if database.get_context(pod) in clients]
     return {pod: report for pod, report in query_all(pods, query, 3 * _READ_SECONDS)[0].items() if report}

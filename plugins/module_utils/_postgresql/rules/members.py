@@ -81,6 +81,10 @@ class Report:
         """Whether it is the primary, or could take its place at once."""
         return self.is_working and (self.is_primary or (self.guard is not None and self.lag <= MAX_LAG))
 
+    def is_behind(self, lsn: int) -> bool:
+        """False if its server has not answered."""
+        return 0 < self.lsn < lsn
+
 
 def split_output(text: str) -> dict[str, str]:
     """The first word of each line → the rest."""
