@@ -9,12 +9,22 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ModuleError
-from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
+from .._kube.objects import Change, collection_path, object_path, summarize_steps
 from .._kube.ownership import describe_foreign_object, is_own_object
 from .._kube.parallel import query_all
 from .._kube.wait import wait_until
 from .._module import Module
-from .rules.links import SLICES, Key, Link, Objects, find_wrong_links, get_key, make_local_link, make_remote_link
+from .rules.links import (
+    SLICES,
+    Key,
+    Link,
+    Objects,
+    find_wrong_links,
+    get_key,
+    is_intact,
+    make_local_link,
+    make_remote_link,
+)
 from .services import find_missing_addresses
 
 Check = Callable[[Objects], None]
@@ -96,9 +106,12 @@ def _write(
     observed = [objects.get(get_key(body)) for body in bodies]
     if foreign := [body for body in observed if body and not is_own_object(body)]:
         raise ModuleError(describe_foreign_object(client.context, foreign[0]))
-    changes = plan_changes(observed, bodies)
+    changes = [Change(one, body) for one, body in zip(observed, bodies, strict=True) if not is_intact(one, body)]
     if changes and not module.check_mode:
-        service = client.apply(object_path(bodies[0]), bodies[0])["metadata"]
+        applied = client.apply(object_path(bodies[0]), bodies[0])
+        if "selector" in applied["spec"] and "selector" not in bodies[0]["spec"]:
+            client.patch(object_path(bodies[0]), {"spec": {"selector": None}})
+        service = applied["metadata"]
         owner = {"apiVersion": "v1", "kind": "Service", "name": service["name"], "uid": service["uid"]}
         for body in bodies[1:]:
             client.apply(object_path(body), {**body, "metadata": {**body["metadata"], "ownerReferences": [owner]}})

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..._kube.networks import is_ip
+from ..._kube.objects import contains
 from ..._kube.ownership import FIELD_MANAGER, OWN_LABELS
 from .database import POD_NAME_LABEL, Database
 from .services import LINK_LABEL, get_ports, list_usable_addresses, make_ports
@@ -20,6 +21,7 @@ from .services import LINK_LABEL, get_ports, list_usable_addresses, make_ports
 # all clusters.
 SUFFIX = "-link"
 SLICES = ("discovery.k8s.io/v1", "EndpointSlice")
+_SERVICE_LABEL = "kubernetes.io/service-name"
 Key = tuple[str, str, str]  # kind, namespace and name
 Objects = Mapping[str, Mapping[Key, dict[str, Any]]]  # by context
 
@@ -83,7 +85,7 @@ def make_remote_link(link: Link, address: str) -> list[dict[str, Any]]:
     """In another cluster, the Service first. The addresses behind a host name change, so DNS resolves it."""
     if not is_ip(address):
         return [_make_service(link, {"type": "ExternalName", "externalName": address})]
-    labels = {"kubernetes.io/service-name": link.name, "endpointslice.kubernetes.io/managed-by": FIELD_MANAGER}
+    labels = {_SERVICE_LABEL: link.name, "endpointslice.kubernetes.io/managed-by": FIELD_MANAGER}
     endpoints = {
         "apiVersion": SLICES[0],
         "kind": SLICES[1],
@@ -95,25 +97,47 @@ def make_remote_link(link: Link, address: str) -> list[dict[str, Any]]:
     return [_make_service(link, {"type": "ClusterIP"}), endpoints]
 
 
-def get_target(link: Link, objects: Mapping[Key, Mapping[str, Any]]) -> str:
-    """Where it leads in another cluster with these objects. Empty if nowhere."""
-    service, endpoints = (objects.get((kind, link.database.namespace, link.name)) for kind in ("Service", SLICES[1]))
-    if service and service["spec"].get("type") == "ExternalName":
-        return str(service["spec"].get("externalName"))
-    entries = (endpoints or {}).get("endpoints") or []
-    return " ".join(address for each in entries for address in each["addresses"]) if service else ""
+def is_intact(observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> bool:
+    """One more key in a selector would lead a Service nowhere."""
+    selectors = [each.get("spec", {}).get("selector") for each in (observed or {}, desired)]
+    return contains(observed, desired) and selectors[0] == selectors[1]
 
 
 def find_wrong_links(links: Iterable[Link], objects: Objects) -> list[str]:
     """A line for each member that not all of these clusters would find."""
     lines = []
     for link in (each for each in links if each.context in objects):
-        address, subject = link.find_address(objects), f"the load balancer of {link.pod} in {link.context}"
-        others = [context for context in objects if context != link.context and link.is_needed_in(context)]
-        if not address:
-            lines.append(f"{subject} has no address. Run site")
-        elif closed := sorted({*link.ports.values()} - {*get_ports(link.find_balancer(objects))}):
-            lines.append(f"{subject} lacks port {closed[0]}. Run site")
-        elif wrong := [context for context in others if get_target(link, objects[context]) != address]:
-            lines.append(f"{subject} has the address {address}, which is unknown in {', '.join(wrong)}. Run site")
+        problem = _find_problem(link, objects)
+        lines += [f"the load balancer of {link.pod} in {link.context} {problem}. Run site"] if problem else []
+        lines += _find_foreign_targets(link, objects)
     return lines
+
+
+def _find_problem(link: Link, objects: Objects) -> str:
+    def lacks(context: str, bodies: Iterable[Mapping[str, Any]]) -> bool:
+        intact = (is_intact(objects[context].get(get_key(body)), body) for body in bodies)
+        return link.is_needed_in(context) and not all(intact)
+
+    if not (address := link.find_address(objects)):
+        return "has no address"
+    if closed := sorted({*link.ports.values()} - {*get_ports(link.find_balancer(objects))}):
+        return f"lacks port {closed[0]}"
+    if lacks(link.context, [make_local_link(link)]):
+        return f"is of no use, because the Service {link.name} there is missing or was changed"
+    wrong = [
+        context for context in objects if context != link.context and lacks(context, make_remote_link(link, address))
+    ]
+    return f"has the address {address}, which is unknown in {', '.join(wrong)}" if wrong else ""
+
+
+def _find_foreign_targets(link: Link, objects: Objects) -> list[str]:
+    """A line for each EndpointSlice of somebody else that takes a share of the connections to this member."""
+    return [
+        f"{context}: the EndpointSlice {namespace}/{name} leads {link.name} to another address. Delete it"
+        for context, bodies in objects.items()
+        if context != link.context
+        for (kind, namespace, name), body in bodies.items()
+        if (kind, namespace) == (SLICES[1], link.database.namespace)
+        and (body["metadata"].get("labels") or {}).get(_SERVICE_LABEL) == link.name != name
+        and body.get("endpoints")
+    ]

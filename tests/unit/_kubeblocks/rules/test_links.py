@@ -62,3 +62,20 @@ def test_load_balancer_that_is_being_deleted_or_lacks_a_port() -> None:
 
 def test_cluster_that_does_not_respond() -> None:
     assert find_wrong_links([LINK], {"b": {}}) == []
+
+
+def test_link_that_somebody_has_changed() -> None:
+    own, address = make_balancer({"ip": "192.0.2.1"}), "192.0.2.1"
+    service, endpoints = make_remote_link(LINK, address)
+    changed = [
+        (service | {"spec": service["spec"] | {"selector": {"a": "b"}}}, endpoints),
+        (service, endpoints | {"ports": [{"name": "port", "port": 2}]}),
+        (service, endpoints | {"endpoints": [{"addresses": [address], "conditions": {"ready": False}}]}),
+    ]
+    for bodies in changed:
+        assert "unknown in b" in find_wrong_links([LINK], {"a": own, "b": index(*bodies)})[0]
+    foreign = endpoints | {"metadata": endpoints["metadata"] | {"name": "other"}}
+    (line,) = find_wrong_links([LINK], {"a": own, "b": index(service, endpoints, foreign)})
+    assert line.startswith("b: the EndpointSlice ns/other leads db-postgresql-0 to another address")
+    next(iter(own.values()))["spec"]["selector"]["one"] = "more"
+    assert "is missing or was changed" in find_wrong_links([LINK], {"a": own})[0]
