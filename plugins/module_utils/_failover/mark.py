@@ -33,9 +33,11 @@ from .plan import (
     open_plan,
     report_refusals,
     report_rollout,
+    require_valid_options,
     wait_for_operator,
 )
 from .pod_order import apply_pod_order, plan_pod_order
+from .returning import connect_survivors
 from .rollback import roll_back_on_error, undo_failed_rollout
 from .rules.mark import MAINTENANCE, check_mark
 from .stand_in_services import StandInPlan, apply_stand_ins, plan_stand_ins
@@ -50,6 +52,8 @@ _NO_POLICY = (
 
 def mark_contexts(module: Module) -> dict[str, Any]:
     """Mark the requested contexts, or all dead ones. Raises ModuleError with all refusals that were not accepted."""
+    require_valid_options(module)
+    is_reconnected = connect_survivors(module)
     health = collect_health(module)
     with open_plan(module, health) as plan:
         _require_verdicts(plan)
@@ -60,6 +64,7 @@ def mark_contexts(module: Module) -> dict[str, Any]:
         result["leaders"] = move_leaders(plan)
         update = _plan_update(plan)
         result |= _describe_update(plan, update, result)
+        result["changed"] |= is_reconnected
         _warn_of_unverified(plan, result["unverified"])
         if plan.marked_after and not (module.check_mode or module.params["simulate"]):
             marks = make_marks(plan, method, update.stand_ins.listed, refusals)

@@ -1,10 +1,11 @@
 # Private to this collection.
-"""Connects a marked context that has returned, and describes it for the checks in ``rules/unmark.py``."""
+"""Connects clusters again, and describes a marked one that has returned for the checks in ``rules/unmark.py``."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 
+from .._contexts import Contexts
 from .._engines import list_tls_copies, read_links
 from .._health.observe import is_stable
 from .._health.rules.verdict import HOST
@@ -16,11 +17,12 @@ from .._kubeblocks.context_record import read_record
 from .._kubeblocks.links import read_objects, update_remote_links
 from .._kubeblocks.marks import list_unmarked
 from .._kubeblocks.operator import find_missing_operator_permissions
+from .._kubeblocks.rules.links import Link
 from .._kubeblocks.rules.operator import token_key
 from .._kubeblocks.tls import update_copies
 from .._module import Module
 from .member_states import read_member_states
-from .plan import FailoverPlan
+from .plan import FailoverPlan, make_control_plane_client
 from .rules.orphans import CLAIM_KIND, Orphan
 from .rules.unmark import ReturningContext
 
@@ -35,7 +37,22 @@ def reconnect(module: Module, control: Client, clients: Mapping[str, Client], re
     if not returned:
         return False
     is_changed = update_copies(module, returned, list_tls_copies(control, namespace))
-    for key, links in read_links(control, namespace).items():
+    return _update_links(module, verified, read_links(control, namespace)) or is_changed
+
+
+def connect_survivors(module: Module) -> bool:
+    """If a load balancer has got another address before a cluster died, the others have no majority until they know it.
+    And site does not run until that cluster is marked. Returns whether anything was old."""
+    control, contexts = make_control_plane_client(module), Contexts(module.params)
+    if module.params["simulate"] or not (links := read_links(control, module.params["operator_namespace"])):
+        return False
+    clients = {name: contexts.client(name) for name in list_unmarked(module.params, control)}
+    return _update_links(module, _select_recorded(module, control, clients), links)
+
+
+def _update_links(module: Module, verified: Mapping[str, Client], by_database: Mapping[str, Sequence[Link]]) -> bool:
+    is_changed = False
+    for key, links in by_database.items():
         try:
             is_changed |= bool(update_remote_links(module, verified, links, read_objects(verified, links)))
         except (ApiError, ModuleError) as problem:  # its members are checked later

@@ -23,6 +23,7 @@ from helpers.postgresql import (
     await_writes,
     call_for,
     check_rows,
+    query,
     read_rows,
     read_status,
     run_in_postgresql,
@@ -114,6 +115,18 @@ def test_primary_gets_another_address(lab: Lab) -> None:
     assert wait_for(lambda: read_status(lab), lambda report: not report["failures"])["problems"] == []
 
 
+def test_address_changes_and_then_the_primary_is_lost(lab: Lab) -> None:
+    """The two others cannot choose a primary, because one does not reach the other."""
+    move_address(lab, OTHERS[0], 2)
+    with inject_faults(lab, faults.Fault(HOME, "partition")):
+        marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover"))
+        assert marked.code == 0, marked
+        await_writes(lab, OTHERS)
+    retry_until_unmarked(lambda: run_with_short_window(lab, "failback"))
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
+
+
 def test_member_of_etcd_gets_another_address(lab: Lab) -> None:
     with watching(lab):
         address = move_address(lab, "k8s-3", 1, ("etcd", "etcd-etcd-2"))
@@ -142,6 +155,17 @@ def test_primary_stays_where_a_person_has_moved_it(lab: Lab) -> None:
         assert f"the node of {MEMBERS[HOME]} is cordoned" in run_with_short_window(lab, "failback").joined_output
         assert not apply_postgresql(lab)["changed"] and await_leader(lab) == "k8s-3"
     assert apply_postgresql(lab)["changed"] and await_leader(lab) == HOME
+
+
+def test_primary_does_not_move_to_a_member_that_replays_nothing(lab: Lab) -> None:
+    """Its lag stays small, and it confirms commits. It could never be promoted."""
+    startup = query(lab, OTHERS[0], "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
+    run_in_postgresql(lab, OTHERS[0], "bash", "-c", f"kill -STOP {startup}")
+    try:
+        refused = call_for(lab, "database_leader", member=MEMBERS[OTHERS[0]])
+    finally:
+        run_in_postgresql(lab, OTHERS[0], "bash", "-c", f"kill -CONT {startup}")
+    assert "does not replay its WAL" in refused["msg"] and await_leader(lab) == HOME, refused
 
 
 def test_more_memory(lab: Lab) -> None:
