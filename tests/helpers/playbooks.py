@@ -290,6 +290,7 @@ def move_into_databases(options: Mapping[str, Any]) -> dict[str, Any]:
     By default that is one etcd."""
     defaults = {"engine": "etcd", "etcd": "", "placement": [], "replicas": 3, "resources": {}, "storage_class": ""}
     defaults |= {"peer_exposure": "mesh", "peer_clouds": [], "peer_scope": "internal", "peer_annotations": {}}
+    defaults |= {"tls": False}
     shared = {name: options.get(name, value) for name, value in defaults.items()}
     databases = [shared | each for each in options.get("databases", [{"namespace": "etcd", "name": "etcd"}])]
     return {name: value for name, value in options.items() if name not in defaults} | {"databases": databases}

@@ -68,7 +68,8 @@ def make_options(lab: Lab, crds: str = "", ports: Sequence[int] = ()) -> dict[st
         "operator_contexts": {**control, "contexts": make_contexts(lab), **account},
         "cluster_role_replica": {**data, "source_context": "control", "source_kubeconfig": str(lab.kubeconfig)},
         "cluster_takeover": {**control, "contexts": make_contexts(lab), **CLUSTER, "operator_namespace": "two"},
-        "etcd_cluster": {**control, **CLUSTER, "placement": ["k8s-1", "k8s-2", "k8s-3"]},
+        # With TLS, each run would write other keys. tests/integration/test_tls.py tests those.
+        "etcd_cluster": {**control, **CLUSTER, "placement": ["k8s-1", "k8s-2", "k8s-3"], "tls": False},
         "etcd_services": {**data, "contexts": make_contexts(lab), **CLUSTER, "exposure": "node_port"},
         "metallb_configuration": {**data, "addresses": ["192.0.2.8/29"]},
         **make_mesh_options(lab),
