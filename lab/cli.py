@@ -17,6 +17,8 @@ from lab.build.packages import tools
 from lab.build.store import Log
 from lab.settings import (
     CILIUM,
+    KUBEBLOCKS_VERSION,
+    KUBEBLOCKS_VERSIONS,
     KUBERNETES,
     MAX_DATA_PLANES,
     NETWORKS,
@@ -62,7 +64,9 @@ def _parser() -> argparse.ArgumentParser:
     )
     _add_build_options(command)
     command.set_defaults(
-        run=lambda options, log: build_everything(log, options.network, options.kubernetes, for_demo=options.demo)
+        run=lambda options, log: build_everything(
+            log, options.network, options.kubernetes, options.kubeblocks, for_demo=options.demo
+        )
     )
 
     command = commands.add_parser("up", help="start the clusters; safe to repeat")
@@ -139,6 +143,12 @@ def _add_build_options(command: argparse.ArgumentParser) -> None:
         default=KUBERNETES,
         help=f"version of Kubernetes (default: {KUBERNETES})",
     )
+    command.add_argument(
+        "--kubeblocks",
+        choices=KUBEBLOCKS_VERSIONS,
+        default=KUBEBLOCKS_VERSION,
+        help=f"version of KubeBlocks (default: {KUBEBLOCKS_VERSION})",
+    )
 
 
 def _lab(options: argparse.Namespace) -> Lab:
@@ -158,6 +168,7 @@ def _up(options: argparse.Namespace, log: Log) -> None:
         own_identity,
         options.network,
         options.kubernetes,
+        options.kubeblocks,
     )
     lifecycle.up(lab, log, for_demo=options.demo)
     log(f"inventory: {lab.inventory}")

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import yaml
 
-from lab.build import crds
+from lab.build import crds, kubeblocks09
 from lab.build.charts import metallb_chart
 from lab.build.oci import REGISTRY
 from lab.build.packages import tools
 from lab.build.programs import ETCD_VERSION
 from lab.cluster import pki
-from lab.settings import API_PORT, CILIUM, CONTROL, SEPARATE, Lab, Node, write_atomically
+from lab.settings import API_PORT, CILIUM, CONTROL, OLDER_KUBEBLOCKS, SEPARATE, Lab, Node, write_atomically
 
 CHARTS = Path(__file__).parent / "charts"
 ACCEPTED = ["network_policy.ignored"]  # without Cilium
@@ -66,6 +66,17 @@ def _connection_variables() -> dict[str, object]:
     }
 
 
+def _list_older_variables() -> dict[str, object]:
+    return {
+        "kubeblocks_version": OLDER_KUBEBLOCKS,
+        "kubeblocks_chart_ref": str(kubeblocks09.get_chart()),
+        "kubeblocks_etcd_chart_ref": str(kubeblocks09.ETCD_CHART),
+        "kubeblocks_crds": str(kubeblocks09.CRDS.file),
+        "etcd_version": "",
+        "etcd_tls": False,
+    }
+
+
 def _collection_variables(lab: Lab) -> dict[str, object]:
     """Variables of the collection, with the lab's charts and images instead of the public ones."""
     return {
@@ -78,6 +89,7 @@ def _collection_variables(lab: Lab) -> dict[str, object]:
         "kubeblocks_image_registry": REGISTRY,
         "kubeblocks_accept": [] if lab.network == CILIUM else ACCEPTED,
         "etcd_version": ETCD_VERSION,
+        **(_list_older_variables() if lab.kubeblocks == OLDER_KUBEBLOCKS else {}),
         **(_SEPARATE if lab.network == SEPARATE else {}),
         "cluster_mesh_chart_ref": str(CHARTS / "cilium"),
         # The lab has no image of Cilium's certificate Job, and its images differ from the digests in the public chart.

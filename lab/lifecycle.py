@@ -40,7 +40,7 @@ def up(lab: Lab, log: Log, *, for_demo: bool = False) -> bool:
     ``for_demo``: without what ``make demo`` does not use.
     """
     require_root()
-    build_everything(log, lab.network, lab.kubernetes, for_demo=for_demo)
+    build_everything(log, lab.network, lab.kubernetes, lab.kubeblocks, for_demo=for_demo)
     for setting in raise_limits():
         log(f"kernel limit raised: {setting}")
     with locked(lab.name):
@@ -68,7 +68,8 @@ def _check_existing_labs(lab: Lab) -> None:
         identity = "separate identities" if existing.own_identity else "a shared identity"
         raise LabError(
             f"lab {lab.name!r} exists with range {existing.range}, profile {existing.profile!r}, "
-            f"network {existing.network!r}, Kubernetes {existing.kubernetes} and {identity}: "
+            f"network {existing.network!r}, Kubernetes {existing.kubernetes}, "
+            f"KubeBlocks {existing.kubeblocks} and {identity}: "
             f"run lab --name {lab.name} down first"
         )
     if existing is not None and existing.data_planes > lab.data_planes:

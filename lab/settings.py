@@ -13,6 +13,7 @@ from pathlib import Path
 CONTROL = "control"
 KUBERNETES = "1.34"  # the default minor version: the newest that is installed, not compiled
 OLDEST_KUBERNETES = "1.30"  # the oldest one
+KUBEBLOCKS_VERSION, OLDER_KUBEBLOCKS = KUBEBLOCKS_VERSIONS = ("1.0.2", "0.9.0")
 API_PORT = 6443
 # Profile → maximum number of data planes: the networks of all Pods and Services must fit into the lab's range.
 MAX_DATA_PLANES = {"pods": 14, "api": 14, "servers": 20}
@@ -54,6 +55,7 @@ class Node:
     own_identity: bool
     network: str = ROUTES
     kubernetes: str = KUBERNETES
+    kubeblocks: str = KUBEBLOCKS_VERSION
 
     @property
     def name(self) -> str:
@@ -151,6 +153,7 @@ class Lab:
     own_identity: bool = True
     network: str = ROUTES
     kubernetes: str = KUBERNETES
+    kubeblocks: str = KUBEBLOCKS_VERSION
 
     def __post_init__(self) -> None:
         problems = []
@@ -173,7 +176,16 @@ class Lab:
     @cached_property
     def nodes(self) -> tuple[Node, ...]:
         return tuple(
-            Node(self.name, self.range, index, self.profile, self.own_identity, self.network, self.kubernetes)
+            Node(
+                self.name,
+                self.range,
+                index,
+                self.profile,
+                self.own_identity,
+                self.network,
+                self.kubernetes,
+                self.kubeblocks,
+            )
             for index in range(self.data_planes + 1)
         )
 

@@ -8,16 +8,16 @@ from typing import Any
 
 import yaml
 
-from lab.build.programs import ALL, find_sources, sources_key
+from lab.build.programs import ALL, Module, find_sources, sources_key
 from lab.build.store import Log, build_once, build_path, content_key
 
 
 @dataclass(frozen=True)
 class Crds:
-    """The CRDs in a folder of a Go module. ``module``: the module of ``lab.build.programs`` that pins its version."""
+    """The CRDs in a folder of a Go module. ``module``: the one that pins its version."""
 
     name: str
-    module: str
+    module: Module
     source: str
     folder: str
 
@@ -31,17 +31,19 @@ class Crds:
 
     def build(self, log: Log) -> None:
         def make(folder: Path) -> None:
-            sources = find_sources(ALL[self.module], self.source) / self.folder
+            sources = find_sources(self.module, self.source) / self.folder
             texts = [path.read_text() for path in sorted(sources.glob("*_*.yaml"))]
             (folder / "crds.yaml").write_text("".join(f"---\n{text.removeprefix('---').strip()}\n" for text in texts))
 
         build_once("crds", self.name, self._key(), make, log)
 
     def _key(self) -> str:
-        return content_key([sources_key(ALL[self.module]), repr(self)])
+        return content_key([sources_key(self.module), repr(self)])
 
 
-KUBEBLOCKS = Crds("kubeblocks", "kubeblocks", "github.com/apecloud/kubeblocks", "config/crd/bases")
+KUBEBLOCKS = Crds("kubeblocks", ALL["kubeblocks"], "github.com/apecloud/kubeblocks", "config/crd/bases")
 # The lab installs them itself, as most real clusters have them.
-SNAPSHOTS = Crds("snapshots", "kubeblocks", "github.com/kubernetes-csi/external-snapshotter/client/v6", "config/crd")
-METALLB = Crds("metallb", "metallb", "go.universe.tf/metallb", "config/crd/bases")
+SNAPSHOTS = Crds(
+    "snapshots", ALL["kubeblocks"], "github.com/kubernetes-csi/external-snapshotter/client/v6", "config/crd"
+)
+METALLB = Crds("metallb", ALL["metallb"], "go.universe.tf/metallb", "config/crd/bases")

@@ -4,19 +4,26 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 
-from lab.build import cilium, images, kubernetes, packages, postgresql
+from lab.build import cilium, images, kubeblocks09, kubernetes, packages, postgresql
 from lab.build.charts import build_charts
 from lab.build.crds import KUBEBLOCKS, SNAPSHOTS
 from lab.build.oci import build_image
 from lab.build.programs import build_programs
 from lab.build.store import Log, reporting
 from lab.build.unpacked import unpack
-from lab.settings import CILIUM, KUBERNETES, ROUTES
+from lab.settings import CILIUM, KUBEBLOCKS_VERSION, KUBERNETES, OLDER_KUBEBLOCKS, ROUTES
 from lab.system import install_packages, require_cgroups
 
 
-def build_everything(log: Log, network: str = ROUTES, version: str = KUBERNETES, *, for_demo: bool = False) -> None:
-    """Build all that ``lab up`` needs for a network and this Kubernetes. Finished builds are in a cache. ``for_demo``:
+def build_everything(
+    log: Log,
+    network: str = ROUTES,
+    version: str = KUBERNETES,
+    kubeblocks: str = KUBEBLOCKS_VERSION,
+    *,
+    for_demo: bool = False,
+) -> None:
+    """Build all that ``lab up`` needs for a network and these versions. Finished builds are in a cache. ``for_demo``:
     only what ``make demo`` uses."""
     require_cgroups()  # checked first, not after minutes of compiling
     with reporting(log, "installing Debian packages", 15):
@@ -42,3 +49,5 @@ def build_everything(log: Log, network: str = ROUTES, version: str = KUBERNETES,
         for image in images.for_network(network):
             build_image(image, log)
         unpack(network, log)
+    if kubeblocks == OLDER_KUBEBLOCKS:
+        kubeblocks09.build_all(log)

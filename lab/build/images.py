@@ -5,28 +5,25 @@ from __future__ import annotations
 from pathlib import Path
 
 from lab.build import cilium, postgresql
-from lab.build.debian import BASH, busybox, libraries, python
+from lab.build.debian import BASH, busybox, python
 from lab.build.oci import NOBODY, Image, archive_path
-from lab.build.packages import KUBECTL
+from lab.build.packages import list_kubectl_files
 from lab.build.programs import (
     ETCD_VERSION,
-    KUBEBLOCKS_VERSION,
     METALLB_VERSION,
     OLDER_ETCD_VERSION,
     has_only_demo,
     program,
 )
-from lab.settings import CILIUM, ROUTES
+from lab.settings import CILIUM, KUBEBLOCKS_VERSION, ROUTES
 
 
 def _tools() -> dict[str, Path | str]:
-    kubectl = KUBECTL.programs / "kubectl"
     return {
         **busybox(),
-        **libraries(kubectl),
+        **list_kubectl_files(),
         "bin/bash": BASH,
         "bin/kbagent": program("kubeblocks", "kbagent"),
-        "bin/kubectl": kubectl,
     }
 
 

@@ -28,10 +28,11 @@ class Image:
     user: str = ""
     entrypoint: tuple[str, ...] = ()
     folders: tuple[str, ...] = field(default=("tmp", "etc", "var"))
+    registry: str = REGISTRY
 
     @property
     def reference(self) -> str:
-        return f"{REGISTRY}/{self.name}"
+        return f"{self.registry}/{self.name}"
 
     @property
     def file_name(self) -> str:

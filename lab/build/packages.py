@@ -9,6 +9,7 @@ from pathlib import Path
 
 import rattler
 
+from lab.build.debian import Files, libraries
 from lab.build.store import Log, build_once, build_path, content_key
 from lab.settings import KUBERNETES, LabError
 
@@ -68,3 +69,9 @@ def clients(helm: int = HELM) -> Packages:
 def tools() -> Path:
     """The folder with ``kubectl`` and ``helm``, created by ``lab build``."""
     return clients().programs
+
+
+def list_kubectl_files() -> Files:
+    """For an image."""
+    kubectl = KUBECTL.programs / "kubectl"
+    return {**libraries(kubectl), "bin/kubectl": kubectl}

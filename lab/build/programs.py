@@ -15,7 +15,6 @@ from lab.settings import CILIUM, LabError
 from lab.system import run
 
 MODULES = Path(__file__).parent.parent / "go"
-KUBEBLOCKS_VERSION = "1.0.2"
 ETCD_VERSION = "3.6.5"
 OLDER_ETCD_VERSION = "3.5.15"  # from the previous minor version, which the public addon also offers
 METALLB_VERSION = "0.16.2"
@@ -92,6 +91,10 @@ _MODULES = (
 )
 # An S3 store that keeps objects in a folder. Only tests of backups need it, so that no lab builds it.
 S3 = Module("s3", {"versitygw": "github.com/versity/versitygw/cmd/versitygw"}, 60)
+# Only for labs with KubeBlocks 0.9.0.
+_PROGRAMS_09 = {name: f"github.com/apecloud/kubeblocks/cmd/{name}" for name in ("manager", "dataprotection", "lorry")}
+KUBEBLOCKS_09 = Module("kubeblocks09", {**_PROGRAMS_09, "shell2http": "./shell2http"}, 200)
+ETCD_356 = Module("etcd356", _ETCD, 30)
 ALL = {module.name: module for module in _MODULES}
 
 

@@ -8,7 +8,7 @@ import uuid
 from collections.abc import Callable
 from pathlib import Path
 
-from lab.build import unpacked
+from lab.build import kubeblocks09, unpacked
 from lab.build.crds import SNAPSHOTS
 from lab.build.images import archives
 from lab.build.store import Log
@@ -16,7 +16,7 @@ from lab.cluster import cgroups, pki
 from lab.cluster.api import Api
 from lab.cluster.processes import STORAGE_CLASS, containerd_socket, files, processes
 from lab.cluster.supervisor import Supervisor
-from lab.settings import CILIUM, LabError, Node, write_atomically
+from lab.settings import CILIUM, OLDER_KUBEBLOCKS, LabError, Node, write_atomically
 from lab.system import cgroup_hierarchies, run
 
 # How long to wait for a node on which nothing changes, and how often to say what it waits for, in seconds.
@@ -201,7 +201,8 @@ def import_images(node: Node, *more: Path) -> None:
         return
     marks = node.data / unpacked.MARKS
     marks.mkdir(exist_ok=True)
-    for archive in [*archives(node.network), *more]:
+    older = kubeblocks09.list_archives() if node.kubeblocks == OLDER_KUBEBLOCKS else []
+    for archive in [*archives(node.network), *older, *more]:
         mark = marks / archive.parent.name
         if mark.exists():
             continue

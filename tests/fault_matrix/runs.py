@@ -21,8 +21,8 @@ from helpers.etcd_clients import Writer, etcdctl
 from helpers.failover import get_marks
 from helpers.waiting import poll
 from lab.build import kubernetes
-from lab.build.programs import ETCD_VERSION, KUBEBLOCKS_VERSION
-from lab.settings import KUBERNETES
+from lab.build.programs import ETCD_VERSION
+from lab.settings import KUBEBLOCKS_VERSION, KUBERNETES
 
 VERSIONS = {
     "KubeBlocks": KUBEBLOCKS_VERSION,

@@ -31,3 +31,5 @@ client:
   burst: ""
 autoInstalledAddons: []
 upgradeAddons: false
+crd:
+  enabled: true

@@ -2,6 +2,11 @@
 {{ .Values.fullnameOverride | default .Release.Name }}
 {{- end }}
 
+{{/* Not empty if the lab has given this chart the version 0.9.0. */}}
+{{- define "kubeblocks.isOlder" -}}
+{{ if semverCompare "<1.0.0" .Chart.Version }}yes{{ end }}
+{{- end }}
+
 {{- define "kubeblocks.labels" -}}
 app.kubernetes.io/name: kubeblocks
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -12,7 +17,9 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- define "kubeblocks.selector" -}}
 app.kubernetes.io/name: kubeblocks
 app.kubernetes.io/instance: {{ .root.Release.Name }}
+{{- if not (include "kubeblocks.isOlder" .root) }}
 app.kubernetes.io/component: {{ .component }}
+{{- end }}
 {{- end }}
 
 {{- define "kubeblocks.image" -}}
@@ -38,7 +45,9 @@ app.kubernetes.io/component: {{ .component }}
 {{- if .Values.multiCluster.contextsDisabled }}
 - --multi-cluster-contexts-disabled={{ .Values.multiCluster.contextsDisabled }}
 {{- end }}
+{{- if not (include "kubeblocks.isOlder" .) }}
 - --user-agent=kubeblocks
+{{- end }}
 {{- end }}
 
 {{- define "kubeblocks.commonArgs" -}}

@@ -29,10 +29,12 @@ spec:
             - --leader-elect-id=001c317f
             - --apps=true
             - --workloads=true
-            - --operations=true
             - --extensions=false
             - --experimental=false
+            {{- if not (include "kubeblocks.isOlder" .) }}
+            - --operations=true
             - --trace=false
+            {{- end }}
             {{- include "kubeblocks.multiClusterArgs" . | nindent 12 }}
           env:
             {{- include "kubeblocks.commonEnv" . | nindent 12 }}

@@ -44,3 +44,8 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [create, get, update]
+{{- if include "kubeblocks.isOlder" . }}
+  - {apiGroups: [""], resources: [configmaps], verbs: [get]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [apps.kubeblocks.io], resources: [clusters], verbs: [get]}
+{{- end }}
