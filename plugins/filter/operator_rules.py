@@ -1,4 +1,4 @@
-"""Filter that returns the permissions of the operator on a data plane."""
+"""Filters that return what depends on the version of KubeBlocks."""
 
 from __future__ import annotations
 
@@ -7,23 +7,27 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.versions import is_full_version, parse_minor
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import find_line, is_supported
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.permissions import get_operator_rules
 
 
 def operator_rules(version: str) -> list[dict[str, Any]]:
     """The rules of the ClusterRole for a version of KubeBlocks. Raises AnsibleFilterError for an unknown version."""
-    if parse_minor(version) != (1, 0) or not is_full_version(version):
+    if not is_supported(version):
         raise AnsibleFilterError(
             f"this collection does not know which permissions KubeBlocks {version!r} needs on a data plane. Set "
             "kubeblocks_version to a 1.0 release, or set data_plane_manage_access to false and create the "
             "ServiceAccount yourself"
         )
-    return get_operator_rules()
+    return get_operator_rules(find_line(version))
+
+
+def version_defaults(version: str) -> dict[str, Any]:
+    return dict(find_line(version).defaults)
 
 
 class FilterModule:
-    """Registers the filter."""
+    """Registers the filters."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
-        return {"operator_rules": operator_rules}
+        return {"operator_rules": operator_rules, "version_defaults": version_defaults}

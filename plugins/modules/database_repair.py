@@ -103,6 +103,7 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import get_engine, read_database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import REPAIR
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
@@ -124,6 +125,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
 def run(module: Module) -> dict[str, Any]:
     """Repair all members that can be repaired. Raises ModuleError with the others."""
     database = read_database(module.client(), module.params)
+    database.line.require(database.key, REPAIR)
     engine = get_engine(database.definition)
     return engine.require(engine.parts.repair, database, "repair")(module, database)
 

@@ -119,6 +119,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import RESTORE
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
@@ -148,6 +149,7 @@ def run(module: Module) -> dict[str, Any]:
         raise ModuleError("folder: is required with backup. Set it to the folder with the backups.")
     control = module.client()
     key = f"{params['namespace']}/{params['name']}"
+    control.line.require(key, RESTORE)
     if params["backup"]:
         _require_unused_origin(module, control, key)
     elif module.check_mode and params["folder"]:

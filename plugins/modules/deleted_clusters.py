@@ -49,6 +49,7 @@ deleted:
   type: dict
 """
 
+from functools import partial
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
@@ -72,12 +73,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     CLUSTER_OPTIONS,
     CLUSTERS,
     cluster_path,
+    list_clusters,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
     CREDENTIALS_SECRET_OPTION,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import DATABASE_LABEL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.stubs import delete_stubs
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
 
@@ -104,10 +107,19 @@ def run(module: Module) -> dict[str, Any]:
         module.display(f"{name}: {verb} what deleted Clusters have left: {', '.join(map(str, orphans))}")
         if not module.check_mode:
             delete_orphans(contexts.client(name), orphans, ())
+    stubs = _delete_stubs(module, contexts) if control.line.needs_stubs else []
+    module.display(*(f"{name}: {verb} {stub}" for name, stub in stubs))
     others = delete_remains(module, control, lambda name: name not in module.params["kept"])
     module.display(*(f"{key}: {verb} what else it has left" for key in others))
     deleted = {name: list(map(str, orphans)) for name, orphans in remains.items()}
-    return {"changed": bool(remains or others), "deleted": deleted}
+    return {"changed": bool(remains or stubs or others), "deleted": deleted}
+
+
+def _delete_stubs(module: Module, contexts: Contexts) -> list[tuple[str, str]]:
+    """Those of deleted Clusters, each with its context."""
+    existing = list_clusters(module.client())
+    delete = partial(delete_stubs, is_deleted=lambda key: key not in existing, dry_run=module.check_mode)
+    return [(name, stub) for name in contexts.data for stub in delete(contexts.client(name))]
 
 
 def _read_remains(module: Module, contexts: Contexts) -> dict[str, list[Orphan]]:

@@ -225,6 +225,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.addresses import update_peer_urls
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import (
     apply_cluster,
+    require_features,
     require_requested_tls,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.configured import apply_settings
@@ -293,6 +294,7 @@ def run(module: Module) -> dict[str, Any]:
     """The version comes first. If it were changed in the Cluster, KubeBlocks would restart the members itself."""
     params = module.params
     key = f"{params['namespace']}/{params['name']}"
+    require_features(module)
     require_requested_tls(module)
     sign = partial(create_certificates, module, list_tls_copies)
     if not params["contexts"]:

@@ -190,10 +190,16 @@ def run(module: Module) -> dict[str, Any]:
 def _plan_budget(client: Client, database: Database) -> list[Change]:
     """With one member it would block every drain. It belongs to the Service of a member, and is deleted with it."""
     pods = database.members_in(client.context)
-    service = client.get(f"/api/v1/namespaces/{database.namespace}/services/{pods[0]}") if len(pods) > 1 else None
+    path = f"/api/v1/namespaces/{database.namespace}/services"
+    service = client.get(f"{path}/{database.get_service(pods[0])}") if len(pods) > 1 else None
     if service is None:
         return []
-    owner = {"apiVersion": "v1", "kind": "Service", "name": pods[0], "uid": service["metadata"]["uid"]}
+    owner = {
+        "apiVersion": "v1",
+        "kind": "Service",
+        "name": service["metadata"]["name"],
+        "uid": service["metadata"]["uid"],
+    }
     body = {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",
@@ -219,7 +225,7 @@ def read_database(params: Mapping[str, Any]) -> tuple[Database, bool]:
 def _plan_peer_changes(module: Module, client: Client, database: Database) -> list[Change]:
     """Opens the client port on the peer Services too, because members advertise that address. Not on the internet."""
     changes, params = [], module.params
-    for body in list_peer_services(client, database, rules.PEER_PORT):
+    for body in list_peer_services(client, database, rules.PEER_PORT) if database.line.keeps_ports else ():
         has_load_balancer = body["spec"].get("type") == "LoadBalancer"
         addresses = get_load_balancer_addresses(body)
         should_open = (

@@ -63,6 +63,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cred
     service_account_path,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError, get_reason
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import TAKEOVER
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import collection_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.rbac import Permission, make_permissions
@@ -109,6 +110,8 @@ def run(module: Module) -> dict[str, Any]:
 
 def _find_obstacles(clients: Mapping[str, Client], namespace: str) -> list[str]:
     """What would stop the run after the data planes are detached, a line each."""
+    for context, client in clients.items():
+        client.line.require(context, TAKEOVER)
     missing = {
         context: find_missing_permissions(client, lambda: _list_permissions(namespace))
         for context, client in clients.items()

@@ -154,6 +154,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute i
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import (
     read_members_state,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import lines
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import (
@@ -265,6 +266,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
 def run(module: Module) -> dict[str, Any]:
     """Raises ModuleError if it is refused, or does not work in time."""
     params, control = module.params, module.client()
+    control.line.require(f"{params['namespace']}/{params['name']}", lines.POSTGRESQL)
     observed = control.get(cluster_path(params["namespace"], params["name"]))
     restore, stores = params["restore"], partial(open_store, module, control)
     if params["preflight"]:

@@ -47,7 +47,8 @@ def _find_new_url(etcd: RunningEtcd, member: ListedMember) -> str:
     name, database = member["name"], etcd.database
     client = etcd.clients.get(database.get_context(name)) if name in database.pods else None
     services = list_peer_services(client, database, PEER_PORT) if client else []
-    addresses = [each for body in services if body["metadata"]["name"] == name for each in list_usable_addresses(body)]
+    own = [body for body in services if body["metadata"]["name"] == database.get_service(name)]
+    addresses = [each for body in own for each in list_usable_addresses(body)]
     urls = [urlsplit(url) for url in member["peer_urls"]]
     if not (addresses and urls) or any(url.hostname in addresses for url in urls):
         return ""

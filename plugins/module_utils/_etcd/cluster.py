@@ -11,6 +11,7 @@ from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.exposure import CLOUDS, LOAD_BALANCER, check_load_balancers
+from .._kube.lines import APPS, ETCD_SETTINGS, POD_SETTINGS, TLS
 from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
 from .._kube.quantities import parse_size
 from .._kubeblocks.cluster_copies import require_unused_name
@@ -20,7 +21,8 @@ from .._kubeblocks.rules.cluster_object import get_storage, parse_database
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
 from .._kubeblocks.rules.former_members import NAME_ACCEPTED_ANNOTATION, NAME_TAKEN
 from .._kubeblocks.rules.placement import check_placement_names
-from .._kubeblocks.rules.pod_settings import make_pod_settings
+from .._kubeblocks.rules.pod_settings import is_scheduled, make_pod_settings
+from .._kubeblocks.stubs import create_stubs
 from .._module import Module, join_results
 from .._report import select_blocking
 from .pod_settings import require_unmarked, set_priority_class
@@ -31,6 +33,18 @@ from .rules.configuration import make_config_map, make_reference
 from .rules.placement import check_replicas
 from .rules.versions import find_tls_problem
 from .update import get_component
+
+
+def require_features(module: Module) -> None:
+    """Before anything is changed. Raises ModuleError."""
+    params = module.params
+    settings = [params[each] for each in ("version", "heartbeat_interval", "election_timeout", "quota", "retention")]
+    requested = {
+        TLS: params["tls"],
+        ETCD_SETTINGS: any(settings),
+        POD_SETTINGS: is_scheduled(make_pod_settings(params)),
+    }
+    module.client().line.require(f"{params['namespace']}/{params['name']}", *filter(requested.get, requested))
 
 
 def require_requested_tls(module: Module) -> None:
@@ -51,6 +65,7 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     data_planes = Contexts(params).data
     placement, clouds = _choose_placement(params, data_planes, observed), _choose_clouds(module, observed)
     desired = make_cluster({**params, "placement": placement, "peer_clouds": clouds})
+    desired["apiVersion"] = client.line.get_api(APPS)
     _require_safe_exposure(params)
     if observed:
         _require_protection(module, observed)
@@ -60,7 +75,7 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
             raise ModuleError("\n".join(str(finding) for finding in findings))
         require_unused_name(params, client, desired)
     _keep_resolved_definition(observed, desired)
-    if observed is None:
+    if observed is None and ETCD_SETTINGS not in client.line.lacks:
         desired["spec"]["componentSpecs"][0]["configs"] = [make_reference(params["name"])]
     keep_other_settings(observed, desired)
     add_pod_settings(desired, make_pod_settings(params))
@@ -73,8 +88,9 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     result = summarize_steps([*changes, *settings]) | {
         "cluster": {"namespace": params["namespace"], "name": params["name"]}
     }
-    if data_planes:  # first, so that no member ever runs without it
-        result = join_results(close_ports(module, parse_database(desired, "etcd")), result)
+    if data_planes:  # first, so that no member ever runs without them
+        database = parse_database(desired, "etcd")
+        result = join_results(create_stubs(module, database), close_ports(module, database), result)
     if observed is None and params["tls"]:
         result = join_results(create_certificates(desired), result)
     if module.check_mode:

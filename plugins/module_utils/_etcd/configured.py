@@ -10,6 +10,7 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError, get_reason
+from .._kube.lines import ETCD_SETTINGS
 from .._kube.parallel import query_all
 from .._kube.probe_pod import CONNECT_SCRIPT, make_connect_environment, parse_connect_times
 from .._kubeblocks.rules.agreement import choose_version, list_versions
@@ -186,7 +187,7 @@ def apply_settings(module: Module) -> dict[str, Any]:
     source = etcd.read_source() if etcd else ""
     if etcd and source:
         return change_settings_of(module, etcd, source)
-    if etcd and (settings := etcd.find_interrupted_update()):
+    if etcd and ETCD_SETTINGS not in etcd.database.line.lacks and (settings := etcd.find_interrupted_update()):
         used, round_trip = etcd.read_members()
         return _apply(module, etcd, settings, used, copies_only=True) | {"round_trip": round(round_trip, 1)}
     module.display(f"{_get_name(module)}: {obstacle or 'it has no configuration of its own'}: settings not changed")

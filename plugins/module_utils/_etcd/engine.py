@@ -4,12 +4,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from itertools import chain
 from typing import Any
 
 from .._kube.client import Client
-from .._kubeblocks.engine import Engine, Parts, Returning, Takeover
+from .._kube.parallel import query_all
+from .._kubeblocks.engine import Engine, Inspection, Parts, Returning, Takeover
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
+from .._kubeblocks.stubs import find_missing_stub
 from .._module import Module
 from .._report import Finding
 from .last_log import read_start_failure
@@ -37,6 +40,8 @@ from .store import EtcdStore
 from .tls import list_copies
 from .update import is_unfinished
 
+_SECONDS = 30.0
+
 
 def _prepare_return(
     module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str]
@@ -47,6 +52,12 @@ def _prepare_return(
 
 def _finish_return(module: Module, control: Client, clients: Mapping[str, Client]) -> None:
     require_finished_restores(module, control, clients, have_returned=True)
+
+
+def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
+    places = [name for name in clients if database.members_in(name)]
+    missing = query_all(places, lambda name: find_missing_stub(clients[name], database), _SECONDS)[0]
+    return inspect_ports(clients, database, samples)._replace(advice=[*chain(*missing.values())])
 
 
 def _restore(module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
@@ -70,7 +81,7 @@ class Etcd(Engine):
         get_config_map_name=get_config_map_name,
         read_member_list=read_member_list,
         read_space=read_space,
-        inspect=inspect_ports,
+        inspect=_inspect,
         list_tls_copies=list_copies,
         time_addresses=time_addresses,
     )

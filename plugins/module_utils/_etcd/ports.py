@@ -65,7 +65,7 @@ class _Ports:
         return [pod["metadata"]["labels"] for pod in self.list_pods()] or [self.database.labels]
 
     def check_policies(self) -> list[Finding]:
-        return rules.check_policies(self.client.context, self.list_policies(), self.list_labels())
+        return rules.check_policies(self.client.context, self.list_policies(), self.list_labels(), self.database.line)
 
     def read_result(self) -> str:
         return rules.parse_record(self.client.get(object_path(rules.make_record(self.database, ""))))
@@ -187,11 +187,11 @@ def _probe(module: Module, ports: _Ports) -> str:
 def _try_agents(ports: _Ports, probe: str) -> str:
     """An agent that does not answer only counts if its etcd does, if it answers within its own Pod, and if nothing has
     restarted meanwhile. Kubernetes shows a restart late, so neither of the last two is enough."""
-    pods, agent = ports.list_pods(), rules.AGENT_PORTS["http"]
+    pods, agent = ports.list_pods(), rules.AGENT_PORT
     hosts = [pod["status"]["podIP"] for pod in pods if is_host(pod["status"].get("podIP", ""))]
     count_from_outside = partial(ports.count_reached, probe, PROBE_CONTAINER, hosts)
     are_reached = count_from_outside([PEER_PORT]) == len(pods) > 0
-    if count_from_outside(rules.AGENT_PORTS.values()):
+    if count_from_outside(ports.database.line.agent_ports.values()):
         return rules.OPEN
     names = [pod["metadata"]["name"] for pod in pods]
     do_listen = are_reached and all(ports.count_reached(name, ETCD_CONTAINER, ["127.0.0.1"], [agent]) for name in names)

@@ -25,7 +25,7 @@ def plan_policy(
     """The steps that update the policy for these marked contexts, the Clusters (namespace/name) with members there, and
     deleted ones that had members there. Without a marked context the policy is removed. Raises ModuleError if somebody
     else made an object of this name."""
-    desired = make_policy(marked, affected, former)
+    desired = make_policy(marked, affected, former, client.line)
     observed = [client.get(object_path(body)) for body in desired]
     if not marked:
         # The binding is removed first, because it refers to the policy.

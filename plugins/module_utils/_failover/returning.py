@@ -111,7 +111,7 @@ def _find_credential_problem(plan: FailoverPlan, context: str) -> str:
         return "its Secret has no token for this context"
     operator = plan.clients[context].with_token(token)
     try:
-        missing = find_missing_operator_permissions(operator)
+        missing = find_missing_operator_permissions(operator, plan.control_plane.line)
     except ApiError as problem:
         return problem.reason
     return f"it may not {missing[0]}" if missing else ""

@@ -117,7 +117,7 @@ def _plan_for_database(
     known_addresses = {
         body["metadata"]["name"]: get_load_balancer_addresses(body) for bodies in existing.values() for body in bodies
     }
-    addresses = {pod: urls.get(pod) or (known_addresses.get(pod) or [""])[0] for pod in lost}
+    addresses = {pod: urls.get(pod) or (known_addresses.get(database.get_service(pod)) or [""])[0] for pod in lost}
     missing = [f"{database.key} {pod}: its address is unknown" for pod in lost if not addresses[pod]]
     known_pods = [pod for pod in lost if addresses[pod]] if host_context in existing else []
     engine = find_engine(database.definition)
@@ -134,10 +134,14 @@ def _plan_for_database(
     if lost and host_context not in existing:
         missing = [f"{database.key}: no context with members responds"]
     for context, bodies in existing.items():
-        kept = known_pods if context == host_context else []
+        kept = [*map(database.get_service, known_pods)] if context == host_context else []
         steps += [Step(context, Removal(dict(body))) for body in rules.select_superfluous(bodies, kept)]
     listed = [
-        {"context": host_context, "service": f"{database.namespace}/{pod}", "address": addresses[pod]}
+        {
+            "context": host_context,
+            "service": f"{database.namespace}/{database.get_service(pod)}",
+            "address": addresses[pod],
+        }
         for pod in known_pods
     ]
     return StandInPlan(steps, listed, missing)
@@ -155,8 +159,9 @@ def _plan_changes(
     steps = []
     for pod in pods:
         body = rules.make_stand_in(database, pod, sibling, get_engine(database.definition).peer_port)
-        stale = pod in by_name and get_load_balancer_addresses(by_name[pod]) != [addresses[pod]]
-        changes = plan_changes([by_name.get(pod)], [body]) or ([Change(by_name[pod], body)] if stale else [])
+        observed = by_name.get(body["metadata"]["name"])
+        stale = observed and get_load_balancer_addresses(observed) != [addresses[pod]]
+        changes = plan_changes([observed], [body]) or ([Change(observed, body)] if stale else [])
         steps += [Step(client.context, change, addresses[pod]) for change in changes]
     return steps
 

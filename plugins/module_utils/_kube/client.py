@@ -27,6 +27,7 @@ from .errors import (
 )
 from .exec_stream import ExecStream, open_websocket
 from .kubeconfig import ClientConfig, load_access
+from .lines import APPS, CURRENT, LINES, OLDER, Line
 from .ownership import FIELD_MANAGER
 from .parallel import run_limited
 from .response import Response, ResponseLimitError, get_retry_pause, read_error_message, read_pages, read_response
@@ -61,6 +62,7 @@ class Client:
         self.access = load_access(self.config)
         self._connections: tuple[str | None, Any] | None = None
         self._unchecked_uid = self.config.uid
+        self._line: Line | None = None
 
     @property
     def configuration(self) -> Any:
@@ -127,6 +129,20 @@ class Client:
         """The client certificate (PEM). Empty if it authenticates in another way."""
         path = self.configuration.cert_file
         return Path(path).read_bytes() if path else b""
+
+    @property
+    def line(self) -> Line:
+        """Of KubeBlocks in this cluster, or the default one. Paths are those of 1.0 with any line. Raises ApiError."""
+        return self.read_line() or CURRENT
+
+    def read_line(self) -> Line | None:
+        """By the API that has Clusters. None if there is none. Raises ApiError."""
+        for line in () if self._line else LINES:
+            resources = (self.get(f"/apis/{line.get_api(APPS)}") or {}).get("resources", [])
+            if any(each["name"] == "clusters" for each in resources):
+                self._line = line
+                break
+        return self._line
 
     def get(self, path: str, *, missing_ok: bool = True) -> Any:
         """The object at a path. None if it does not exist."""
@@ -291,6 +307,7 @@ class Client:
         method = {"create": "POST", "update": "PUT", "list": "GET"}.get(verb, verb.upper())
         if method != "GET":
             self._check_write()
+        path = (self._line or CURRENT).translate(path)
         url = self.server + path + (f"?{urlencode(query)}" if query else "")
         headers = self._headers() | {"Accept": accept, "Content-Type": content_type}
         encoded = None if body is None else json.dumps(body).encode()
@@ -301,6 +318,9 @@ class Client:
             raise ApiError(self.context, verb, describe_path(path), f"{self.server}: {problem}") from problem
         except (urllib3.exceptions.HTTPError, ssl.SSLError, OSError) as problem:
             raise self._make_connection_error(verb, path, problem) from problem
+        if response.status == 404 and OLDER.translate(path) != path and self.line is OLDER:
+            request = {"content_type": content_type, "accept": accept}
+            return self._request(verb, path, body=body, query=query, missing_ok=missing_ok, **request)
         if response.status >= 400 and not (response.status == 404 and missing_ok):
             reason = read_error_message(response.data, response.reason)
             error = CredentialError if lacks_credential(response.status, reason) else ApiError

@@ -42,6 +42,7 @@ KINDS = {
     ("policy/v1", "PodDisruptionBudget"): ("poddisruptionbudgets", True),
     ("coordination.k8s.io/v1", "Lease"): ("leases", True),
     ("apps.kubeblocks.io/v1", "Cluster"): ("clusters", True),
+    ("apps.kubeblocks.io/v1alpha1", "Cluster"): ("clusters", True),
     ("apps.kubeblocks.io/v1", "Component"): ("components", True),
     ("apps.kubeblocks.io/v1", "ComponentDefinition"): ("componentdefinitions", False),
     ("workloads.kubeblocks.io/v1", "InstanceSet"): ("instancesets", True),

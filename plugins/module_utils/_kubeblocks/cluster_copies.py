@@ -12,6 +12,7 @@ from typing import Any
 from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError, get_reason
+from .._kube.lines import APPS, get_cluster_line
 from .._kube.networks import is_host
 from .._kube.objects import collection_path, object_path
 from .._kube.ownership import OWN_LABELS, make_selector
@@ -33,7 +34,7 @@ def make_manifest(cluster: Mapping[str, Any]) -> dict[str, Any]:
     metadata = cluster["metadata"]
     annotations = metadata.get("annotations") or {}
     return {
-        "apiVersion": "apps.kubeblocks.io/v1",
+        "apiVersion": get_cluster_line(cluster).get_api(APPS),
         "kind": "Cluster",
         "metadata": {
             "namespace": metadata["namespace"],

@@ -8,6 +8,7 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.credentials import find_missing_permissions
+from .._kube.lines import Line
 from .._kube.rbac import Permission, expand_rules
 from .permissions import get_openshift_rules, get_operator_rules
 from .rules.operator import CONTEXTS_FLAG, DISABLED_FLAG, get_arguments, get_flag, has_contexts_flag
@@ -42,14 +43,14 @@ def read_disabled_contexts(client: Client, namespace: str, release: str) -> list
     return get_all_disabled_contexts(list_operator_deployments(client, namespace, release))
 
 
-def find_missing_operator_permissions(operator: Client) -> list[Permission]:
+def find_missing_operator_permissions(operator: Client, line: Line) -> list[Permission]:
     """What the operator's credential lacks on a data plane."""
 
     def get_permissions() -> list[Permission]:
         is_openshift = operator.get("/apis/config.openshift.io") is not None
         # ClusterRoles of earlier versions lack these rules. Only OpenShift needs them.
         optional = [] if is_openshift else get_openshift_rules()
-        return expand_rules(rule for rule in get_operator_rules() if rule not in optional)
+        return expand_rules(rule for rule in get_operator_rules(line) if rule not in optional)
 
     return find_missing_permissions(operator, get_permissions)
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from .._kube.lines import CURRENT, OPERATIONS, Line
 from .._kube.rbac import (
     RBAC_GROUP,
     Permission,
@@ -56,8 +57,8 @@ EXCESSIVE_PERMISSIONS = (
 )
 
 
-def get_operator_rules() -> list[Rule]:
-    """Rules of the operator's ClusterRole on a data plane (KubeBlocks 1.0.x). Lists and watches are cluster-wide."""
+def get_operator_rules(line: Line = CURRENT) -> list[Rule]:
+    """Rules of the operator's ClusterRole on a data plane. Lists and watches are cluster-wide."""
     return [
         _make_rule("", ("pods", "services", "configmaps", "secrets", "persistentvolumeclaims"), _ALL_VERBS),
         _make_rule("", ("pods/resize", "pods/status"), ("update",)),
@@ -72,6 +73,7 @@ def get_operator_rules() -> list[Rule]:
         _make_rule(_STORAGE_GROUP, ("csidrivers",), ("get", "list", "watch")),
         _make_rule("snapshot.storage.k8s.io", ("volumesnapshotclasses",), ("list",)),
         *get_openshift_rules(),
+        *line.operator_rules,
     ]
 
 
@@ -98,7 +100,12 @@ def _make_rule(group: str, resources: Iterable[str], verbs: Iterable[str], names
 
 
 def get_data_plane_permissions(
-    namespaces: Iterable[str], operator_namespace: str, *, manage_access: bool, may_be_control_plane: bool = False
+    namespaces: Iterable[str],
+    operator_namespace: str,
+    *,
+    manage_access: bool,
+    may_be_control_plane: bool = False,
+    line: Line = CURRENT,
 ) -> list[Permission]:
     """What the roles need on a data plane.
 
@@ -112,7 +119,7 @@ def get_data_plane_permissions(
         *make_permissions(_STORAGE_GROUP, "csidrivers", ("list",)),
         *make_permissions("apiextensions.k8s.io", "customresourcedefinitions", ("list",)),
         *make_permissions(RBAC_GROUP, "clusterroles", ("get", "create", "patch")),
-        *expand_rules(get_pod_rules()),
+        *expand_rules([*get_pod_rules(), *line.user_rules]),
     ]
     for namespace in sorted(set(namespaces)):
         needed += make_permissions("", "pods", ("list", "get", "patch"), namespace=namespace)
@@ -136,11 +143,13 @@ def get_data_plane_permissions(
         needed += make_permissions(RBAC_GROUP, "clusterrolebindings", ("get", "create", "patch"))
         needed += make_permissions(RBAC_GROUP, "roles", ("patch",), namespace=operator_namespace)
         needed += make_permissions(RBAC_GROUP, "rolebindings", ("patch",), namespace=operator_namespace)
-        needed += expand_rules(get_operator_rules())
+        needed += expand_rules(get_operator_rules(line))
     return deduplicate(needed)
 
 
-def get_control_plane_permissions(namespace: str, cluster_namespaces: Iterable[str]) -> list[Permission]:
+def get_control_plane_permissions(
+    namespace: str, cluster_namespaces: Iterable[str], line: Line = CURRENT
+) -> list[Permission]:
     """What the roles need on the control plane, besides the permissions of the chart itself."""
     needed = [
         *make_permissions("", "namespaces", ("get", "create", "patch")),
@@ -161,7 +170,7 @@ def get_control_plane_permissions(namespace: str, cluster_namespaces: Iterable[s
         *make_permissions("apps", "deployments", ("list",)),
         *make_permissions("apps", "deployments", ("get", "create", "patch"), namespace=namespace),
         *make_permissions("coordination.k8s.io", "leases", ("get", "create", "update"), namespace=namespace),
-        *get_failover_permissions(namespace),
+        *get_failover_permissions(namespace, line),
     ]
     for other in sorted(set(cluster_namespaces)):
         needed += make_permissions("apps.kubeblocks.io", "clusters", ("get", "create", "patch"), namespace=other)
@@ -203,14 +212,14 @@ def get_budget_permissions(namespaces: Iterable[str]) -> list[Permission]:
     ]
 
 
-def get_failover_permissions(namespace: str) -> list[Permission]:
+def get_failover_permissions(namespace: str, line: Line = CURRENT) -> list[Permission]:
     """What marking a context needs on the control plane in addition. Checked early, not only during a failover."""
     needed = [
         Permission("get", "", "pods", "proxy", namespace=namespace),
         *make_permissions("coordination.k8s.io", "leases", ("list",), namespace=namespace),
         *make_permissions("apps.kubeblocks.io", "clusters", ("list",)),
         *make_permissions("apps.kubeblocks.io", "components", ("list",)),
-        *make_permissions("operations.kubeblocks.io", "opsrequests", ("list",)),
+        *make_permissions(line.get_api(OPERATIONS).partition("/")[0], "opsrequests", ("list",)),
         *make_permissions("workloads.kubeblocks.io", "instancesets", ("list", "patch")),
     ]
     for resource in ("validatingadmissionpolicies", "validatingadmissionpolicybindings"):

@@ -18,6 +18,7 @@ from .._kube.credentials import create_token, find_missing_permissions, is_allow
 from .._kube.errors import CRD_FIX, ApiError, CredentialError, ModuleError
 from .._kube.exposure import LOAD_BALANCER
 from .._kube.kubeconfig import ClientConfig, find_replaced_entries, make_client_config
+from .._kube.lines import find_line
 from .._kube.parallel import query_all
 from .._kube.rbac import ALL_PERMISSIONS, Permission, deduplicate, get_chart_permissions
 from .._kubeblocks.operator import find_missing_operator_permissions
@@ -89,7 +90,7 @@ def _query_cluster(config: ClientConfig, questions: ContextQuestions) -> Context
     if questions.may_be_control_plane and not missing:
         facts["in_cluster_endpoint"] = read_in_cluster_endpoint(client)
     if questions.supplied_account and not any(right.resource == "serviceaccounts" for right in missing):
-        facts["operator"] = _query_operator_account(client, questions.scope.namespace, questions.supplied_account)
+        facts["operator"] = _query_operator_account(client, questions.scope, questions.supplied_account)
     return cast("ContextFacts", {**facts, **read_expiry(client), "clock_offset": client.clock_offset})
 
 
@@ -105,9 +106,10 @@ def _unless_forbidden(read: Callable[[], dict[str, Any]], forbidden: list[str]) 
         return {}
 
 
-def _query_operator_account(client: Client, namespace: str, account: str) -> dict[str, Any]:
+def _query_operator_account(client: Client, scope: FactScope, account: str) -> dict[str, Any]:
     """The missing and excessive permissions of a ServiceAccount that the user manages, and whether its tokens can be
     renewed, checked with a short-lived token of that account."""
+    namespace = scope.namespace
     result: dict[str, Any] = {
         "account": f"{namespace}/{account}",
         "exists": True,
@@ -120,7 +122,7 @@ def _query_operator_account(client: Client, namespace: str, account: str) -> dic
     operator = client.with_token(create_token(client, namespace, account, _OPERATOR_TOKEN_SECONDS))
     if is_allowed(operator, ALL_PERMISSIONS):
         return {**result, "excess": ["do everything"]}
-    missing = find_missing_operator_permissions(operator)
+    missing = find_missing_operator_permissions(operator, scope.line)
     excess = [str(right) for right in EXCESSIVE_PERMISSIONS if is_allowed(operator, right)]
     renewal = get_renewal_permission(namespace, account)
     return {
@@ -210,13 +212,17 @@ def _make_questions(
     scope = _make_scope(context, params, rendered["control"])
 
     def on_control_plane() -> list[Permission]:
-        needed = get_control_plane_permissions(namespace, databases) + _get_mesh_permissions(context, params)
-        needed += get_dependent_permissions(dependents, in_data_plane=False)
+        needed = get_control_plane_permissions(namespace, databases, scope.line)
+        needed += _get_mesh_permissions(context, params) + get_dependent_permissions(dependents, in_data_plane=False)
         return deduplicate(needed + get_chart_permissions(rendered["control"].objects(), namespace))
 
     def on_data_plane() -> list[Permission]:
         needed = get_data_plane_permissions(
-            databases, namespace, manage_access=manages_access, may_be_control_plane=may_be_control_plane
+            databases,
+            namespace,
+            manage_access=manages_access,
+            may_be_control_plane=may_be_control_plane,
+            line=scope.line,
         )
         needed += _get_mesh_permissions(context, params) + get_dependent_permissions(dependents, in_data_plane=True)
         for each in params["databases"]:
@@ -258,6 +264,7 @@ def _make_scope(context: Mapping[str, Any], params: Mapping[str, Any], charts: R
         member_image=params["round_trip_image"] or FactScope.member_image,
         pod_settings=make_pod_settings(params),
         chart_namespaces=[name for name, is_used in installed.items() if is_used],
+        line=find_line(params["kubeblocks_version"]),
     )
 
 

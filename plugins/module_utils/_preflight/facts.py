@@ -22,6 +22,7 @@ from .._kube.cluster_info import (
 )
 from .._kube.crd_source import read_crd_record
 from .._kube.errors import ApiError
+from .._kube.lines import CURRENT, Line
 from .._kube.objects import decode_secret, parse_yaml
 from .._kube.ownership import is_own_object
 from .._kubeblocks.clusters import cluster_path, list_clusters
@@ -31,6 +32,7 @@ from .._kubeblocks.operator import get_pod_settings, list_installed_operators, l
 from .._kubeblocks.permissions import POD_ROLE
 from .._kubeblocks.rules.cluster_object import get_placement
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
+from .._kubeblocks.stubs import CRD, has_own_crd
 from .._kubeblocks.tokens import get_token_lifetimes, read_seconds_since_renewal
 from .._run import get_run_id
 from .._run_lock import (
@@ -76,13 +78,14 @@ class FactScope:
     member_image: str = "etcd"
     pod_settings: Mapping[str, Any] = field(default_factory=dict)
     chart_namespaces: Sequence[str] = ()
+    line: Line = CURRENT
 
 
 def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
     """KubeBlocks' CRDs and ClusterRole, storage, nodes, namespaces, and objects with the labels of the databases."""
     return _read_parts(
         {
-            "CRDs": lambda: {"crds": _read_crds(client, scope)},
+            "CRDs": lambda: _read_foreign_crds(client, scope),
             "namespaces": lambda: _read_namespaces(client, scope),
             "the role of database Pods": lambda: {"pod_role": _read_pod_role(client)},
             "orphans": lambda: {
@@ -116,6 +119,7 @@ def read_control_plane(client: Client, scope: FactScope) -> dict[str, Any]:
     return _read_parts(
         {
             "CRDs": lambda: {"crds": _read_crds(client, scope) if scope.crd_content else {}},
+            "the line of KubeBlocks": lambda: {"line": line.name if (line := client.read_line()) else ""},
             "the record of CRDs": lambda: {"crd_version": read_crd_record(client, scope.namespace).get("version", "")},
             "the record of contexts": lambda: {"record": read_record(client, scope.namespace)},
             "Helm releases": lambda: {"releases": _read_releases(client, scope.namespace)},
@@ -244,6 +248,14 @@ def _read_crds(client: Client, scope: FactScope) -> dict[str, str]:
     crds = client.list(path, metadata_only=not scope.crd_content)
     kubeblocks_crds = sorted((crd for crd in crds if crd["metadata"]["name"].endswith(".kubeblocks.io")), key=_get_name)
     return {_get_name(crd): _hash(crd["spec"]["versions"]) if scope.crd_content else "" for crd in kubeblocks_crds}
+
+
+def _read_foreign_crds(client: Client, scope: FactScope) -> dict[str, Any]:
+    """``line``: is only known from the CRD of stubs, which is left out."""
+    crds = _read_crds(client, scope)
+    if [*crds] == [CRD["metadata"]["name"]] and has_own_crd(client):
+        return {"crds": {}, "line": client.line.name}
+    return {"crds": crds}
 
 
 def _get_name(body: Mapping[str, Any]) -> str:

@@ -19,6 +19,7 @@ from .._kubeblocks.context_record import get_control_plane_uid
 from .._kubeblocks.permissions import POD_ROLE
 from .._kubeblocks.rules.context_record import CONTROL_PLANE_ANNOTATION
 from .._kubeblocks.rules.database import OWNER_KINDS
+from .._kubeblocks.stubs import delete_stubs
 from .._report import shorten_list
 from .._run_lock import read_lease
 from .remover import Remover
@@ -74,6 +75,7 @@ def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collectio
     remover.delete_all(lambda: [body for key in keys for body in list_objects(key, _DATABASE_KINDS)])
     # Only now, because members take a while to end.
     remover.delete_all(lambda: [body for key in keys for body in list_objects(key, _POLICY_KINDS)])
+    remover.note(delete_stubs(remover.client, keys.__contains__, dry_run=remover.module.check_mode))
 
 
 def remove_operator(remover: Remover, deleted: Collection[str]) -> None:
@@ -141,6 +143,7 @@ def _list_instances(remover: Remover, crd: Body) -> list[Body]:
 def remove_access(remover: Remover) -> None:
     """The operator's, in a data plane. All its tokens end with its ServiceAccount."""
     params = remover.module.params
+    remover.note(delete_stubs(remover.client, lambda _key: True, dry_run=remover.module.check_mode))
     _remove_named(remover, _RBAC, ("ClusterRoleBinding", "ClusterRole"), [params["service_account"]])
     remover.delete_all(
         lambda: [each for each in remover.list_namespace(params["operator_namespace"]) if is_of_installation(each, ())]

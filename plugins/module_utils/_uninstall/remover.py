@@ -83,7 +83,7 @@ class Remover:
 
         def find_left() -> list[str]:
             bodies = list_objects()
-            self._note([describe_object(body) for body in bodies])
+            self.note([describe_object(body) for body in bodies])
             for body in () if self.module.check_mode else bodies:
                 self._delete(body)
             return [shorten_list([*map(describe_object, bodies)])] if bodies and not self.module.check_mode else []
@@ -133,7 +133,7 @@ class Remover:
         wait_for_helm(self.module, self.client, [release])
         if release not in [each["name"] for each in list_releases(self.client, namespace)]:
             return
-        self._note([f"Helm release {namespace}/{release}"])
+        self.note([f"Helm release {namespace}/{release}"])
         if not self.module.check_mode:
             require_cluster_uid(self.client, self.client.config.uid, "run Helm")
             run_helm_in(
@@ -145,7 +145,7 @@ class Remover:
         self.kept.append(what)
         self.module.display(f"{self.client.context}: {what} stays: {reason}")
 
-    def _note(self, names: Sequence[str]) -> None:
+    def note(self, names: Sequence[str]) -> None:
         if new := [name for name in names if name not in self.deleted]:
             self.deleted += new
             self.module.display(

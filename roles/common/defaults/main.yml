@@ -17,7 +17,7 @@ kubeblocks_helm_binary: ""
 kubeblocks_chart_repo: https://apecloud.github.io/helm-charts
 kubeblocks_chart_ref: kubeblocks
 kubeblocks_etcd_chart_ref: etcd
-kubeblocks_etcd_chart_version: 1.0.2
+kubeblocks_etcd_chart_version: "{{ __common_of_version.etcd_chart_version }}"
 kubeblocks_crds: https://github.com/apecloud/kubeblocks/releases/download/v{{ kubeblocks_version }}/kubeblocks_crds.yaml
 kubeblocks_network: mesh
 kubeblocks_clouds: []

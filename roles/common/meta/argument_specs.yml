@@ -63,7 +63,7 @@ argument_specs:
         type: int
         default: 300
       kubeblocks_version:
-        description: Version of KubeBlocks. The defaults of its CRDs and of the probe image follow it.
+        description: Version of KubeBlocks, a release of 1.0 or V(0.9.0). The defaults of its CRDs, its addon and the probe image follow it.
         type: str
         default: 1.0.2
       kubeblocks_experimental:
@@ -99,7 +99,7 @@ argument_specs:
         type: str
         default: etcd
       kubeblocks_etcd_chart_version:
-        description: Version of the etcd addon.
+        description: Version of the etcd addon. With KubeBlocks 0.9.0, the default is V(0.9.0).
         type: str
         default: 1.0.2
       kubeblocks_crds:

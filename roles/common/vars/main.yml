@@ -10,7 +10,8 @@ __common_pull_secrets: >-
      if kubeblocks_pull_secrets else {} }}
 __common_tolerations: "{{ {'tolerations': kubeblocks_tolerations} if kubeblocks_tolerations else {} }}"
 __common_operator_pod: "{{ __common_tolerations | combine({'image': __common_pull_secrets} if kubeblocks_pull_secrets else {}) }}"
-__common_operator_pods: "{{ __common_operator_pod | combine({'dataProtection': __common_operator_pod}) }}"
+__common_of_version: "{{ kubeblocks_version | kubeblocks.multicluster.version_defaults }}"
+__common_operator_values: "{{ __common_operator_pod | combine({'dataProtection': __common_operator_pod}, __common_of_version.operator_values) }}"
 __common_declared:
   etcd:
     name: "{{ etcd_name | default('') }}"

@@ -4,7 +4,7 @@ __control_plane_charts:
   - release: "{{ kubeblocks_release }}"
     ref: "{{ kubeblocks_chart_ref }}"
     version: "{{ kubeblocks_version }}"
-    values: "{{ __control_plane_values | combine(__common_operator_pods, control_plane_values, recursive=true) }}"
+    values: "{{ __control_plane_values | combine(__common_operator_values, control_plane_values, recursive=true) }}"
   - release: kb-addon-etcd
     ref: "{{ kubeblocks_etcd_chart_ref }}"
     version: "{{ kubeblocks_etcd_chart_version }}"

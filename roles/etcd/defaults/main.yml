@@ -5,7 +5,7 @@ etcd_clusters: []
 etcd_placement: []
 etcd_replicas: 3
 etcd_version: ""
-etcd_definition: etcd-3
+etcd_definition: "{{ __common_of_version.etcd_definition }}"
 etcd_storage: 1Gi
 etcd_storage_class: ""
 etcd_resources:

@@ -35,7 +35,7 @@ argument_specs:
         type: str
         default: ""
       etcd_definition:
-        description: Name of the ComponentDefinition, or a prefix of it.
+        description: Name of the ComponentDefinition, or a prefix of it. With KubeBlocks 0.9.0, the default is V(etcd-0.9.0).
         type: str
         default: etcd-3
       etcd_storage:

@@ -25,7 +25,7 @@ __preflight_metallb_ref: "{{ load_balancer_chart_ref | default(__preflight_metal
 __preflight_metallb_repo: "{{ load_balancer_chart_repo | default(__preflight_metallb.load_balancer_chart_repo) }}"
 __preflight_charts:
   - release: "{{ kubeblocks_release }}"
-    values: "{{ __common_operator_pods | combine(control_plane_values | default({}, true), recursive=true) }}"
+    values: "{{ __common_operator_values | combine(control_plane_values | default({}, true), recursive=true) }}"
     ref: "{{ kubeblocks_chart_ref }}"
     version: "{{ kubeblocks_version }}"
     repo: "{{ kubeblocks_chart_repo | kubeblocks.multicluster.chart_repository(kubeblocks_chart_ref) }}"

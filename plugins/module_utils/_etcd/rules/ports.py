@@ -12,6 +12,7 @@ from dataclasses import replace
 from itertools import product
 from typing import Any
 
+from ..._kube.lines import CURRENT, Line
 from ..._kube.network_policies import API_VERSION, KIND, Policy, has_port, select_isolating
 from ..._kube.ownership import OWN_LABELS
 from ..._kubeblocks.rules.database import Database
@@ -19,7 +20,7 @@ from ..._kubeblocks.rules.services import DATABASE_LABEL
 from ..._report import Finding, make_line, shorten_list
 from .services import CLIENT_PORT, PEER_PORT
 
-AGENT_PORTS = {"http": 3501, "streaming": 3502}
+AGENT_PORT = 3501  # one of those in Line.agent_ports, which is the same in each line
 # What another Pod has found. It reaches the agent; it only reaches etcd; it reaches neither, or did not run.
 OPEN, CLOSED, UNKNOWN = RESULTS = ("open", "closed", "unknown")
 _IMPACT = "a Pod that reaches it can run programs in the members"
@@ -68,23 +69,27 @@ def is_replaced(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]
     return _are_isolated([*filter(names_peer_port, policies)], members)
 
 
-def _list_opening(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> list[str]:
+def _list_opening(
+    policies: Sequence[Policy], members: Sequence[Mapping[str, str]], ports: Mapping[str, int]
+) -> list[str]:
     """The names of those that let anybody reach the agent."""
     names = set()
-    for labels, port in product(members, AGENT_PORTS.values()):
+    for labels, port in product(members, ports.values()):
         for policy in select_isolating(policies, labels, "ingress"):
-            if any(has_port(rule, port, AGENT_PORTS) for rule in policy["spec"].get("ingress") or []):
+            if any(has_port(rule, port, ports) for rule in policy["spec"].get("ingress") or []):
                 names.add(make_line(policy["metadata"]["name"]))
     return sorted(names)
 
 
-def check_policies(context: str, policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> list[Finding]:
+def check_policies(
+    context: str, policies: Sequence[Policy], members: Sequence[Mapping[str, str]], line: Line = CURRENT
+) -> list[Finding]:
     """Whether they would close the agent, if the network plugin obeys them."""
     if not _are_isolated(policies, members):
         message, cure = "no NetworkPolicy closes the agent of KubeBlocks", "Run site"
-    elif names := _list_opening(policies, members):
+    elif names := _list_opening(policies, members, line.agent_ports):
         message = f"NetworkPolicy {shorten_list(names)} opens the agent of KubeBlocks"
-        cure = "Take the ports 3501 and 3502 out of it, or the members"
+        cure = f"Take the ports {' and '.join(map(str, line.agent_ports.values()))} out of it, or the members"
     else:
         return []
     return [Finding("network_policy.open", context, message, _IMPACT, cure)]

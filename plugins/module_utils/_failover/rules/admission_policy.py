@@ -13,6 +13,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
+from ..._kube.lines import CURRENT, Line
+
 with suppress(ImportError):  # comes with the package kubernetes; _execute.execute reports if that is missing
     import yaml
 
@@ -52,7 +54,8 @@ spec:
   - name: database
     expression: >-
       variables.target.metadata.namespace + "/" +
-      (variables.is_cluster ? variables.target.metadata.name : variables.target.spec.?clusterName.orValue(""))
+      (variables.is_cluster ? variables.target.metadata.name
+      : variables.target.spec.?clusterName.orValue(variables.target.spec.?clusterRef.orValue("")))
   - name: old_placement
     expression: >-
       request.operation == "CREATE" ? "" :
@@ -221,13 +224,18 @@ spec:
 """
 
 
-def make_policy(marked: Sequence[str], affected: Sequence[str], former: Sequence[str] = ()) -> list[dict[str, Any]]:
+def make_policy(
+    marked: Sequence[str], affected: Sequence[str], former: Sequence[str] = (), line: Line = CURRENT
+) -> list[dict[str, Any]]:
     """The policy and its binding, in the order in which they are created.
 
     ``marked``: contexts. ``affected``: Clusters with members there, as namespace/name. ``former``: Clusters that were
     deleted while they had members there.
     """
     policy, binding = yaml.safe_load_all(_POLICY)
+    for rule in policy["spec"]["matchConstraints"]["resourceRules"]:
+        group, version = line.get_api(f"{rule['apiGroups'][0]}/{rule['apiVersions'][0]}").split("/")
+        rule |= {"apiGroups": [group], "apiVersions": [version]}
     names = {"marked": marked, "affected": affected, "former": former}
     policy["spec"]["variables"] = [
         each

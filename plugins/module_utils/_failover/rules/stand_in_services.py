@@ -41,7 +41,7 @@ def make_stand_in(database: Database, pod: str, sibling: Mapping[str, Any], port
         "kind": "Service",
         "metadata": {
             "namespace": database.namespace,
-            "name": pod,
+            "name": database.get_service(pod),
             "labels": {**labels, STAND_IN_LABEL: make_valid_name(context)},
             "annotations": {PLACEMENT_ANNOTATION: context},
         },

@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ..._kube.lines import get_cluster_line
 from .database import PLACEMENT_ANNOTATION, Database, is_unique
 
 ABSENT = "absent"  # in place of a phase
@@ -36,6 +37,7 @@ def parse_database(cluster: Mapping[str, Any], component: str) -> Database:
         offline,
         has_unique_services,
         definition,
+        get_cluster_line(cluster),
     )
 
 

@@ -7,6 +7,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._kube.lines import CURRENT, Line
+
 POD_NAME_LABEL = "apps.kubeblocks.io/pod-name"
 PLACEMENT_ANNOTATION = "apps.kubeblocks.io/multi-cluster-placement"
 # Kind → apiVersion of the objects in the control plane that own those in the data planes.
@@ -31,7 +33,7 @@ def is_unique(service: Mapping[str, Any]) -> bool:
 class Database:
     """A component of a Cluster: its names, the contexts of its placement, its number of members, the
     Pods that are offline and whose ordinals are skipped, and whether each member has a Service only in its context.
-    ``definition``: its ComponentDefinition, by which its engine is known."""
+    ``definition``: its ComponentDefinition, by which its engine is known. ``line``: of its KubeBlocks."""
 
     namespace: str
     name: str
@@ -41,6 +43,7 @@ class Database:
     offline: Sequence[str] = ()
     has_unique_services: bool = False
     definition: str = ""
+    line: Line = CURRENT
 
     @property
     def pods(self) -> list[str]:
@@ -50,6 +53,10 @@ class Database:
     def get_context(self, pod: str) -> str:
         """The context of a member: the member with ordinal N goes to entry N modulo the length of the placement."""
         return self.placement[int(pod.rpartition("-")[2]) % len(self.placement)] if self.placement else ""
+
+    def get_service(self, pod: str) -> str:
+        """The name of the Service that KubeBlocks makes for a member."""
+        return pod.replace(self.workload, self.workload + self.line.peer_infix, 1)
 
     def members_in(self, context: str) -> list[str]:
         return [pod for pod in self.pods if self.get_context(pod) == context]

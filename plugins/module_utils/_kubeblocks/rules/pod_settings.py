@@ -70,3 +70,8 @@ def _format_label(value: object) -> str:
 
 def _make_references(secrets: Sequence[str]) -> list[dict[str, str]]:
     return [{"name": secret} for secret in secrets]
+
+
+def is_scheduled(settings: Mapping[str, Any]) -> bool:
+    """Whether they say where a Pod runs, or which one has to yield."""
+    return any(settings.get(field) for field in ("nodeSelector", "tolerations", "priorityClassName"))

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ..._kube import exposure
+from ..._kube import exposure, lines
 from ..._kubeblocks.rules import marks
 from ..._kubeblocks.rules.context_record import (
     check_control_plane,
@@ -27,6 +27,7 @@ from ..._kubeblocks.rules.placement import (
     check_placement_names,
     check_replicas_change,
 )
+from ..._kubeblocks.rules.pod_settings import is_scheduled, make_pod_settings
 from ..._kubeblocks.rules.tokens import check_operator_tokens, check_renewal_permission, check_token_renewal
 from ..._report import FAIL, INFO, WARN, Finding
 from . import versions
@@ -92,7 +93,7 @@ def run_all_checks(
             if "disabled_contexts" in context_facts
             else []
         )
-    findings += _check_crds(contexts, facts, params)
+    findings += _check_crds(contexts, facts, params) + _check_line(facts, params)
     findings += _check_all_contexts(contexts, facts, params)
     findings += _check_load_balancers(contexts, facts, params) + _check_sums(contexts, facts, params["databases"])
     return sort_by_severity(findings + _check_failure_domains(contexts, facts, params, engines))
@@ -133,6 +134,20 @@ def _get_control_plane(contexts: Mapping[str, Any], facts: Mapping[str, ContextF
         if contexts[name]["plane"] == "control" and not context_facts["error"]
     )
     return next(control_planes, ContextFacts())
+
+
+def _check_line(facts: Mapping[str, ContextFacts], params: Mapping[str, Any]) -> list[Finding]:
+    requested = {
+        lines.TLS: any(each["tls"] for each in params["databases"] if not each["etcd"]),
+        lines.POSTGRESQL: any(each["etcd"] for each in params["databases"]),
+        lines.POD_SETTINGS: is_scheduled(make_pod_settings(params)),
+        lines.TAKEOVER: params["take_over"],
+    }
+    features, installed = (
+        [*filter(requested.get, requested)],
+        {name: each.get("line", "") for name, each in facts.items()},
+    )
+    return versions.check_line(lines.find_line(params["kubeblocks_version"]), features, installed)
 
 
 def _check_crds(

@@ -37,6 +37,7 @@ class ContextFacts(TypedDict, total=False):
     zones: list[str]
     # KubeBlocks
     crds: dict[str, str]
+    line: str  # of the KubeBlocks that this cluster has, or has stubs for
     namespaces: dict[str, str]
     pod_role: list[Any] | None
     pods: list[dict[str, Any]]  # whether Pods like the operator's or the members' are accepted, and NetworkPolicies

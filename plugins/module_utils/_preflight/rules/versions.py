@@ -3,10 +3,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
-from ..._kube.versions import is_full_version, parse_minor
-from ..._report import INFO, WARN, Finding, shorten_list
+from ..._kube.lines import Line, is_supported
+from ..._kube.versions import parse_minor
+from ..._report import INFO, WARN, FatalFinding, Finding, shorten_list
 
 # The oldest Kubernetes with the APIs that KubeBlocks 1.0 and this collection need, and the number of minor versions
 # between clusters from which there is a warning.
@@ -27,7 +28,7 @@ def needs_instance_api(version: str) -> bool:
 def check_kubeblocks_version(version: str, *, experimental: bool) -> list[Finding]:
     """Whether this collection supports the requested version of KubeBlocks."""
     line = parse_minor(version)
-    if line == (1, 0) and is_full_version(version):
+    if is_supported(version):
         return []
     if line == (1, 0):
         impact, remediation = (
@@ -37,8 +38,8 @@ def check_kubeblocks_version(version: str, *, experimental: bool) -> list[Findin
     elif line < (0, 9):
         impact, remediation = "it has no multi-cluster support", "Set kubeblocks_version to a release of the 1.0 line"
     elif line < (1, 0):
-        impact = "its agent needs a copy of the Cluster on each data plane, which this collection does not create"
-        remediation = "Set kubeblocks_version to a release of the 1.0 line"
+        impact = "of this line only 0.9.0 was tested, and later addons for etcd do not work across clusters"
+        remediation = "Set kubeblocks_version to 0.9.0, or to a release of the 1.0 line"
     elif experimental:
         return [
             Finding(
@@ -54,6 +55,20 @@ def check_kubeblocks_version(version: str, *, experimental: bool) -> list[Findin
         impact = "from 1.1 on the architecture is different and was not tested with this collection"
         remediation = "Set kubeblocks_version to a release of the 1.0 line, or set kubeblocks_experimental to try it"
     return [Finding("version.kubeblocks", "inventory", f"KubeBlocks {version} is not supported", impact, remediation)]
+
+
+def check_line(line: Line, features: Collection[str], installed: Mapping[str, str]) -> list[Finding]:
+    """``features``: that are requested. ``installed``: name of a cluster → of its line, empty if it has none."""
+    findings: list[Finding] = [
+        FatalFinding("version.feature", "inventory", reason, "site could not create it", cure)
+        for reason, cure in line.list_refusals(features)
+    ]
+    for name, other in installed.items():
+        if other not in ("", line.name):
+            message = f"it is set up for KubeBlocks {other}, and this collection does not change that to {line.name}"
+            cure = f"Set kubeblocks_version to a release of {other}, or move the data to other clusters with backup"
+            findings.append(FatalFinding("version.other_line", name, message, "its databases would stop", cure))
+    return findings
 
 
 def check_kubernetes_versions(versions: Mapping[str, str]) -> list[Finding]:

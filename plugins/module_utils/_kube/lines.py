@@ -1,0 +1,119 @@
+# Private to this collection.
+"""What differs between the release lines of KubeBlocks. All other code is written for 1.0.
+
+Source: the programs, charts and etcd addons of 1.0.2 and 0.9.0.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from .errors import ModuleError
+from .rbac import RBAC_GROUP, Rule
+from .versions import is_full_version, parse_minor
+
+APPS, WORKLOADS, OPERATIONS = "apps.kubeblocks.io/v1", "workloads.kubeblocks.io/v1", "operations.kubeblocks.io/v1alpha1"
+# What a line may lack, in words.
+TLS, POSTGRESQL, REPAIR, RESTORE, TAKEOVER = "TLS", "PostgreSQL", "repair", "restore", "a new control plane"
+ETCD_SETTINGS, POD_SETTINGS = "another version or other settings of etcd", "a choice of nodes, or a priority class"
+
+
+@dataclass(frozen=True, eq=False)
+class Line:
+    """``defaults``: for the roles. ``agent_ports``: by name. ``apis``: one of 1.0 → its counterpart.
+    ``peer_infix``: in the name of a member's Service. ``keeps_ports``: whether a port that is added to that stays.
+    ``needs_stubs``: see _kubeblocks/stubs.py. ``operator_rules`` and ``user_rules``: what these need in a data
+    plane besides those of 1.0. ``lacks``: feature → what to do without it."""
+
+    name: str
+    defaults: Mapping[str, Any] = field(repr=False)
+    agent_ports: Mapping[str, int]
+    apis: Mapping[str, str] = field(default_factory=dict)
+    peer_infix: str = ""
+    keeps_ports: bool = True
+    needs_stubs: bool = False
+    operator_rules: Sequence[Rule] = ()
+    user_rules: Sequence[Rule] = ()
+    lacks: Mapping[str, str] = field(default_factory=dict)
+
+    def get_api(self, api: str) -> str:
+        return self.apis.get(api, api)
+
+    def translate(self, path: str) -> str:
+        """``path``: of objects, as 1.0 has it."""
+        for api, own in self.apis.items():
+            if path.startswith(f"/apis/{api}/"):
+                return path.replace(api, own, 1)
+        return path
+
+    def list_refusals(self, features: Collection[str]) -> list[tuple[str, str]]:
+        """The reason and the cure, for each of them that it lacks."""
+        return [
+            (f"this collection does not offer {feature} with KubeBlocks {self.name}", cure)
+            for feature, cure in self.lacks.items()
+            if feature in features
+        ]
+
+    def require(self, subject: str, *features: str) -> None:
+        """Raises ModuleError."""
+        if refusals := self.list_refusals(features):
+            raise ModuleError("\n".join(f"{subject}: {reason}. {cure}." for reason, cure in refusals))
+
+
+CURRENT = Line(
+    "1.0",
+    {"etcd_chart_version": "1.0.2", "etcd_definition": "etcd-3", "operator_values": {}, "images": []},
+    {"http": 3501, "streaming": 3502},
+)
+_MOVE = "Run backup, and restore it in other clusters with KubeBlocks 1.0"
+OLDER = Line(
+    "0.9",
+    {
+        "etcd_chart_version": "0.9.0",
+        "etcd_definition": "etcd-0.9.0",
+        # Or it would install eight addons, and its hook for CRDs would stop the operator in each upgrade.
+        "operator_values": {"addonController": {"enabled": False}, "crd": {"enabled": False}},
+        "images": ["docker.io/msoap/shell2http:1.16.0", "quay.io/coreos/etcd:v3.5.6"],  # no value changes these
+    },
+    {"lorry-http-port": 3501, "lorry-grpc-port": 50001, "role-probe": 36501},
+    apis={APPS: f"{APPS}alpha1", WORKLOADS: f"{WORKLOADS}alpha1", OPERATIONS: f"{APPS}alpha1"},
+    peer_infix="-peer",
+    keeps_ports=False,
+    needs_stubs=True,
+    operator_rules=[{"apiGroups": [RBAC_GROUP], "resources": ["clusterrolebindings"], "verbs": ["list", "watch"]}],
+    user_rules=[
+        {"apiGroups": [group], "resources": resources.split(), "verbs": verbs.split()}
+        for group, resources, verbs in (
+            ("apiextensions.k8s.io", "customresourcedefinitions", "get create patch delete"),
+            ("apps.kubeblocks.io", "clusters", "get list create patch delete"),
+            ("", "pods services configmaps secrets persistentvolumeclaims serviceaccounts", "list"),
+            (RBAC_GROUP, "rolebindings", "list"),
+            (RBAC_GROUP, "clusterroles", "escalate"),  # that of database Pods has many rights
+        )
+    ],
+    lacks={
+        TLS: "Set etcd_tls to false",
+        POSTGRESQL: "Remove it from the inventory, or use KubeBlocks 1.0",
+        ETCD_SETTINGS: "Remove etcd_version, etcd_quota, etcd_retention and the two timeouts from the inventory",
+        POD_SETTINGS: "Remove kubeblocks_node_selector, kubeblocks_tolerations and kubeblocks_priority_class",
+        REPAIR: _MOVE,
+        RESTORE: "Restore a backup in other clusters with KubeBlocks 1.0",
+        TAKEOVER: "The members go on without one. Copy their data to a new etcd with etcdctl",
+    },
+)
+LINES = (CURRENT, OLDER)
+
+
+def is_supported(version: str) -> bool:
+    return version == "0.9.0" or (parse_minor(version) == parse_minor(CURRENT.name) and is_full_version(version))
+
+
+def find_line(version: str) -> Line:
+    """That of a version of KubeBlocks. preflight refuses those that have none."""
+    return OLDER if parse_minor(version) == parse_minor(OLDER.name) else CURRENT
+
+
+def get_cluster_line(cluster: Mapping[str, Any]) -> Line:
+    return next((line for line in LINES if line.get_api(APPS) == cluster.get("apiVersion")), CURRENT)

@@ -1,0 +1,216 @@
+"""The real KubeBlocks 0.9.0, with the three inventories of the page for readers of its guide."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from helpers.etcd_clients import Writer, get_services
+from helpers.failover import SHORT_WINDOW, get_object, have_marks, retry_until_unmarked, retry_while_uncertain
+from helpers.labs import StartLab, inject_faults, make_lab, shorten_restart_pauses
+from helpers.load_balancers import DATA_PLANES, PODS, await_endpoints_info, client_targets
+from helpers.playbooks import PATIENT, ROOT, PlaybookResult, kubectl, run_playbook
+from helpers.uninstall import await_same_objects, list_before_site, list_everything
+from helpers.waiting import wait_for, wait_until
+from lab import faults
+from lab.inventory import ACCEPTED
+from lab.settings import OLDER_KUBEBLOCKS, Lab
+
+_PAGE = (ROOT / "docs" / "explanation" / "kubeblocks-guide.md").read_text()
+ONE_CLOUD, SEVERAL_CLOUDS, OWN_MACHINES = map(yaml.safe_load, re.findall(r"```yaml\n(.*?)```", _PAGE, re.S))
+_KEY = "service.beta.kubernetes.io/"
+_UNIQUE = {"apps.kubeblocks.io/multi-cluster-service-placement": "unique"}
+pytestmark = pytest.mark.timeout(1800)
+
+
+@pytest.fixture(scope="module")
+def lab(start_lab: StartLab) -> Lab:
+    new_lab = start_lab(make_lab(kubeblocks=OLDER_KUBEBLOCKS))
+    shorten_restart_pauses(new_lab)
+    return new_lab
+
+
+@pytest.fixture(scope="module", autouse=True)
+def before(lab: Lab) -> set[str]:
+    return list_before_site(lab)
+
+
+def run(lab: Lab, playbook: str, example: dict[str, Any], *words: str, **more: Any) -> PlaybookResult:
+    """MetalLB stands in for the clouds."""
+    own: dict[str, Any] = {"kubeblocks_accept": [*ACCEPTED, *example.get("kubeblocks_accept", [])]}
+    own |= {"load_balancer_addresses": "{{ lab_pool | default([]) }}"} if "kubeblocks_clouds" in example else {}
+    variables = json.dumps(example | own | SHORT_WINDOW | more)
+    return run_playbook(lab, f"playbooks/{playbook}.yml", "-e", variables, *words)
+
+
+def succeed(lab: Lab, playbook: str, example: dict[str, Any], *words: str, **more: Any) -> PlaybookResult:
+    result = run(lab, playbook, example, *words, **more)
+    assert result.code == 0, result.output
+    return result
+
+
+def get_cluster(lab: Lab) -> dict[str, Any]:
+    return get_object(lab, "apps.kubeblocks.io/v1alpha1/clusters", "etcd", "etcd")
+
+
+def list_leaders(lab: Lab, contexts: list[str] = DATA_PLANES) -> list[str]:
+    """The contexts with a Pod that KubeBlocks has labelled as the leader."""
+    words = ("get", "pods", "-n", "etcd", "-l", "kubeblocks.io/role=leader", "-o", "name")
+    return [context for context in contexts if kubectl(lab, context, *words).strip()]
+
+
+def await_running(lab: Lab) -> None:
+    wait_until(lambda: get_cluster(lab)["status"]["phase"] == "Running" and len(list_leaders(lab)) == 1)
+
+
+def check_cluster(lab: Lab, service_type: str, annotations: dict[str, str]) -> None:
+    """It runs, and has what the manifest in the guide has."""
+    await_running(lab)
+    cluster = get_cluster(lab)
+    assert cluster["metadata"]["annotations"]["apps.kubeblocks.io/multi-cluster-placement"] == "k8s-1,k8s-2,k8s-3"
+    (component,) = cluster["spec"]["componentSpecs"]
+    assert (component["componentDef"], component["replicas"]) == ("etcd-0.9.0", 3)
+    expected = {"name": "peer", "podService": True, "serviceType": service_type, "annotations": annotations}
+    assert component["services"] == [expected]
+    for context, pod in zip(DATA_PLANES, PODS, strict=True):
+        assert get_object(lab, "pods", pod, "etcd", context)["status"]["phase"] == "Running"
+
+
+def check_second_run(lab: Lab, example: dict[str, Any]) -> None:
+    again = succeed(lab, "site", example)
+    assert not any(again.changed.values()), again.output
+
+
+@contextmanager
+def writing(lab: Lab, example: dict[str, Any]) -> Iterator[Writer]:
+    """Through the addresses that endpoints has. No acknowledged write may be lost."""
+    kind = example["endpoints_client_exposure"]
+    found = await_endpoints_info(lab, lambda result: sorted(client_targets(result, kind)) == PODS)
+    targets = ",".join(client_targets(found, kind).values())
+    with Writer(targets, "guide") as writer:
+        await_write(writer)
+        yield writer
+        await_write(writer)
+    assert writer.find_lost(targets) == []
+    print(f"Effect: {writer.get_longest_gap():.1f} s without writes, {len(writer.acknowledged)} written, none lost")
+
+
+def await_write(writer: Writer) -> None:
+    count = len(writer.acknowledged)
+    wait_until(lambda: len(writer.acknowledged) > count + 1)
+
+
+def lose_the_leader(lab: Lab, example: dict[str, Any]) -> None:
+    (lost,) = wait_for(lambda: list_leaders(lab), lambda leaders: len(leaders) == 1)
+    with writing(lab, example) as writer:
+        with inject_faults(lab, faults.Fault(lost, "partition")):
+            await_write(writer)
+            marked = retry_while_uncertain(lambda: run(lab, "failover", example))
+            assert marked.code == 0 and have_marks(lab, lost), marked.output
+            # Only an operator that works again labels the new leader, and sees that a member is missing.
+            wait_until(lambda: len(list_leaders(lab, [each for each in DATA_PLANES if each != lost])) == 1)
+            wait_until(lambda: get_cluster(lab)["status"]["phase"] != "Running")
+            with pytest.raises(AssertionError, match="while marked as unavailable"):
+                kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "etcd")
+            succeed(lab, "site", example)
+        retry_until_unmarked(lambda: run(lab, "failback", example))
+    assert have_marks(lab)
+    await_running(lab)
+    succeed(lab, "status", example)
+
+
+def delete_database(lab: Lab, example: dict[str, Any]) -> None:
+    succeed(lab, "uninstall", example, uninstall_databases="etcd/etcd", uninstall_level="databases", **PATIENT)
+    assert [each for each in list_everything(lab, DATA_PLANES) if "kubeblocks.io" in each] == []
+
+
+def test_what_it_lacks_is_refused_before_anything_is_written(lab: Lab, before: set[str]) -> None:
+    more = {"etcd_tls": True, "postgresql_name": "db", "kubeblocks_tolerations": [{"operator": "Exists"}]}
+    refused = run(lab, "site", OWN_MACHINES | more)
+    for feature in ("TLS", "PostgreSQL", "a choice of nodes, or a priority class"):
+        assert refused.code and f"does not offer {feature} with KubeBlocks 0.9" in refused.joined_output, refused.output
+    refused = run(lab, "site", SEVERAL_CLOUDS | {"kubeblocks_accept": []})
+    assert refused.code and "[exposure.plain_internet]" in refused.output, refused.output
+    await_same_objects(lab, before)
+
+
+def test_own_machines(lab: Lab) -> None:
+    succeed(lab, "site", OWN_MACHINES)
+    assert get_cluster(lab)["status"]["phase"] == "Running"
+    check_cluster(lab, "ClusterIP", {"service.cilium.io/global": "true"})
+    check_second_run(lab, OWN_MACHINES)
+
+
+def test_switchover_and_backup(lab: Lab, tmp_path: Path) -> None:
+    (leader,) = list_leaders(lab)
+    with writing(lab, OWN_MACHINES):
+        succeed(lab, "switchover", OWN_MACHINES, switchover_avoid=[leader])
+        succeed(lab, "backup", OWN_MACHINES, backup_folder=str(tmp_path))
+    wait_for(lambda: list_leaders(lab), lambda leaders: len(leaders) == 1 and leaders != [leader])
+    assert [*tmp_path.rglob("*.db*")]
+
+
+@pytest.mark.parametrize(
+    ("playbook", "more", "expected"),
+    [
+        ("repair", {}, "does not offer repair with KubeBlocks 0.9"),
+        ("restore", {"restore_give_up": ["k8s-2", "k8s-3"]}, "does not offer restore with KubeBlocks 0.9"),
+        ("site", {"etcd_quota": "1Gi"}, "does not offer another version or other settings of etcd"),
+        ("site", {"kubeblocks_version": "1.0.2"}, "does not change that to 1.0"),
+    ],
+)
+def test_refusals(lab: Lab, playbook: str, more: dict[str, Any], expected: str) -> None:
+    refused = run(lab, playbook, OWN_MACHINES | more)
+    assert refused.code and expected in refused.joined_output and not any(refused.changed.values()), refused.output
+
+
+def test_it_fails_without_stubs(lab: Lab) -> None:
+    """The agent keeps a Cluster that it has read, so each has to start again."""
+    for context in DATA_PLANES:
+        kubectl(lab, context, "delete", "crd", "clusters.apps.kubeblocks.io")
+    for context, pod in zip(DATA_PLANES, PODS, strict=True):
+        kubectl(lab, context, "delete", "pod", "-n", "etcd", pod, "--grace-period=1")
+    wait_until(lambda: get_cluster(lab)["status"]["phase"] in ("Failed", "Abnormal"))
+    print(f"Effect: without stubs it is {get_cluster(lab)['status']['phase']}")
+    assert "k8s-1 has no stub of its Cluster" in run(lab, "status", OWN_MACHINES).joined_output
+    succeed(lab, "site", OWN_MACHINES)
+    await_running(lab)
+
+
+def test_lost_cluster_in_a_mesh(lab: Lab) -> None:
+    lose_the_leader(lab, OWN_MACHINES)
+    delete_database(lab, OWN_MACHINES)
+
+
+def test_one_cloud(lab: Lab) -> None:
+    succeed(lab, "site", ONE_CLOUD)
+    check_cluster(lab, "LoadBalancer", _UNIQUE | {f"{_KEY}alibaba-cloud-loadbalancer-address-type": "intranet"})
+    assert [name for name in get_services(lab, "k8s-2") if "peer" in name] == ["etcd-etcd-peer-1"]
+    check_second_run(lab, ONE_CLOUD)
+
+
+def test_lost_cluster_behind_load_balancers(lab: Lab) -> None:
+    lose_the_leader(lab, ONE_CLOUD)
+    delete_database(lab, ONE_CLOUD)
+
+
+def test_several_clouds(lab: Lab) -> None:
+    succeed(lab, "site", SEVERAL_CLOUDS)
+    annotations = {
+        f"{_KEY}alibaba-cloud-loadbalancer-address-type": "internet",
+        f"{_KEY}volcengine-loadbalancer-subnet-id": "subnet-0123456789",
+        f"{_KEY}volcengine-loadbalancer-address-type": "PUBLIC",
+    }
+    check_cluster(lab, "LoadBalancer", _UNIQUE | annotations)
+
+
+def test_nothing_is_left(lab: Lab, before: set[str]) -> None:
+    succeed(lab, "uninstall", SEVERAL_CLOUDS, uninstall_databases="etcd/etcd", **PATIENT)
+    await_same_objects(lab, before)
