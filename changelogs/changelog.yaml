@@ -19,6 +19,7 @@ releases:
         - PostgreSQL and etcd also work without a mesh, with a load balancer for each member (``kubeblocks_network``, ``kubeblocks_clouds``).
         - All Pods follow ``kubeblocks_tolerations``, ``kubeblocks_node_selector``, ``kubeblocks_priority_class`` and ``kubeblocks_pull_secrets``,
           and each cluster can have its own StorageClass. The playbook ``images`` lists all images and charts.
+        - With ``kubeblocks_version`` 0.9.0, the etcd of KubeBlocks' guide works, with ``status``, ``failover``, ``failback`` and ``uninstall``.
         - With ``postgresql_primary``, ``site`` and ``failback`` move the primary to its home.
         - All connections use TLS. ``site`` makes a CA for each database or takes yours, renews the certificates, and changes the CA.
           ``status`` warns before they expire, and ``endpoints`` writes the files for clients. Only an etcd can do without, by ``etcd_tls``.

@@ -14,7 +14,7 @@ from .._kube.ownership import make_selector
 from .._kubeblocks.clusters import CLUSTERS
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
-from .rules.orphans import ADOPTED_LABEL, CLAIM_KIND, KINDS, KUBEBLOCKS_LABEL, Cluster, Orphan
+from .rules.orphans import ADOPTED_LABEL, CLAIM_KIND, INSTANCE_SET_LABEL, KINDS, KUBEBLOCKS_LABEL, Cluster, Orphan
 
 _COMPONENTS = CLUSTERS.replace("clusters", "components")
 _FINALIZER = ".kubeblocks.io/finalizer"  # suffix of KubeBlocks' finalizers
@@ -25,11 +25,12 @@ _ATTEMPTS = 5
 def list_kubeblocks_objects(client: Client) -> list[dict[str, Any]]:
     """Objects that KubeBlocks created for databases in a context: only metadata, except for Services, whose selectors
     are needed."""
-    labels = make_selector(KUBEBLOCKS_LABEL)
+    others = f"{make_selector(INSTANCE_SET_LABEL)},app.kubernetes.io/managed-by!=kubeblocks"
+    queries = [*((kind, make_selector(KUBEBLOCKS_LABEL)) for kind in KINDS), ("Service", others), ("ConfigMap", others)]
     return [
-        {**body, "apiVersion": api_version, "kind": kind}
-        for kind, api_version in KINDS.items()
-        for body in client.list(collection_path(api_version, kind), metadata_only=kind != "Service", labels=labels)
+        {**body, "apiVersion": KINDS[kind], "kind": kind}
+        for kind, labels in queries
+        for body in client.list(collection_path(KINDS[kind], kind), metadata_only=kind != "Service", labels=labels)
     ]
 
 

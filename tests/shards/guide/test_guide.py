@@ -128,7 +128,8 @@ def lose_the_leader(lab: Lab, example: dict[str, Any]) -> None:
 
 def delete_database(lab: Lab, example: dict[str, Any]) -> None:
     succeed(lab, "uninstall", example, uninstall_databases="etcd/etcd", uninstall_level="databases", **PATIENT)
-    assert [each for each in list_everything(lab, DATA_PLANES) if "kubeblocks.io" in each] == []
+    pattern = re.compile(r"kubeblocks\.io| etcd/(?!default$|kube-root-ca)")
+    wait_for(lambda: [*filter(pattern.search, list_everything(lab, DATA_PLANES))], lambda left: not left, timeout=90)
 
 
 def test_what_it_lacks_is_refused_before_anything_is_written(lab: Lab, before: set[str]) -> None:
@@ -136,6 +137,7 @@ def test_what_it_lacks_is_refused_before_anything_is_written(lab: Lab, before: s
     refused = run(lab, "site", OWN_MACHINES | more)
     for feature in ("TLS", "PostgreSQL", "a choice of nodes, or a priority class"):
         assert refused.code and f"does not offer {feature} with KubeBlocks 0.9" in refused.joined_output, refused.output
+    assert "[version.feature]" in refused.output
     refused = run(lab, "site", SEVERAL_CLOUDS | {"kubeblocks_accept": []})
     assert refused.code and "[exposure.plain_internet]" in refused.output, refused.output
     await_same_objects(lab, before)
@@ -163,7 +165,7 @@ def test_switchover_and_backup(lab: Lab, tmp_path: Path) -> None:
         ("repair", {}, "does not offer repair with KubeBlocks 0.9"),
         ("restore", {"restore_give_up": ["k8s-2", "k8s-3"]}, "does not offer restore with KubeBlocks 0.9"),
         ("site", {"etcd_quota": "1Gi"}, "does not offer another version or other settings of etcd"),
-        ("site", {"kubeblocks_version": "1.0.2"}, "does not change that to 1.0"),
+        ("site", {"kubeblocks_version": "1.0.2"}, "[version.other_line]"),
     ],
 )
 def test_refusals(lab: Lab, playbook: str, more: dict[str, Any], expected: str) -> None:

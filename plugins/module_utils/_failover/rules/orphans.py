@@ -17,6 +17,8 @@ from ..._kubeblocks.rules.services import DATABASE_LABEL
 # Objects with this label are kept.
 ADOPTED_LABEL = {"kubeblocks.multicluster/adopted": "true"}
 KUBEBLOCKS_LABEL = {"app.kubernetes.io/managed-by": "kubeblocks"}
+# In KubeBlocks 0.9, the Service and the ConfigMap of an InstanceSet only have this one.
+INSTANCE_SET_LABEL = {"workloads.kubeblocks.io/managed-by": "InstanceSet"}
 # Kind → apiVersion, in the order of deletion: addresses first, data last.
 KINDS = {
     "Service": "v1",

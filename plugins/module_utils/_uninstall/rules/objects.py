@@ -7,7 +7,7 @@ import json
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
-from ..._failover.rules.orphans import ADOPTED_LABEL, CLAIM_KIND, KUBEBLOCKS_LABEL, SHARED_KINDS
+from ..._failover.rules.orphans import ADOPTED_LABEL, CLAIM_KIND, INSTANCE_SET_LABEL, KUBEBLOCKS_LABEL, SHARED_KINDS
 from ..._kube.ownership import FIELD_MANAGER, is_own_object
 from ..._kubeblocks.rules.services import DATABASE_LABEL
 
@@ -39,7 +39,7 @@ def is_of_database(body: Body, name: str, components: Collection[str], *, is_las
     labels, workloads = body["metadata"].get("labels") or {}, [f"{name}-{each}" for each in components]
     if ADOPTED_LABEL.items() <= labels.items():
         return False
-    if KUBEBLOCKS_LABEL.items() <= labels.items():
+    if any(each.items() <= labels.items() for each in (KUBEBLOCKS_LABEL, INSTANCE_SET_LABEL)):
         if body["kind"] in SHARED_KINDS:
             return is_last
         return labels[_INSTANCE] == name if _INSTANCE in labels else labels.get(_WORKLOAD) in workloads
