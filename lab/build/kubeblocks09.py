@@ -30,7 +30,9 @@ def _list_tools() -> Files:
 
 
 def _make_operator_image(name: str, program: str) -> Image:
-    return Image(f"apecloud/{name}:{VERSION}", lambda: _list_programs(KUBEBLOCKS_09, "", program), NOBODY)
+    return Image(
+        f"apecloud/{name}:{VERSION}", lambda: _list_programs(KUBEBLOCKS_09, "", program), NOBODY, (f"/{program}",)
+    )
 
 
 IMAGES = (
