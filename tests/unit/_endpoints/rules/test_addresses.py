@@ -207,7 +207,7 @@ def test_changed_address() -> None:
     (problem,) = find_moved_addresses({B: moved})
     assert problem == (
         "k8s-2 one-etcd-1: its address has changed. The other members know it as 10.9.0.1, but its Service has "
-        "10.9.0.7. Restore the old address of the Service, or update the member's URLs"
+        "10.9.0.7. Run site"
     )
     assert [find_moved_addresses({B: cluster}) for cluster in (unchanged, pending, mesh, {"error": "no answer"})] == [
         []
