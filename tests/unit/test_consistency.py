@@ -16,6 +16,7 @@ import yaml
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
 
+from ansible_collections.kubeblocks.multicluster.plugins.filter.operator_rules import version_defaults
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS
 from ansible_collections.kubernetes.core.plugins.module_utils.args_common import AUTH_ARG_SPEC
 from helpers.findings import NEVER_ACCEPTED
@@ -63,8 +64,9 @@ def test_argument_specs_show_the_defaults(role: str) -> None:
         DataLoader().load_from_file(str(ROOT / "roles" / name / "main.yml"), trusted_as_template=True) for name in files
     ]
     facts = {name: name.upper() for name in ("inventory_hostname", "inventory_dir", "inventory_file")}
-    databases = {"__common_databases": [{"namespace": "etcd"}]}  # its filter is not loaded here
-    templar = Templar(variables=facts | loaded[0] | loaded[1] | loaded[2] | databases)
+    # Their filters are not loaded here.
+    filtered = {"__common_databases": [{"namespace": "etcd"}], "__common_of_version": version_defaults("1.0.2")}
+    templar = Templar(variables=facts | loaded[0] | loaded[1] | loaded[2] | filtered)
     options = variables.read_spec(role)["options"]
     assert {name: option["default"] for name, option in options.items() if "default" in option} == templar.template(
         loaded[2]

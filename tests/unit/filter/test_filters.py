@@ -98,7 +98,7 @@ def test_errors_of_helm_have_no_values() -> None:
 def test_names_of_filters() -> None:
     assert ContextsFilter().filters() == {"contexts": contexts}
     assert HelmFilter().filters() == {"helm_error": helm_error}
-    assert RulesFilter().filters() == {"operator_rules": rules_of_version}
+    assert RulesFilter().filters().keys() == {"operator_rules", "version_defaults"}
 
 
 @pytest.mark.parametrize("version", ["1.0.0", "1.0.2", "1.0.2-beta.1"])

@@ -10,6 +10,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engine import Etcd
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.inventory import check_inventory
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules import all_checks
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.context_facts import ContextFacts
@@ -54,6 +55,7 @@ PARAMS: dict[str, Any] = {
     "accept": [],
     "in_cluster": "never",
     "request_timeout": 5.0,
+    **{name: option["default"] for name, option in POD_OPTIONS.items()},
 }
 
 

@@ -248,7 +248,7 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
 }
 MESSAGES = {
     "KubeBlocks: 0.8": "It has no multi-cluster support",
-    "KubeBlocks: 0.9": "Its agent needs a copy of the Cluster on each data plane",
+    "KubeBlocks: 0.9": "Of this line only 0.9.0 was tested",
     "Kubernetes: one minor version apart": "the clusters are 1 minor version apart (k8s-1 v1.34.4, k8s-2 v1.33.1)",
     "pods: one network contains the other": "the pod networks of k8s-1 (10.0.0.0/8) and k8s-2 (10.2.0.0/16) overlap",
     "pods: two nodes of one cluster": "the pod networks of k8s-1 (10.1.0.0/23) and k8s-2",
