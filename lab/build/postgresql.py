@@ -10,6 +10,7 @@ import sys
 from functools import cache
 from pathlib import Path
 
+from lab.build import pgbouncer
 from lab.build.debian import BASH, PYTHON, Files, busybox, libraries, python, with_libraries
 from lab.build.oci import Image
 from lab.build.packages import Packages
@@ -36,6 +37,7 @@ _KEY = content_key([*_REQUIREMENTS, *_TEXTS.values(), PYTHON.resolve().name, str
 
 def install(log: Log) -> None:
     install_packages(POSTGRESQL)
+    pgbouncer.install(log)
     for server in SERVERS:
         server.install(log)
     build_once("packages", "patroni", _KEY, _install_patroni, log)
@@ -74,7 +76,8 @@ def _list_files(folder: Path, target: str, *patterns: str) -> Files:
 def _spilo(servers: tuple[Packages, ...] = SERVERS) -> Files:
     glibc = next(Path(path).parent for name, path in libraries(PYTHON.resolve()).items() if name.endswith("/libc.so.6"))
     files = busybox() | python() | {"bin/bash": BASH, "usr/bin/psql": f"{servers[-1].prefix}/bin/psql"}
-    files |= with_libraries([Path("/usr/bin/curl"), Path("/usr/sbin/pgbouncer"), *(glibc / name for name in _GLIBC)])
+    files |= with_libraries([Path("/usr/bin/curl"), *(glibc / name for name in _GLIBC)])
+    files |= pgbouncer.list_files()
     files |= _list_files(_LOCALE, str(_LOCALE), "**/*") | _list_files(
         build_path("packages", "patroni", _KEY), "", "**/*"
     )
