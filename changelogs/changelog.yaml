@@ -19,6 +19,9 @@ releases:
         - PostgreSQL and etcd also work without a mesh, with a load balancer for each member (``kubeblocks_network``, ``kubeblocks_clouds``).
         - All Pods follow ``kubeblocks_tolerations``, ``kubeblocks_node_selector``, ``kubeblocks_priority_class`` and ``kubeblocks_pull_secrets``,
           and each cluster can have its own StorageClass. The playbook ``images`` lists all images and charts.
+        - "``postgresql_users``, ``postgresql_databases`` and ``postgresql_slots`` declare users, databases, extensions and replication slots.
+          An application gets its login as a Secret in each cluster. ``postgresql_new_passwords`` changes passwords, also those of the members."
+        - Prepared statements and cancelled queries work through PgBouncer, which must be 1.21 or newer. One failed connection ends no other.
         - With ``kubeblocks_version`` 0.9.0, the etcd of KubeBlocks' guide works, with ``status``, ``failover``, ``failback`` and ``uninstall``.
         - With ``postgresql_primary``, ``site`` and ``failback`` move the primary to its home.
         - All connections use TLS. ``site`` makes a CA for each database or takes yours, renews the certificates, and changes the CA.
@@ -31,6 +34,6 @@ releases:
         - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` rehearses both.
           ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
       known_issues:
-        - PostgreSQL cannot get another major version, and only has full backups. Its default images were not tested.
+        - PostgreSQL only gets another major version by a copy, and only has full backups. Its default images were not tested.
         - Each client of the etcd of a PostgreSQL controls that PostgreSQL. Only ``site`` renews certificates, so it must run once a year.
     release_date: "2026-12-27"

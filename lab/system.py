@@ -30,11 +30,13 @@ PACKAGES = {
     "runc": "/usr/sbin/runc",
     "util-linux": "/usr/bin/unshare",
 }
-POSTGRESQL, IMAGE_REGISTRY = "postgresql", "registry"
+POSTGRESQL, IMAGE_REGISTRY, JDBC = "postgresql", "registry", "jdbc"
+JDBC_DRIVER = "/usr/share/java/postgresql.jar"
 _MORE_PACKAGES = {
     # Its agent compiles BPF programs and runs ipset, and its tests run Python.
     CILIUM: {"clang-19": "/usr/bin/clang-19", "ipset": "/usr/sbin/ipset", "python3": "/usr/bin/pydoc3"},
-    POSTGRESQL: {"curl": "/usr/bin/curl", "pgbouncer": "/usr/sbin/pgbouncer", "python3": "/usr/bin/pydoc3"},
+    POSTGRESQL: {"curl": "/usr/bin/curl", "python3": "/usr/bin/pydoc3"},
+    JDBC: {"default-jdk-headless": "/usr/bin/javac", "libpostgresql-jdbc-java": JDBC_DRIVER},
     IMAGE_REGISTRY: {"docker-registry": "/usr/bin/docker-registry"},
 }
 # Debian runs this program before it starts the service of a new package.
@@ -121,7 +123,7 @@ def missing_packages(purpose: str) -> list[str]:
 
 
 def install_packages(purpose: str = ROUTES) -> list[str]:
-    """Install the missing Debian packages for a network, PostgreSQL or a registry; returns their names."""
+    """Install the missing Debian packages for a network or another purpose; returns their names."""
     missing = missing_packages(purpose)
     if not missing:
         return []

@@ -27,11 +27,12 @@ KEYS = {
         "proxy_image",
         "proxy_resources",
     }
-    | {"backup_s3", "backup_key_file", "backup_keep_days", "backup_hour", "backup_image"},
+    | {"backup_s3", "backup_key_file", "backup_keep_days", "backup_hour", "backup_image"}
+    | {"users", "databases", "slots"},
 }
 
 
-def databases(declared: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
+def databases(declared: Mapping[str, Mapping[str, Any]], *, with_users: bool = False) -> list[Entry]:
     """See databases.yml. Raises AnsibleFilterError with all mistakes."""
     problems = [problem for engine in KEYS for problem in _check_entries(engine, declared[engine]["clusters"])]
     if problems:
@@ -41,6 +42,8 @@ def databases(declared: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
         {**each, "etcd": _find_etcd(etcds, each.get("etcd") or declared["postgresql"]["etcd"])}
         for each in _list_entries("postgresql", declared["postgresql"])
     ]
+    for entry in () if with_users else dependents:
+        entry.pop("users", None)
     counts = Counter(each["key"] for each in [*etcds, *dependents])
     if doubles := [key for key, count in counts.items() if count > 1]:
         raise AnsibleFilterError(f"The inventory has {', '.join(doubles)} twice. Give each database a name of its own.")

@@ -18,6 +18,7 @@ description:
   - Larger volumes grow in place. If their StorageClass cannot do that, they are replaced after V(postgresql.new_volumes=SIZE)
     is accepted.
   - Refuses another O(version), O(placement) or O(storage_class), and smaller volumes.
+  - Makes O(users), O(databases) and O(slots) last. A restore leaves them as they were in the backup.
   - With O(backup), it does not create an empty database while the bucket has backups of that name.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
@@ -44,6 +45,50 @@ options:
   resources: {description: Resources of each member., type: dict, default: {}}
   proxy_resources: {description: Resources of HAProxy and of PgBouncer., type: dict, default: {}}
   parameters: {description: Parameters of PostgreSQL., type: dict, default: {}}
+  users:
+    description: Its users. An entry for one of this collection's own accounts can only have a password.
+    type: list
+    elements: dict
+    default: []
+    suboptions:
+      name: {description: Name of the role., type: str, required: true}
+      password: {description: By default one is generated., type: str}
+      role_attr_flags: {description: 'Such as V(CREATEDB,NOINHERIT). Those that are not named stay as they are.', type: str, default: ""}
+      conn_limit: {description: How many connections it may have., type: int}
+      databases: {description: 'To which it may connect, besides its own.', type: list, elements: str, default: []}
+      secret_namespaces: {description: These get a Secret with its login in each data plane., type: list, elements: str, default: []}
+      state: {description: Only V(absent) drops it., type: str, default: present, choices: [present, absent]}
+  databases:
+    description: Its databases.
+    type: list
+    elements: dict
+    default: []
+    suboptions:
+      name: {description: Name of the database., type: str, required: true}
+      owner: {description: By default C(postgres)., type: str, default: ""}
+      encoding: {description: By default UTF8. It cannot be changed., type: str, default: ""}
+      lc_collate: {description: By default C.UTF-8. It cannot be changed., type: str, default: ""}
+      lc_ctype: {description: By default C.UTF-8. It cannot be changed., type: str, default: ""}
+      icu_locale: {description: 'Such as V(de-DE), from PostgreSQL 15 on. It cannot be changed.', type: str, default: ""}
+      template: {description: From which a new one is copied., type: str, default: ""}
+      conn_limit: {description: How many connections it may have., type: int}
+      extensions: {description: 'Each is a name, or a dictionary with C(name) and C(state).', type: list, elements: raw, default: []}
+      state: {description: Only V(absent) drops it., type: str, default: present, choices: [present, absent]}
+  slots:
+    description: Replication slots that all members keep.
+    type: list
+    elements: dict
+    default: []
+    suboptions:
+      name: {description: Name of the slot., type: str, required: true}
+      database: {description: Of a logical slot. Without one it is physical., type: str, default: ""}
+      plugin: {description: Of a logical slot., type: str, default: pgoutput}
+      state: {description: Only V(absent) drops it., type: str, default: present, choices: [present, absent]}
+  new_passwords:
+    description: Users and accounts that get a new generated password in this run.
+    type: list
+    elements: str
+    default: []
   failover_seconds: {description: 'For how long both replicas must hear nothing of the primary before they replace it. 2 to 15.', type: int, default: 3}
   termination_policy:
     description: What happens when the Cluster is deleted.
@@ -183,7 +228,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.store import OpenStore
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.change import change, complete
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.change import change, complete, serve
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import (
     check_request,
     create,
@@ -199,12 +244,31 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.preflight import check_new_database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import PRESENT, STATES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import remember_secrets
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import (
     LEASE_OPTIONS,
     hold_lock,
     make_lock,
 )
 
+_ENTRY = {"name": {"type": "str", "required": True}, "state": {"type": "str", "default": PRESENT, "choices": [*STATES]}}
+_NAMES, _TEXT = {"type": "list", "elements": "str", "default": []}, {"type": "str", "default": ""}
+_USER = {
+    **_ENTRY,
+    "password": {"type": "str", "no_log": True},
+    "role_attr_flags": _TEXT,
+    "conn_limit": {"type": "int"},
+    "databases": _NAMES,
+    "secret_namespaces": {**_NAMES, "no_log": False},
+}
+_DATABASE = {
+    **_ENTRY,
+    **dict.fromkeys(("owner", "encoding", "lc_collate", "lc_ctype", "icu_locale", "template"), _TEXT),
+    "conn_limit": {"type": "int"},
+    "extensions": {"type": "list", "elements": "raw", "default": []},
+}
+_SLOT = {**_ENTRY, "database": _TEXT, "plugin": {"type": "str", "default": "pgoutput"}}
 ARGUMENT_SPEC: dict[str, Any] = {
     **POD_OPTIONS,
     **AUTH_OPTIONS,
@@ -223,6 +287,10 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "resources": {"type": "dict", "default": {}},
     "proxy_resources": {"type": "dict", "default": {}},
     "parameters": {"type": "dict", "default": {}},
+    "users": {"type": "list", "elements": "dict", "default": [], "options": _USER},
+    "databases": {"type": "list", "elements": "dict", "default": [], "options": _DATABASE},
+    "slots": {"type": "list", "elements": "dict", "default": [], "options": _SLOT},
+    "new_passwords": {**_NAMES, "no_log": False},
     "failover_seconds": {"type": "int", "default": 3},
     "termination_policy": {"type": "str", "default": "Delete", "choices": ["DoNotTerminate", "Delete", "WipeOut"]},
     "client_exposure": {"type": "str", "choices": list(CLIENT_EXPOSURES)},
@@ -266,6 +334,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
 def run(module: Module) -> dict[str, Any]:
     """Raises ModuleError if it is refused, or does not work in time."""
     params, control = module.params, module.client()
+    remember_secrets(user["password"] for user in params["users"] if user["password"])
     control.line.require(f"{params['namespace']}/{params['name']}", lines.POSTGRESQL)
     observed = control.get(cluster_path(params["namespace"], params["name"]))
     restore, stores = params["restore"], partial(open_store, module, control)
@@ -300,9 +369,8 @@ def _create(module: Module, lock: Callable[[], object], stores: OpenStore) -> di
         created = create(module, rendering, settings, stores)
     if restore:
         return join_results(created, finish_restore(module, rendering.cluster, lock, stores))
-    return join_results(
-        complete(SetupRoll(module, connect_unmarked(module), rendering.cluster, lock), is_new=True), created
-    )
+    roll = SetupRoll(module, connect_unmarked(module), rendering.cluster, lock)
+    return join_results(complete(roll, is_new=True), serve(roll, stores), created)
 
 
 def _read_etcd(module: Module, control: Client) -> tuple[dict[str, Any] | None, QuorumState | None]:

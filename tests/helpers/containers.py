@@ -238,7 +238,7 @@ class Pod:
         if reference := source.get("secretKeyRef"):
             return base64.b64decode(self.objects["Secret", reference["name"]]["data"][reference["key"]]).decode()
         section, key = source["fieldRef"]["fieldPath"].split(".")
-        return str(self.body[section][key])
+        return str({**self.body, "status": {"podIP": self.network.address}}[section][key])
 
     def set_services(self, addresses: Mapping[tuple[str, str], str]) -> None:
         """Name and namespace → address. A file takes the place of the cluster's DNS."""

@@ -5,25 +5,33 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import get_owner_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll, SetupRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.trial import try_in_container
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.users import Users
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
+from ansible_collections.kubeblocks.multicluster.plugins.modules.postgresql_cluster import ARGUMENT_SPEC
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT
 from helpers.written_rows import NAMESPACE
 
 
-def try_parameters(database: LocalPostgreSQL, parameters: dict[str, Any]) -> tuple[Setup, list[Finding]]:
+def try_parameters(
+    database: LocalPostgreSQL, parameters: dict[str, Any], *extensions: str
+) -> tuple[Setup, list[Finding]]:
     cluster = database.clusters[-1]
     container = (NAMESPACE, cluster.member.name, POSTGRESQL)
     return try_in_container(
-        database.clients[cluster.context], container, replace(database.setup, parameters=parameters)
+        database.clients[cluster.context],
+        container,
+        replace(database.setup, parameters=parameters, extensions=extensions),
     )
 
 
@@ -57,3 +65,23 @@ def repair(
         return work.steps
 
     return database.call(run, wait_timeout=timeout, accept=accept)
+
+
+def complete_entries(**entries: Any) -> dict[str, Any]:
+    """The options of the module for users, databases and slots, with their defaults."""
+    spec = {name: ARGUMENT_SPEC[name] for name in ("users", "databases", "slots", "new_passwords")}
+    result = ArgumentSpecValidator(spec).validate(entries)
+    assert not result.error_messages, result.error_messages
+    return dict(result.validated_parameters)
+
+
+def declare(database: LocalPostgreSQL, passwords: dict[str, str], **entries: Any) -> list[str]:
+    """What site does with them in the servers. Returns its steps."""
+
+    def run(module: Module) -> list[str]:
+        users = Users(MemberRoll(module, database.clients, database.cluster, bool))
+        users.roll.read()
+        users.change_server(users.read_catalog(), passwords, [])
+        return users.lines
+
+    return database.call(run, wait_timeout=TIMEOUT, **complete_entries(**entries))

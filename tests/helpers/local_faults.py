@@ -24,7 +24,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES, PASSWORDS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import get_programs
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.containers import Pod
@@ -46,6 +46,12 @@ def dropped(sources: Pods, targets: Pods, port: int = 0, share: float = 1) -> It
     of_port = ["-p", "tcp", "--dport", str(port)] if port else []
     by_chance = ["-m", "statistic", "--mode", "random", "--probability", str(share)] if share < 1 else []
     with _filtered(sources, targets, *of_port, *by_chance, "-j", "DROP"):
+        yield
+
+
+@contextmanager
+def no_new_connections(sources: Pods, targets: Pods, port: int) -> Iterator[None]:
+    with _filtered(sources, targets, "-p", "tcp", "--syn", "--dport", str(port), "-j", "DROP"):
         yield
 
 
@@ -165,7 +171,7 @@ def request_new_copy(replica: LocalCluster) -> None:
 
 def _tell_patroni(cluster: LocalCluster, path: str, body: dict[str, Any]) -> None:
     """Without waiting for the result."""
-    script = 'curl -sk -m 2 -u "patroni:$PATRONI_RESTAPI_PASSWORD" -d "$0" "https://127.0.0.1:8008/$1"; true'
+    script = f'curl -sk -m 2 -u "patroni:$(cat {PASSWORDS}/patroni)" -d "$0" "https://127.0.0.1:8008/$1"; true'
     cluster.run("sh", "-c", script, json.dumps(body), path)
 
 

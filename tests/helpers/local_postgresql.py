@@ -183,6 +183,7 @@ class LocalPostgreSQL:
         self.folder, self.etcd, self.control = folder, etcd, LocalControlPlane(etcd.clients)
         defaults = yaml.safe_load(_DEFAULTS.read_text())
         params = {name: defaults[f"postgresql_{name}"] for name in OPTIONS if f"postgresql_{name}" in defaults}
+        params |= {"users": [], "databases": [], "slots": [], "new_passwords": []}
         params |= {"name": "db", "etcd": etcd.database.key, "storage": "1Gi", "storage_class": ""}
         params |= {name: each["default"] for name, each in POD_OPTIONS.items()}
         params |= {"image": postgresql.IMAGES[0].reference, "proxy_image": postgresql.IMAGES[1].reference}

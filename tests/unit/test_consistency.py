@@ -156,10 +156,10 @@ def test_documentation_matches_the_argument_spec(name: str) -> None:
 @pytest.mark.parametrize("name", MODULES)
 def test_no_option_is_a_secret(name: str) -> None:
     """Actions do not remove secret options from results. Secrets are read from Secrets and files instead. Only Helm
-    values may contain them, which are not returned."""
+    values may contain them, which are not returned, and users, whose module hides their passwords."""
     options = list(importlib.import_module(f"{COLLECTION}.modules.{name}").ARGUMENT_SPEC.items())
     for key, option in options:
-        assert not option.get("no_log") or key in ("operator_values", "values")
+        assert not option.get("no_log") or key in ("operator_values", "values", "password")
         options.extend((option.get("options") or {}).items())
 
 

@@ -22,7 +22,9 @@ _PREFIXES = (
 )
 # What only looks like an id.
 _FILE_NAME = r".*\.(cfg|conf|crt|db|env|gz|ini|json|key|pem|pgpass|pid|py|signal|socket|txt|yaml|yml)"
-_NO_ID = re.compile(rf"{_FILE_NAME}|.*\.(internal|invalid|io)|(control_plane_values|kubeblocks|metadata|raft)\..*")
+_NO_ID = re.compile(
+    rf"{_FILE_NAME}|.*\.(internal|invalid|io)|(control_plane_values|kubeblocks|metadata|pg_\w+|raft)\..*"
+)
 # These IDs are made from the keys of the facts.
 FAILURE_DOMAINS = {f"failure_domain.{key}" for key in ("boot_id", "machine_id", "zone", "backend")}
 

@@ -53,6 +53,11 @@ class EtcdStore(Store):
         ]
         self._run(admin, f"add user {user.name}", " && ".join(commands), f"{user.password}\n")
 
+    def set_password(self, admin: Credentials | None, user: Credentials) -> None:
+        name = shlex.quote(user.name)
+        command = f'read -r password && echo "$password" | ask_etcd 5 user passwd {name} --interactive=false'
+        self._run(admin, f"change the password of user {user.name}", command, f"{user.password}\n")
+
     def delete_user(self, admin: Credentials | None, name: str, prefix: str) -> None:
         commands = [f"tolerate 'not found' {kind} delete {shlex.quote(name)}" for kind in ("user", "role")]
         self._run(admin, f"delete {prefix}", " && ".join([*commands, f"ask_etcd 5 del --prefix {shlex.quote(prefix)}"]))

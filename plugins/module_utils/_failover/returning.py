@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 
 from .._contexts import Contexts
-from .._engines import list_tls_copies, read_links
+from .._engines import ENGINES, list_tls_copies, read_links
 from .._health.observe import is_stable
 from .._health.rules.verdict import HOST
 from .._kube.client import Client
@@ -28,8 +28,8 @@ from .rules.unmark import ReturningContext
 
 
 def reconnect(module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str]) -> bool:
-    """Its members cannot catch up if their certificates have expired meanwhile, or load balancers have got other
-    addresses. Returns whether anything was old."""
+    """Its members cannot catch up if their certificates have expired meanwhile, or if passwords or the addresses of
+    load balancers have changed. Returns whether anything was old."""
     namespace = module.params["operator_namespace"]
     names = {*returning, *list_unmarked(module.params, control)} if returning else set()
     verified = _select_recorded(module, control, {name: each for name, each in clients.items() if name in names})
@@ -37,7 +37,10 @@ def reconnect(module: Module, control: Client, clients: Mapping[str, Client], re
     if not returned:
         return False
     is_changed = update_copies(module, returned, list_tls_copies(control, namespace))
-    return _update_links(module, verified, read_links(control, namespace)) or is_changed
+    is_changed |= _update_links(module, verified, read_links(control, namespace))
+    for update in filter(None, (engine.parts.update_returned for engine in ENGINES)):
+        is_changed |= update(module, returned)
+    return is_changed
 
 
 def connect_survivors(module: Module) -> bool:

@@ -11,6 +11,8 @@ from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.kubeconfig import make_client_config
 from .._kube.objects import SecretData, read_secret
+from .._kube.ownership import make_selector
+from .rules.services import make_login_labels
 
 # A Secret with a user of etcd. The keys are those of Secrets of type kubernetes.io/basic-auth.
 CREDENTIALS_SECRET_OPTION: dict[str, Any] = {
@@ -51,3 +53,9 @@ def read_credentials(secret: Mapping[str, Any] | None) -> Credentials | None:
             "exist, or lacks a username or password. Create it with these two keys."
         )
     return Credentials(data["username"].decode(errors="replace"), data["password"].decode(errors="replace"))
+
+
+def list_logins(client: Client, key: str) -> list[dict[str, Any]]:
+    """The Secrets for the applications of a database, in all namespaces and without their data. Raises ApiError."""
+    bodies = client.list("/api/v1/secrets", metadata_only=True, labels=make_selector(make_login_labels(key)))
+    return [{**body, "apiVersion": "v1", "kind": "Secret"} for body in bodies]

@@ -115,7 +115,8 @@ class Parts:
     for a database that can write, with the data planes that respond. ``inspect_member``: status calls it in place of
     ``read_member``, so that one command also finds out what ``inspect`` needs. ``list_tls_copies``: the Secrets with
     certificates that the Pods of this Cluster mount, its own first. Empty if it has no TLS. ``read_links``: of all its
-    databases by their keys, from the control plane and the namespace of the operator.
+    databases by their keys, from the control plane and the namespace of the operator. ``update_returned``: gives
+    marked clusters the Secrets that they have missed, and returns whether there were any.
     """
 
     backup: Callable[[Module, Database, Collection[str], Mapping[str, str]], BackupSource] | None = None
@@ -133,6 +134,7 @@ class Parts:
     time_addresses: Callable[[Client, str, str, Sequence[Target]], Times] | None = None
     list_tls_copies: Callable[[Body], list[Copy]] | None = None
     read_links: Callable[[Client, str], Mapping[str, Sequence[Link]]] | None = None
+    update_returned: Callable[[Module, Sequence[Client]], bool] | None = None
     inspect_member: Callable[[Client, str, str, float], MemberState | None] | None = None
     inspect: Callable[[Clients, Database, Sequence[MemberSample]], Inspection] | None = None
 

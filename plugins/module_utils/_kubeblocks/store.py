@@ -21,6 +21,10 @@ class Store(ABC):
         """It may read and write only the keys with this prefix."""
 
     @abstractmethod
+    def set_password(self, admin: Credentials | None, user: Credentials) -> None:
+        """At no moment does neither the old nor the new one work."""
+
+    @abstractmethod
     def delete_user(self, admin: Credentials | None, name: str, prefix: str) -> None:
         """And the keys with this prefix. It is no error if they do not exist."""
 

@@ -253,7 +253,7 @@ class Renewal:
         pending = self.files[PENDING]
         if not self.module.check_mode:
             self.lock()
-            self._await_files()
+            await_files(self.module, self.clients, self.copies, self.files, "certificates")
             if pending == rules.ALL_NEW or (pending == rules.NEW_TRUST and not self._has_marked):
                 self.load_trust(self.files, pending == rules.ALL_NEW)
         return self.files | {PENDING: rules.NEW_TRUST if self._has_marked and pending != rules.NEW_FILES else ""}
@@ -278,23 +278,6 @@ class Renewal:
         if _parse_files(control.get(_get_path(self.database))) not in ({}, self.files):
             raise ModuleError(f"{self.database.key}: another run has just changed its certificates. Run again.")
 
-    def _await_files(self) -> None:
-        def find_missing() -> list[str]:
-            return [
-                line
-                for copy in self.copies
-                for context, client in self.clients.items()
-                for reader in (copy.readers if copy.database.members_in(context) else ())
-                for line in _find_old_files(client, copy, reader, self.files)
-            ]
-
-        timeout = self.module.params["wait_timeout"]
-        if missing := wait_until(find_missing, timeout, self.module.display, subject=self.database.key, back_off=True):
-            raise ModuleError(
-                f"{self.database.key}: cannot go on with its certificates after {timeout:g} s: {'; '.join(missing)}. "
-                "Check these Pods, then run again. The run continues from here."
-            )
-
     def _report(self, authority: Authority, names: set[str]) -> None:
         """Raises ModuleError if the certificates cannot stay as they are."""
         key, secret = self.database.key, f"Secret {self.database.namespace}/{self._ca_name}"
@@ -316,6 +299,26 @@ class Renewal:
             self.module.warn(f"{key}: its CA expires in {days:.0f} days. Replace or delete {secret}, and run site.")
 
 
+def await_files(module: Module, clients: Mapping[str, Client], copies: Sequence[Copy], files: Files, what: str) -> None:
+    """Until their readers in these clusters use them. ``what``: they are, in a word. Raises ModuleError."""
+
+    def find_missing() -> list[str]:
+        return [
+            line
+            for copy in copies
+            for context, client in clients.items()
+            for reader in (copy.readers if copy.database.members_in(context) else ())
+            for line in _find_old_files(client, copy, reader, files)
+        ]
+
+    timeout, key = module.params["wait_timeout"], copies[0].source if copies else ""
+    if missing := wait_until(find_missing, timeout, module.display, subject=key, back_off=True):
+        raise ModuleError(
+            f"{key}: cannot go on with its {what} after {timeout:g} s: {'; '.join(missing)}. Check these Pods, then "
+            "run again. The run continues from here."
+        )
+
+
 def _find_old_files(client: Client, copy: Copy, reader: Reader, files: Files) -> list[str]:
     """Containers that do not run yet get the new files when they start."""
     namespace, selected = copy.database.namespace, copy.select(files)
@@ -333,7 +336,7 @@ def _find_old_files(client: Client, copy: Copy, reader: Reader, files: Files) ->
                 lines.append(f"{client.context} {name} waits for its new files")
                 client.patch(f"{path}/{name}", {"metadata": {"annotations": {_ASKED: f"{time.time():.0f}"}}})
             elif reader.check and client.execute(namespace, name, reader.container, reader.check, _SECONDS)[0]:
-                lines.append(f"{client.context} {name} still shows its old certificate")
+                lines.append(f"{client.context} {name} does not use its new files yet")
         except ApiError as problem:
             lines.append(f"{client.context} {name}: {problem.reason}")
     return lines

@@ -32,6 +32,7 @@ from .members import read_members
 from .passwords import read_passwords, set_passwords
 from .remains import delete_unused
 from .roll import SetupRoll
+from .rotation import change_passwords
 from .rules.accounts import list_wrong_roles
 from .rules.backups import check_end_of_backups
 from .rules.changes import Member, Members
@@ -52,6 +53,7 @@ from .rules.proxy import make_external_services
 from .rules.settings import POSTGRESQL
 from .rules.setup import Setup, get_setup
 from .trial import try_in_container, try_in_new_pod
+from .users import Users
 from .volumes import Growth, GrowthRoll, check_growth, plan_growth
 
 
@@ -182,7 +184,7 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     roll.known = None if grown["changed"] or written["changed"] else members
     if setup.settings != get_setup(cluster).settings:
         roll.retried = {each.uid for each in members.by_pod.values() if each.is_down}
-    return join_results(connected, renewed, grown, written, complete(roll, is_new=False))
+    return join_results(connected, renewed, grown, written, complete(roll, is_new=False), serve(roll, stores))
 
 
 def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
@@ -213,9 +215,21 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
         opened.append(make_renewal(module, roll.clients, roll.cluster, roll.lock).update())
     if not (module.check_mode or roll.members.marked):
         was_helped |= delete_unused(roll.control, roll.clients, database, roll.setup, roll.lock)
-    was_helped |= move_home(module, roll.clients, dict(roll.cluster), roll.members, roll.lock)
+    if move_home(module, roll.clients, dict(roll.cluster), roll.members, roll.lock):
+        was_helped = True
+        roll.read()
     later = [save_copies(module)] if is_new or copies["changed"] else []  # the operator adds to the Cluster
     return join_results(copies, *later, settings, rolled, *opened, {"changed": was_helped, "restarted": roll.replaced})
+
+
+def serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
+    """After ``complete``, make what applications need. Raises ModuleError."""
+    if roll.module.check_mode and roll.list_outdated():
+        roll.module.warn(
+            f"{roll.database.key}: its users and databases are only compared when its members are up to date."
+        )
+        return {"changed": False}
+    return join_results(Users(roll).update(), {"changed": change_passwords(roll, stores)})
 
 
 def _describe(module: Module, database: Database, lines: list[str]) -> dict[str, Any]:

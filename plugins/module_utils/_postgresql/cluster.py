@@ -36,12 +36,14 @@ from .pod.election import MEMBERS
 from .pod.places import API_PORT
 from .remains import delete_remains, extend_record, has_members
 from .restore import choose_source
+from .rules import roles
 from .rules.backups import check_backup_options, is_requested
 from .rules.checks import check_domains, check_etcd, check_etcd_version, check_home, check_options, get_etcd_version
 from .rules.objects import Rendering, make_secret, make_store_secret, render
 from .rules.proxy import make_proxy
 from .rules.settings import ETCD_PORT, POSTGRESQL
 from .rules.setup import OPTIONS, Setup, get_setup
+from .rules.slots import find_refused_slots, has_logical_slots
 from .rules.tls import list_copies, list_names
 from .trial import try_in_new_pod
 from .volumes import check_claims
@@ -53,7 +55,7 @@ def make_setup(params: Mapping[str, Any], etcd: Mapping[str, Any] | None, placem
     """Of a new database. Its scope is random, so that it does not find the keys of an earlier one. ``etcd``: that
     Cluster. The members use the same network."""
     scope = f"{params['name']}-{secrets.token_hex(4)}"
-    setup = Setup(scope, etcd_hosts=[], mesh={}, has_tls=True, **_select_options(params))
+    setup = _add_needs(Setup(scope, etcd_hosts=[], mesh={}, has_tls=True, **_select_options(params)), params)
     if etcd is None:
         return setup
     store, annotations = parse_database(etcd, "etcd"), get_member_service(etcd, "etcd").get("annotations") or {}
@@ -69,11 +71,31 @@ def _select_options(params: Mapping[str, Any]) -> dict[str, Any]:
     return {name: params[name] for name in OPTIONS} | {"backup_image": image}
 
 
+def _add_needs(setup: Setup, params: Mapping[str, Any]) -> Setup:
+    """What extensions and slots need stays if they only leave the inventory, because they still exist then."""
+    entries = [
+        each for database in roles.select(params["databases"]).values() for each in roles.list_extensions(database)
+    ]
+    present, absent = ({str(each.get("name")) for each in entries if each["state"] == state} for state in roles.STATES)
+    extensions = sorted(present | ({*setup.extensions} - absent))
+    return replace(setup, extensions=extensions, is_logical=setup.is_logical or has_logical_slots(params["slots"]))
+
+
+def _check_entries(params: Mapping[str, Any], setup: Setup) -> list[Finding]:
+    users, databases = params["users"], params["databases"]
+    problems = [
+        *roles.find_refused_entries(users, databases),
+        *roles.find_refused_renewals(users, params["new_passwords"]),
+    ]
+    problems += find_refused_slots(params["slots"], databases, setup.all_parameters)
+    return [FatalFinding("postgresql.option", params["name"], *texts) for texts in problems]
+
+
 def check_request(module: Module, setup: Setup) -> list[Finding]:
     """What can be seen without a cluster."""
     name, backup = module.params["name"], module.params["backup"]
     of_backups = check_backup_options(name, backup, read_key(backup), setup) if setup.backup_image else []
-    return check_options(name, setup) + of_backups
+    return check_options(name, setup) + _check_entries(module.params, setup) + of_backups
 
 
 def refuse(module: Module, findings: Sequence[Finding], verb: str) -> None:
@@ -255,4 +277,4 @@ def prepare_takeover(
 
 def replace_options(existing: Setup, params: Mapping[str, Any]) -> Setup:
     """As requested. It stays with its etcd."""
-    return replace(existing, **_select_options(params) | {"etcd": existing.etcd})
+    return _add_needs(replace(existing, **_select_options(params) | {"etcd": existing.etcd}), params)

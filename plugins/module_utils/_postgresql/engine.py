@@ -29,6 +29,7 @@ from .pod.election import MEMBERS
 from .pod.places import API_PORT, PORT, get_database_name
 from .remains import delete_remains, list_etcds
 from .repair import repair
+from .rotation import update_returned
 from .rules.accounts import parse_roles
 from .rules.backups import Archiving, check_backups, parse_archiving
 from .rules.checks import check_domains, check_etcd_version, check_tls
@@ -38,6 +39,7 @@ from .rules.members import (
     find_foreign_slots,
     find_member_problems,
     find_member_warnings,
+    find_missing_slots,
     find_other_parameters,
     find_outdated,
     find_read_only,
@@ -70,7 +72,7 @@ def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequenc
     failures += find_foreign_settings(samples)
     archiving = {each["pod"]: each["details"]["archiving"] for each in samples if each["linearizable"]}
     of_backups, lines = check_backups({pod: Archiving(**each) for pod, each in archiving.items() if each})
-    advice = [*(line for each in details.values() for line in each["advice"]), *lines]
+    advice = [*(line for each in details.values() for line in each["advice"]), *lines, *find_missing_slots(samples)]
     return Inspection(failures + of_backups, advice, find_foreign_slots(samples))
 
 
@@ -108,6 +110,7 @@ class PostgreSQL(Engine):
         list_tls_copies=list_copies,
         time_addresses=time_addresses,
         read_links=read_links,
+        update_returned=update_returned,
         inspect_member=_inspect_member,
         inspect=_inspect,
     )

@@ -17,16 +17,20 @@ from .._kubeblocks.rules.database import Database
 from .._report import remember_secrets
 from .patroni import run_sql
 from .pod.election import MEMBERS
-from .rules.accounts import ROLES, list_wrong_roles, make_statements, make_verifier
-from .rules.objects import ACCOUNTS, get_secret_name, make_secret
+from .rules.accounts import ACCOUNTS, ROLES, STEP, complete_passwords, list_wrong_roles, make_statements, make_verifier
+from .rules.objects import get_secret_name, make_secret
 
 _SECONDS = 30.0
 
 
+def make_password() -> str:
+    password = secrets.token_hex(16)
+    remember_secrets([password])
+    return password
+
+
 def make_passwords() -> dict[str, str]:
-    passwords = {key: secrets.token_hex(16) for key in ACCOUNTS}
-    remember_secrets(passwords.values())
-    return passwords
+    return complete_passwords({account: make_password() for account in ACCOUNTS})
 
 
 def read_passwords(control: Client, clients: Mapping[str, Client], database: Database) -> dict[str, str]:
@@ -37,25 +41,25 @@ def read_passwords(control: Client, clients: Mapping[str, Client], database: Dat
         found, _errors = query_all(database.placement, lambda name: decode_secret(clients[name].get(path)), _SECONDS)
         version = choose_version(list_versions(found), MEMBERS, ())
         passwords = version.content if version else {}
-    if passwords.keys() != {*ACCOUNTS}:
+    if not all(map(passwords.get, ACCOUNTS)):
         raise ModuleError(
             f"{database.key}: cannot read its passwords: neither the control plane nor two data planes have the same "
             f"Secret {get_secret_name(database)} with {', '.join(ACCOUNTS)}. Copy the right one to the control plane."
         )
-    remember_secrets(passwords.values())
-    return passwords
+    remember_secrets(password for key, password in passwords.items() if key != STEP)
+    return complete_passwords(passwords)
 
 
-def _make_salt(database: Database, role: str) -> bytes:
-    """Always the same. With another one, PgBouncer could open no more connections for the clients that it has."""
-    return hashlib.sha256(f"{database.key}/{role}".encode()).digest()[:16]
+def make_role_verifier(database: Database, role: str, password: str) -> str:
+    """Always with the same salt. With another, PgBouncer could open no more connections for the clients that it has."""
+    return make_verifier(password, hashlib.sha256(f"{database.key}/{role}".encode()).digest()[:16])
 
 
 def set_passwords(
     client: Client, database: Database, primary: str, existing: Collection[str], passwords: Mapping[str, str]
 ) -> None:
     """``existing``: the roles that the primary has. ``passwords``: by role. Raises ApiError."""
-    verifiers = {role: make_verifier(password, _make_salt(database, role)) for role, password in passwords.items()}
+    verifiers = {role: make_role_verifier(database, role, password) for role, password in passwords.items()}
     run_sql(client, database.namespace, primary, make_statements(verifiers, existing))
 
 
@@ -65,6 +69,8 @@ def find_changed_passwords(client: Client, database: Database, verifiers: Mappin
     passwords = decode_secret(client.get(object_path(make_secret(database, {}))))
     if not passwords.keys() >= {*ROLES}:
         return [f"{client.context} lacks the Secret {get_secret_name(database)}. Run site"]
+    if passwords.get(STEP):
+        return ["a change of its passwords is not finished. Run site"]
     wrong = ", ".join(list_wrong_roles(verifiers, passwords))
     cure = f"To set that again, run repair -e kubeblocks_database={database.key}"
     return [f"{wrong} cannot log in with the password in the Secret. {cure}"] if wrong else []

@@ -46,6 +46,8 @@ SELECT concat('server ', jsonb_build_object(
     'max_prepared_transactions', (SELECT count(*) FROM pg_prepared_xacts),
     'max_replication_slots', (SELECT count(*) FROM pg_replication_slots),
     'wal_level', (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'logical')),
+  'slots', (SELECT jsonb_object_agg(slot_name, ARRAY[coalesce(database, ''), coalesce(plugin, '')])
+    FROM pg_replication_slots WHERE NOT temporary AND wal_status IS DISTINCT FROM 'lost'),
   'has_lost_slot', EXISTS (SELECT FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_type = 'physical')))
 """  # noqa: S608 - constants
 _SIZE_QUERY = "SELECT 'size ' || sum(pg_database_size(oid)) FROM pg_database"
@@ -135,9 +137,10 @@ def tell_guard(client: Client, namespace: str, pod: str, path: str) -> None:
         raise ApiError(client.context, f"send {path} to", target, reason, hint="Check the log of this Pod.")
 
 
-def run_sql(client: Client, namespace: str, pod: str, statements: Sequence[str]) -> str:
+def run_sql(client: Client, namespace: str, pod: str, statements: Sequence[str], database: str = "") -> str:
     """As the superuser. Never print what it returns. Raises ApiError."""
-    return _run(client, namespace, pod, "run SQL", _make_command(commands.run_sql), f"{json.dumps(statements)}\n")
+    command = _make_command(commands.run_sql, *([] if database in ("", "postgres") else [database]))
+    return _run(client, namespace, pod, "run SQL", command, f"{json.dumps(statements)}\n")
 
 
 def hold(client: Client, namespace: str, pod: str) -> None:

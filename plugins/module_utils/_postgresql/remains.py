@@ -15,13 +15,14 @@ from .._kube.objects import collection_path, object_path
 from .._kube.ownership import OWN_LABELS, is_own_object, make_selector
 from .._kubeblocks.cluster_copies import delete_copy
 from .._kubeblocks.clusters import cluster_path
-from .._kubeblocks.credentials import read_credentials
+from .._kubeblocks.credentials import list_logins, read_credentials
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.tls import TRUSTED, make_labels
 from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import read_files
 from .._module import Module
 from .._run_lock import hold_lock
+from .rules import logins
 from .rules.objects import LABEL, make_secret, make_store_secret, render
 from .rules.proxy import make_proxy
 from .rules.settings import POSTGRESQL
@@ -93,14 +94,19 @@ def _delete(
         secret = module.params["credentials_secret"]
         of_its_etcd = secret and {**secret, "namespace": setup.etcd.partition("/")[0]}
         store.delete_user(read_credentials(of_its_etcd), setup.scope, setup.prefix)
+    record_path = object_path(logins.make_record(database, {}))
+    has_logins = control.get(record_path)
     for client in clients:
         accounts = collection_path("v1", "ServiceAccount", database.namespace)
         for path in _list_named(client, accounts, f"kb-{setup.definitions}"):
             client.delete(path)
         _delete_labelled(client, database, _KINDS, {**OWN_LABELS, LABEL: database.name})
         _delete_labelled(client, database, _KINDS[2:], make_labels(database))
+        for body in list_logins(client, database.key) if has_logins else ():
+            client.delete(object_path(body))
         delete_copy(client, database.namespace, database.name)
     control.delete(object_path(make_secret(database, {})))
+    control.delete(record_path)
     _delete_labelled(control, database, [("v1", "Secret")], make_labels(database))
     for path in _list_named(control, _DEFINITIONS, setup.definitions):
         control.delete(path)

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -47,7 +47,8 @@ def try_in_new_pod(module: Module, client: Client, database: Database, setup: Se
 
 def try_in_container(client: Client, container: tuple[str, str, str], setup: Setup) -> tuple[Setup, list[Finding]]:
     """``container``: namespace, Pod and name of one with the image of the setup."""
-    request: Mapping[str, Any] = {"programs": get_programs(setup.version), "parameters": setup.all_parameters}
+    request: dict[str, Any] = {"programs": get_programs(setup.version), "parameters": setup.all_parameters}
+    request["extensions"] = setup.extensions
     trial_command, patches_command = make_checks()
     trial = parse_trial(_run(client, container, trial_command, f"{json.dumps(request)}\n"))
     findings = check_trial(setup.image, trial, _run(client, container, patches_command))

@@ -10,12 +10,13 @@ from .._engines import ENGINES
 from .._failover.rules.admission_policy import ALLOW_ANNOTATION, POLICY_NAME
 from .._failover.rules.orphans import KINDS, KUBEBLOCKS_LABEL
 from .._helm.releases import list_releases
-from .._kube.objects import collection_path
+from .._kube.objects import collection_path, object_path
 from .._kube.ownership import is_own_object, make_selector
 from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import get_copy_name
 from .._kubeblocks.clusters import cluster_path, list_clusters
 from .._kubeblocks.context_record import get_control_plane_uid
+from .._kubeblocks.credentials import list_logins
 from .._kubeblocks.permissions import POD_ROLE
 from .._kubeblocks.rules.context_record import CONTROL_PLANE_ANNOTATION
 from .._kubeblocks.rules.database import OWNER_KINDS
@@ -73,6 +74,9 @@ def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collectio
         ]
 
     remover.delete_all(lambda: [body for key in keys for body in list_objects(key, _DATABASE_KINDS)])
+    remover.delete_all(
+        lambda: [each | {"path": object_path(each)} for key in keys for each in list_logins(remover.client, key)]
+    )
     # Only now, because members take a while to end.
     remover.delete_all(lambda: [body for key in keys for body in list_objects(key, _POLICY_KINDS)])
     remover.note(delete_stubs(remover.client, keys.__contains__, dry_run=remover.module.check_mode))

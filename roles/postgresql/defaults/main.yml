@@ -15,6 +15,10 @@ postgresql_proxy_resources:
   requests: {cpu: 10m, memory: 32Mi}
   limits: {cpu: "1", memory: 256Mi}
 postgresql_parameters: {}
+postgresql_users: []
+postgresql_databases: []
+postgresql_slots: []
+postgresql_new_passwords: []
 postgresql_failover_seconds: 3
 postgresql_termination_policy: Delete
 postgresql_client_exposure: ""

@@ -57,6 +57,28 @@ argument_specs:
         description: Parameters of PostgreSQL, such as C(work_mem).
         type: dict
         default: {}
+      postgresql_users:
+        description: Its users, each with C(name), and any of C(password), C(role_attr_flags), C(conn_limit), C(databases),
+          C(secret_namespaces) and C(state).
+        type: list
+        elements: raw
+        default: []
+      postgresql_databases:
+        description: Its databases, each with C(name), and any of C(owner), C(extensions), C(encoding), C(lc_collate), C(lc_ctype),
+          C(icu_locale), C(template), C(conn_limit) and C(state).
+        type: list
+        elements: dict
+        default: []
+      postgresql_slots:
+        description: Replication slots that survive a failover, each with C(name), and any of C(database), C(plugin) and C(state).
+        type: list
+        elements: dict
+        default: []
+      postgresql_new_passwords:
+        description: Users and accounts that get a new generated password in this run. Only for the command line.
+        type: list
+        elements: str
+        default: []
       postgresql_failover_seconds:
         description: For how long both replicas must hear nothing of the primary before they replace it. 2 to 15.
         type: int

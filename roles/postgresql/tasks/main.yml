@@ -13,6 +13,10 @@
     resources: "{{ item.resources | default(postgresql_resources) }}"
     proxy_resources: "{{ item.proxy_resources | default(postgresql_proxy_resources) }}"
     parameters: "{{ item.parameters | default(postgresql_parameters) }}"
+    users: "{{ __with_users | selectattr('key', 'eq', item.key) | map(attribute='users', default=postgresql_users) | first | default(postgresql_users) }}"
+    databases: "{{ item.databases | default(postgresql_databases) }}"
+    slots: "{{ item.slots | default(postgresql_slots) }}"
+    new_passwords: "{{ postgresql_new_passwords }}"
     failover_seconds: "{{ item.failover_seconds | default(postgresql_failover_seconds) }}"
     termination_policy: "{{ item.termination_policy | default(postgresql_termination_policy) }}"
     image: "{{ item.image | default(postgresql_image) }}"
@@ -29,6 +33,8 @@
     accept: "{{ kubeblocks_accept + __postgresql_accept if __postgresql_accept is defined else omit }}"
     restore: "{{ __postgresql_restore | default(omit) }}"
     preflight: "{{ __postgresql_preflight | default(omit) }}"
+  vars:
+    __with_users: "{{ __common_declared | kubeblocks.multicluster.databases(with_users=true) }}"
   loop: >-
     {{ __postgresql_entries | default(__common_chosen | selectattr('engine', 'eq', 'postgresql') | rejectattr('etcd', 'in', __common_failed_etcds)) }}
   loop_control:

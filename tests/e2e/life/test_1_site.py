@@ -64,7 +64,7 @@ def test_output_has_no_secrets(lab: Lab, site: PlaybookResult) -> None:
         assert [key for key, value in data.items() if value and value in site.output] == []
     for secret in (credentials, get_object(lab, "secrets", "db-passwords", NAMESPACE)):
         values = [*secret["data"].values(), *decode_secret(secret).values()]
-        assert [value for value in values if value in site.output] == []
+        assert [value for value in values if value and value in site.output] == []
 
 
 def test_second_site_changes_nothing(lab: Lab) -> None:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PASSWORDS
 from helpers.etcd_repairs import run, run_in_member
 from helpers.kubeblocks import make_cluster
 from helpers.load_balancers import ETCD
@@ -32,7 +33,7 @@ def test_etcd_with_authentication(lab: Lab) -> None:
     move_leader(lab, min(MEMBERS.keys() - {await_leader(lab)}))
     applied = apply_postgresql(lab)
     assert not applied["changed"] and not applied.get("failed"), applied
-    user = run_in_postgresql(lab, "k8s-1", "sh", "-c", "echo $PATRONI_ETCD3_USERNAME:$PATRONI_ETCD3_PASSWORD").strip()
+    user = run_in_postgresql(lab, "k8s-1", "sh", "-c", f"echo $PATRONI_ETCD3_USERNAME:$(cat {PASSWORDS}/etcd)").strip()
     with pytest.raises(AssertionError, match="permission denied"):
         run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", f"--user={user}", "get", "other")
 

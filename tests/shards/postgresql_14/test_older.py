@@ -10,6 +10,7 @@ import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PASSWORDS
 from helpers.etcd_repairs import MESH, run, succeed
 from helpers.killed_runs import kill_run
 from helpers.kubeblocks import make_cluster
@@ -72,7 +73,8 @@ def test_created_although_site_is_killed(lab: Lab) -> None:
 def test_data_plane_without_a_member(lab: Lab) -> None:
     """It has the address, but no password."""
     address = kubectl(lab, "k8s-4", "get", "pods", "-n", NAMESPACE, "-o", "jsonpath={.items[0].status.podIP}")
-    script = f"PGPASSWORD=$REWINDER_PASSWORD psql -h {address} -U rewinder postgres -XAtc 'SELECT pg_is_in_recovery()'"
+    login = f"PGPASSWORD=$(cat {PASSWORDS}/rewinder)"
+    script = f"{login} psql -h {address} -U rewinder postgres -XAtc 'SELECT pg_is_in_recovery()'"
     assert run_in_postgresql(lab, "k8s-1", "sh", "-c", script) == "f\n"
     assert kubectl(lab, "k8s-4", "get", "secrets", "-n", NAMESPACE, "-o", "name") == ""
     wait_for(lambda: read_status(lab), lambda report: report["failures"] == [])

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
+from typing import Any
 
 import pytest
 
@@ -13,7 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     DEFAULT_FAILOVER_SECONDS,
     FAILOVER_SECONDS,
 )
-from helpers.local_faults import create_load_tables, cut, cut_off, far_away, frozen, under_load
+from helpers.local_faults import create_load_tables, cut, cut_off, far_away, frozen, no_new_connections, under_load
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
@@ -30,6 +32,21 @@ def staying(database: LocalPostgreSQL) -> Iterator[list[LocalCluster]]:
     database.await_writes()
     database.check_rows()
     assert clusters[0].query(started) == before
+
+
+def test_connection_that_fails_ends_no_session(database: LocalPostgreSQL) -> None:
+    def ask(statement: str) -> Any:
+        return replica.writer.containers["writer"].execute(
+            ["psql", "-Xh", "db", "-U", "postgres", "-c", statement], 60, ""
+        )
+
+    sleep, sleepers = "SELECT pg_sleep(10)", "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    with staying(database) as (primary, replica, _other), ThreadPoolExecutor() as pool:
+        session = pool.submit(ask, sleep)
+        wait_until(lambda: primary.query(sleepers) == "1")
+        with no_new_connections([replica.proxy], [primary.member], 5432):
+            assert ask("SELECT")[0] != 0
+        assert session.result()[0] == 0
 
 
 def test_cuts_of_two_seconds(database: LocalPostgreSQL) -> None:

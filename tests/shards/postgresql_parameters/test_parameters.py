@@ -63,6 +63,11 @@ def test_trial_refuses(database: LocalPostgreSQL, parameters: dict[str, Any], wo
     assert words in finding.message and not finding.acceptable
 
 
+def test_trial_names_the_extensions_that_the_image_lacks(database: LocalPostgreSQL) -> None:
+    (finding,) = try_parameters(database, {}, "pg_trgm", "pg_cron", "absent")[1]
+    assert finding.message == "it lacks the extension pg_cron, the extension absent"
+
+
 def test_parameters_without_a_restart(tuned: LocalPostgreSQL) -> None:
     apply_parameters(tuned, {})
     parameters = {"work_mem": "8MB", "search_path": ['"$user"', "public"], "log_line_prefix": "%m 'a\\b' ", "my.own": 1}
@@ -96,9 +101,6 @@ def test_limits_are_too_low_for_what_exists(tuned: LocalPostgreSQL) -> None:
     enough = {"max_prepared_transactions": 1, "wal_level": "logical"}
     apply_parameters(tuned, enough)
     primary = tuned.await_healthy()[0]
-    ignore = "ignore_slots=[{name: own}]"  # or Patroni drops it
-    primary.run("patronictl", "edit-config", "--force", "--quiet", "--set", ignore)
-    wait_until(lambda: "ignore_slots" in primary.run("curl", "-sk", "https://127.0.0.1:8008/config"), "the setting")
     primary.query("SELECT pg_create_logical_replication_slot('own', 'pgoutput')")
     primary.run("psql", "-c", "BEGIN", "-c", "CREATE TABLE prepared ()", "-c", "PREPARE TRANSACTION 'open'")
     assert check(enough) == [] and check({}) == ["max_prepared_transactions", "wal_level"]
@@ -112,7 +114,7 @@ def test_libraries_are_loaded_and_removed(tuned: LocalPostgreSQL) -> None:
     apply_parameters(tuned, libraries)
     assert show(tuned, "pg_stat_statements.max") == {"2000"}
     apply_parameters(tuned, {})
-    assert show(tuned, "shared_preload_libraries") == {""}
+    assert show(tuned, "shared_preload_libraries") == {"pg_stat_statements"}
 
 
 def test_parameter_that_alter_system_overrides(tuned: LocalPostgreSQL) -> None:

@@ -36,7 +36,11 @@ def list_keys(entries: list[dict[str, Any]]) -> list[str]:
 @pytest.mark.parametrize("engine", KEYS)
 def test_entries_have_the_variables_of_the_role(engine: str) -> None:
     defaults = yaml.safe_load((ROLES / engine / "defaults/main.yml").read_text())
-    assert KEYS[engine] == {name.removeprefix(f"{engine}_") for name in defaults} - {"clusters", "take_over"}
+    assert KEYS[engine] == {name.removeprefix(f"{engine}_") for name in defaults} - {
+        "clusters",
+        "take_over",
+        "new_passwords",
+    }
     tasks = (ROLES / engine / "tasks/main.yml").read_text()
     assert [key for key in KEYS[engine] if f"item.{key}" not in tasks] == []
 

@@ -9,6 +9,8 @@ from typing import Any
 
 from ..._kube.exposure import GLOBAL_SERVICE, LOAD_BALANCER, MESH, NODE_PORT, NONE
 from ..._kube.networks import is_host, is_local
+from ..._kube.ownership import OWN_LABELS
+from .agreement import make_id
 
 _TYPES = {NODE_PORT: "NodePort", LOAD_BALANCER: "LoadBalancer", MESH: "ClusterIP"}
 # Labels of this collection's Services. They do not have KubeBlocks' labels, because KubeBlocks counts Services with
@@ -17,6 +19,11 @@ DATABASE_LABEL, MEMBER_LABEL = "kubeblocks.multicluster/clients-of", "kubeblocks
 LINK_LABEL = "kubeblocks.multicluster/link-to"  # see links.py
 # Label of a stand-in Service: the marked context whose Service it replaces.
 STAND_IN_LABEL = "kubeblocks.multicluster/stands-in-for"
+
+
+def make_login_labels(key: str) -> dict[str, str]:
+    """Of the Secrets with which applications log in to this database. Its key would be too long for a label."""
+    return {**OWN_LABELS, "kubeblocks.multicluster/login-of": make_id(key)}
 
 
 def make_ports(ports: Mapping[str, int]) -> list[dict[str, Any]]:

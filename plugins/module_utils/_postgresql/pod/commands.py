@@ -27,7 +27,8 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from . import places, tls
-from .patroni_api import make_authorization
+from .passwords import list_passwords
+from .patroni_api import make_authorization, reload
 from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, STOP, VOLUME
 
 _REACH_SECONDS = 2.0
@@ -50,7 +51,8 @@ def _connect(seconds: int, **address: str) -> Any:
     import psycopg2  # the image has it, and the Ansible host does not
 
     own = {"host": str(places.TEMPORARY), "user": "postgres", "dbname": "postgres", "connect_timeout": min(seconds, 5)}
-    options = f"-c statement_timeout={seconds}s -c search_path=pg_catalog"
+    # These win over what the owner of a database has set for it.
+    options = f"-c statement_timeout={seconds}s -c search_path=pg_catalog -c client_encoding=UTF8 -c role=none"
     connection = psycopg2.connect(**own | address, options=options)
     connection.autocommit = True
     return connection
@@ -151,12 +153,25 @@ def report(seconds: str, *queries: str) -> None:
                     _say_rows(connection, query)
 
 
+def _log_in(user: str, **address: Any) -> Any:
+    """With the settings of a client: PgBouncer refuses those of ``_connect``."""
+    import psycopg2
+
+    *first, last = list_passwords(user)
+    for password in first:
+        with suppress(psycopg2.OperationalError):
+            return psycopg2.connect(user=user, password=password, connect_timeout=5, **address)
+    return psycopg2.connect(user=user, password=last, connect_timeout=5, **address)
+
+
 def _is_primary_behind(port: int) -> str:
     import psycopg2
 
     host = places.get_host(places.get_database_name(places.get_name()))
-    login = {"user": places.REWINDER, "password": os.environ[places.GUARDED[places.REWINDER]], "dbname": "postgres"}
-    with suppress(psycopg2.Error), closing(psycopg2.connect(host=host, port=port, **login)) as connection:
+    with (
+        suppress(psycopg2.Error),
+        closing(_log_in(places.REWINDER, host=host, port=port, dbname="postgres")) as connection,
+    ):
         connection.autocommit = True
         cursor = connection.cursor()
         cursor.execute("SELECT WHERE NOT pg_catalog.pg_is_in_recovery()")
@@ -232,17 +247,18 @@ def time_connections(*targets: str) -> None:
         _say(target, times)
 
 
-def run_sql() -> None:
+def run_sql(database: str = "postgres") -> None:
     """It reads a line with a list of statements in JSON. An error does not show them."""
     import psycopg2
 
     statements = json.loads(sys.stdin.readline())
     try:
-        with closing(_connect(30)) as connection:
+        with closing(_connect(30, dbname=database)) as connection:
             for statement in statements:
                 _say_rows(connection, statement)
     except psycopg2.Error as problem:
-        raise SystemExit(problem.diag.message_primary or str(problem)) from None
+        words = filter(None, [problem.diag.message_primary or str(problem), problem.diag.message_detail])
+        raise SystemExit(": ".join(words)) from None
 
 
 def send(method: str, path: str, seconds: str) -> None:
@@ -285,8 +301,14 @@ def hold() -> None:
 
 def try_copy(primary: str) -> None:
     """It fails unless that member accepts a connection for replication from this one."""
-    login = {"user": "replicator", "password": os.environ[places.GUARDED["replicator"]], "replication": "true"}
-    _connect(5, host=places.get_host(primary), **login).close()
+    _log_in("replicator", host=places.get_host(primary), replication="true").close()
+
+
+def try_patroni() -> None:
+    """It fails while Patroni runs with another password than the present one."""
+    with suppress(OSError):
+        if reload() == HTTPStatus.UNAUTHORIZED:
+            raise SystemExit(1)
 
 
 COMMANDS: list[Callable[..., None]] = [
@@ -299,6 +321,7 @@ COMMANDS: list[Callable[..., None]] = [
     stop_primary,
     hold,
     try_copy,
+    try_patroni,
     time_connections,
 ]
 

@@ -9,7 +9,8 @@ import shutil
 from pathlib import Path
 
 from .election import Vote
-from .places import COPY_PASSWORD, DATA, FILES, GUARDED, REWINDER, STREAM_PASSWORD, VOTE, get_host, get_name
+from .passwords import get_password
+from .places import COPY_PASSWORD, DATA, FILES, REWINDER, STREAM_PASSWORD, VOTE, get_host, get_name
 
 
 def write_file(path: Path, text: str) -> None:
@@ -82,8 +83,12 @@ def take_passwords() -> None:
 
 
 def allow_copies(primary: str) -> None:
-    if not COPY_PASSWORD.exists():
-        write_file(COPY_PASSWORD, _make_line(primary, "replicator") + _make_line(primary, REWINDER))
+    """If the replicator has a new password meanwhile, a standby that may stream gets that too."""
+    text = _make_line(primary, "replicator") + _make_line(primary, REWINDER)
+    if not COPY_PASSWORD.exists() or COPY_PASSWORD.read_text() != text:
+        write_file(COPY_PASSWORD, text)
+    if STREAM_PASSWORD.exists() and STREAM_PASSWORD.read_text() != _make_line(primary, "replicator"):
+        allow_streaming(primary)
 
 
 def allow_streaming(primary: str) -> None:
@@ -91,5 +96,5 @@ def allow_streaming(primary: str) -> None:
 
 
 def _make_line(primary: str, account: str) -> str:
-    password = os.environ[GUARDED[account]].replace("\\", "\\\\").replace(":", "\\:")
+    password = get_password(account).replace("\\", "\\\\").replace(":", "\\:")
     return f"{get_host(primary)}:*:*:{account}:{password}\n"

@@ -20,6 +20,7 @@ import socketserver
 import threading
 import time
 from collections.abc import Callable, Mapping
+from functools import partial
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
 from io import BufferedReader, RawIOBase
@@ -30,12 +31,13 @@ from . import election, patroni_api, tls
 from .candidacy import Candidacy
 from .keys import Etcd
 from .member import Member
+from .passwords import choose_password
 from .peers import PROBE_SECONDS, SIGNATURE, Peers, format_state, is_signed, sign
-from .places import API_PORT, CERTIFICATE, GUARD_PORT, GUARD_SOCKET, PORT, get_name
-from .server import ServerError
+from .places import API_PORT, CERTIFICATE, GUARD_PORT, GUARD_SOCKET, GUARDED, PORT, get_name
+from .server import ServerError, accepts
 
 _REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
-_STEP_SECONDS, _CERTIFICATE_SECONDS = 0.15, 2.0
+_STEP_SECONDS, _CERTIFICATE_SECONDS, _PASSWORD_SECONDS = 0.15, 2.0, 0.5
 _logger = logging.getLogger(__name__)
 
 
@@ -70,6 +72,12 @@ class Guard:
         else:
             _logger.info("loading a new certificate")
             patroni_api.reload()
+
+    def choose_passwords(self) -> None:
+        vote = self.member.describe().vote
+        if vote and vote.member:
+            for account in GUARDED:
+                choose_password(account, partial(accepts, vote.member, account))
 
     def repeat(self, step: Callable[[], None], pause: float) -> None:
         while True:
@@ -201,6 +209,7 @@ def main() -> None:
         (guard.peers.probe, PROBE_SECONDS),
         (guard.candidacy.watch_leader_key, _STEP_SECONDS),
         (guard.renew_certificate, _CERTIFICATE_SECONDS),
+        (guard.choose_passwords, _PASSWORD_SECONDS),
     ):
         threading.Thread(target=guard.repeat, args=[step, pause], daemon=True).start()
     guard.repeat(guard.member.adjust, _STEP_SECONDS)

@@ -9,6 +9,7 @@ import os
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from .passwords import list_passwords
 from .patroni_api import send
 from .peers import Peers
 from .places import list_etcd_hosts
@@ -31,6 +32,13 @@ def _encode(text: str) -> str:
 
 def _get_key(name: str) -> str:
     return _encode(f"/service/{os.environ['PATRONI_SCOPE']}/{name}")
+
+
+def _log_in(host: str, password: str) -> str:
+    """A token. Empty if etcd refuses, or needs none. Raises OSError."""
+    login = {"name": os.environ["PATRONI_ETCD3_USERNAME"], "password": password}
+    status, answer = send(host, "/v3/auth/authenticate", login, seconds=5.0)
+    return str(json.loads(answer)["token"]) if status == 200 else ""
 
 
 class Etcd:
@@ -75,9 +83,8 @@ class Etcd:
     def _call_host(self, host: str, method: str, request: Mapping[str, Any]) -> Any:
         status, answer = send(host, f"/v3/{method}", request, self._token, 3.0)
         if 400 <= status < 500:  # a token has expired, or authentication was switched on or off
-            user = {"name": os.environ["PATRONI_ETCD3_USERNAME"], "password": os.environ["PATRONI_ETCD3_PASSWORD"]}
-            status, answer = send(host, "/v3/auth/authenticate", user, seconds=5.0)
-            self._token = json.loads(answer)["token"] if status == 200 else ""
+            tokens = (_log_in(host, each) for each in list_passwords("etcd"))
+            self._token = next(filter(None, tokens), "")
             status, answer = send(host, f"/v3/{method}", request, self._token, 3.0)
         if status != 200:
             raise ConnectionError(answer.decode(errors="replace").strip())

@@ -14,7 +14,7 @@ import sys
 import time
 from contextlib import suppress
 
-from .places import COPY_PASSWORD, GUARDED, MEMBER_VARIABLE, VERIFIED
+from .places import COPY_PASSWORD, MEMBER_VARIABLE, VERIFIED
 from .volume import make_reserve
 
 _PAUSE = 0.5  # seconds until one of those is started again
@@ -22,12 +22,12 @@ _STOP_SECONDS = 60
 
 
 def _start(module: str) -> int:
-    """Only the guard has passwords for members. Patroni finds those that the guard allows in a file.
+    """Patroni finds those passwords for members that the guard allows in a file.
 
-    It also has its own settings for TLS, and the subscriptions of users must not inherit ours.
+    It has its own settings for TLS, and the subscriptions of users must not inherit ours.
     """
-    unguarded = {name: value for name, value in os.environ.items() if name not in (*GUARDED.values(), *VERIFIED)}
-    variables = dict(os.environ) if module == "guard" else {**unguarded, "PGPASSFILE": str(COPY_PASSWORD)}
+    unverified = {name: value for name, value in os.environ.items() if name not in VERIFIED}
+    variables = dict(os.environ) if module == "guard" else {**unverified, "PGPASSFILE": str(COPY_PASSWORD)}
     return os.posix_spawn(sys.executable, [sys.executable, "-m", f"{__package__}.{module}"], variables)
 
 

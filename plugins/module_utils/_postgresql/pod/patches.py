@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import inspect
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Any
 
 FITS = "the patches fit"
@@ -70,6 +71,24 @@ def drop_token_after_errors() -> None:
     Etcd3.get_cluster = read_or_drop
 
 
+def try_etcd_passwords(list_passwords: Callable[[], Sequence[str]]) -> None:
+    """Patroni demotes a primary at once if etcd refuses its password, long before it could reload a new one."""
+    from patroni.dcs.etcd3 import AuthFailed, Etcd3Client
+
+    authenticate = _get_function(Etcd3Client, "authenticate", "self")
+
+    def try_each(self: Any, **options: Any) -> Any:
+        *first, last = list_passwords()
+        for password in first:
+            self.password = password
+            with suppress(AuthFailed):
+                return authenticate(self, **options)
+        self.password = last
+        return authenticate(self, **options)
+
+    Etcd3Client.authenticate = try_each
+
+
 def return_to_etcd_member(host: str, is_healthy: Callable[[str], bool]) -> None:
     """After one error, Patroni stays with another etcd member. If that is lost with the primary, seconds pass."""
     from patroni.dcs.etcd3 import Etcd3, PatroniEtcd3Client
@@ -115,6 +134,7 @@ if __name__ == "__main__":
 
     fix_etcd_errors()
     drop_token_after_errors()
+    try_etcd_passwords(list)
     return_to_etcd_member("", bool)
     widen_failsafe(bool)
     notice_stop_at_once()

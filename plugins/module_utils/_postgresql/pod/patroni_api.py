@@ -5,13 +5,13 @@ from __future__ import annotations
 
 import base64
 import json
-import os
 from collections.abc import Mapping
 from contextlib import closing, suppress
 from http.client import HTTPException, HTTPSConnection
 from typing import Any
 
-from .places import API_PORT
+from .passwords import get_password
+from .places import API_PORT, API_USER
 from .tls import load_etcd_context, make_unverified_context
 
 _API = f"127.0.0.1:{API_PORT}"
@@ -48,7 +48,7 @@ def is_leader() -> bool:
 
 
 def make_authorization() -> str:
-    account = f"{os.environ['PATRONI_RESTAPI_USERNAME']}:{os.environ['PATRONI_RESTAPI_PASSWORD']}"
+    account = f"{API_USER}:{get_password(API_USER)}"
     return f"Basic {base64.b64encode(account.encode()).decode()}"
 
 
@@ -57,6 +57,6 @@ def reinitialize() -> None:
     send(_API, "/reinitialize", {"force": True}, make_authorization())
 
 
-def reload() -> None:
-    """Patroni and PostgreSQL read their files again. Raises OSError."""
-    send(_API, "/reload", {}, make_authorization())
+def reload() -> int:
+    """Patroni and PostgreSQL read their files again. Returns the status. Raises OSError."""
+    return send(_API, "/reload", {}, make_authorization())[0]

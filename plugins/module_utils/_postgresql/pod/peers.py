@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import hmac
 import json
-import os
 import secrets
 import socket
 import threading
@@ -20,7 +19,8 @@ from http.client import HTTPConnection, HTTPException
 from typing import Any
 
 from .election import Position, State, Vote
-from .places import GUARD_PORT, GUARD_SOCKET, GUARDED, get_host, get_name, list_siblings
+from .passwords import list_passwords
+from .places import GUARD_PORT, GUARD_SOCKET, get_host, get_name, list_siblings
 from .tls import load_member_context
 
 PROBE_SECONDS = 0.25  # between two questions to each other guard
@@ -34,12 +34,16 @@ _LINK_SECONDS = 4.0
 _addresses: dict[str, str] = {}
 
 
+def _list_signatures(parts: Sequence[bytes]) -> list[str]:
+    return [hmac.new(each.encode(), b"\n".join(parts), "sha256").hexdigest() for each in list_passwords("guard")]
+
+
 def sign(*parts: bytes) -> str:
-    return hmac.new(os.environ[GUARDED["guard"]].encode(), b"\n".join(parts), "sha256").hexdigest()
+    return _list_signatures(parts)[0]
 
 
 def is_signed(signature: str, *parts: bytes) -> bool:
-    return hmac.compare_digest(signature.encode(), sign(*parts).encode())
+    return any(hmac.compare_digest(signature.encode(), each.encode()) for each in _list_signatures(parts))
 
 
 def format_state(state: State) -> dict[str, Any]:

@@ -46,11 +46,13 @@ GUARD_SOCKET = TEMPORARY / "guard.socket"
 # Passwords for the primary that this member has voted for: of the WAL receiver, and of pg_basebackup and pg_rewind.
 STREAM_PASSWORD, COPY_PASSWORD = TEMPORARY / "stream.pgpass", TEMPORARY / "copy.pgpass"
 REWINDER, POOLER = "rewinder", "pooler"  # the roles of pg_rewind and of PgBouncer
-POOL_USERS = TEMPORARY / "users.txt"
+POOL_USERS, POOL_PEERS = TEMPORARY / "users.txt", TEMPORARY / "peers.ini"
+PEERS_VARIABLE = "PEERS"  # in a pooler: the name that leads to all of them in its cluster
 # How a primary that stops lets the poolers pause, and how long it waits for their transactions. See pooler.py.
 HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS = "kubeblocks_hold", 7742356437364736613, 3
-# Account → its variable. Only the guard gets these.
-GUARDED = {REWINDER: "REWINDER_PASSWORD", "replicator": "REPLICATOR_PASSWORD", "guard": "GUARD_PASSWORD"}
+API_USER = "patroni"
+PASSWORDS, OTHER = Path("/opt/kubeblocks/passwords"), ".other"  # a mounted Secret: see passwords.py
+GUARDED = (REWINDER, "replicator")  # Patroni only gets their passwords from the guard
 DEFINITION_VARIABLE = "DEFINITION"  # in a member: from which its Pod was made
 FAILOVER_SECONDS = "kubeblocks_failover_seconds"  # in Patroni's dynamic configuration
 DEFAULT_FAILOVER_SECONDS = 3

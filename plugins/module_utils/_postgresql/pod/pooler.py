@@ -8,20 +8,27 @@ It keeps a shared lock on the primary. Before that stops, it sends a notificatio
 from __future__ import annotations
 
 import os
+import resource
 import select
 import signal
+import socket
 import subprocess
 import threading
 import time
 from contextlib import closing, suppress
+from ipaddress import IPv4Address
 from typing import Any
 
+from .files import write_file
+from .passwords import choose_password, get_password
 from .places import (
     CA,
     CERTIFICATE,
     HOLD_CHANNEL,
     HOLD_LOCK,
     HOLD_SECONDS,
+    PEERS_VARIABLE,
+    POOL_PEERS,
     POOL_PORT,
     POOL_USERS,
     POOLER,
@@ -32,20 +39,30 @@ from .places import (
 
 _PAUSE_SECONDS = 10.0  # at most until the primary stops, and again until there is a new one
 _LEAVE_SECONDS = 3.0  # in which the Service stops sending clients to a Pod that is being deleted
+_MAX_PEER_ID, _OPEN_FILES = 16383, 2**16
 _IS_SUPERUSER = "SELECT FROM pg_stat_activity WHERE pid = ANY (%s) AND usename = 'postgres'"
 
 
-def _connect(seconds: float) -> Any:
-    """To the primary, through the HAProxy of this Pod. None if there is none within this time."""
+def _try_connection(password: str) -> Any:
+    """To the primary, through the HAProxy of this Pod. None if that fails."""
     import psycopg2  # the image has it, and the Ansible host does not
 
+    address = f"host=127.0.0.1 port={PORT} dbname=postgres user={POOLER} connect_timeout=3"
+    with suppress(psycopg2.Error):
+        options = "-c search_path=pg_catalog -c idle_session_timeout=0"
+        connection = psycopg2.connect(address, password=password, options=options)
+        connection.autocommit = True
+        return connection
+    return None
+
+
+def _connect(seconds: float) -> Any:
+    """None if there is no primary within this time."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
-        with suppress(psycopg2.Error):
-            address = f"host=127.0.0.1 port={PORT} dbname=postgres user={POOLER} connect_timeout=3"
-            connection = psycopg2.connect(address, options="-c search_path=pg_catalog -c idle_session_timeout=0")
-            connection.autocommit = True
-            return connection
+        with suppress(OSError):  # its Secret is just being replaced
+            if connection := _try_connection(get_password(POOLER)):
+                return connection
         time.sleep(0.05 if seconds <= _PAUSE_SECONDS else 1)
     return None
 
@@ -93,29 +110,55 @@ def _follow_primary(pgbouncer: subprocess.Popen[bytes]) -> None:
             time.sleep(1)
 
 
-def _read_tls_files() -> str:
-    return CA.read_text() + CERTIFICATE.read_text()
+def _list_peers() -> str:
+    """A request to cancel a query can reach any pooler behind the Service, which passes it on by the ID in its key.
+    Pods of a Deployment have no numbers, so the IDs come from their addresses. This continues the last section of the
+    configuration: a second one of that name would undo the first."""
+    own, others = os.environ["POD_IP"], list[str]()
+    with suppress(OSError):  # no Pod is in the DNS yet
+        others = socket.gethostbyname_ex(os.environ[PEERS_VARIABLE])[2]
+    ids = {address: 1 + int(IPv4Address(address)) % _MAX_PEER_ID for address in sorted({own, *others})}
+    lines = [f"{number} = host={address} port={POOL_PORT}\n" for address, number in ids.items()]
+    return f"peer_id = {ids[own]}\n[peers]\n{''.join(lines)}"
 
 
-def _reload_tls(pgbouncer: subprocess.Popen[bytes], loaded: str) -> None:
+def _is_accepted(password: str) -> bool:
+    connection = _try_connection(password)
+    if connection:
+        connection.close()
+    return bool(connection)
+
+
+def _update_files() -> str:
+    """Returns all that PgBouncer only reads at a reload. Raises OSError while a Secret is being replaced."""
+    choose_password(POOLER, _is_accepted)
+    password = get_password(POOLER).replace('"', '""')
+    texts = {POOL_USERS: f'"{POOLER}" "{password}"\n', POOL_PEERS: _list_peers()}
+    for path, text in texts.items():
+        if not path.exists() or path.read_text() != text:
+            write_file(path, text)
+    return "".join([*texts.values(), CA.read_text(), CERTIFICATE.read_text()])
+
+
+def _reload(pgbouncer: subprocess.Popen[bytes], loaded: str) -> None:
     while True:
         time.sleep(1)
-        with suppress(OSError):  # they are just being replaced
-            if (files := _read_tls_files()) != loaded:
+        with suppress(OSError):
+            if (files := _update_files()) != loaded:
                 pgbouncer.send_signal(signal.SIGHUP)
                 loaded = files
 
 
 def main() -> int:
-    loaded = _read_tls_files()
-    POOL_USERS.touch(0o600)
-    POOL_USERS.write_text(f'"{POOLER}" "{os.environ["PGPASSWORD"]}"\n')
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]  # a container can begin with 1024, and each client needs one
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, _OPEN_FILES), most))
+    loaded = _update_files()
     pgbouncer = subprocess.Popen(["/usr/sbin/pgbouncer", str(PROGRAMS / "pgbouncer.ini")])
     # With this signal, PgBouncer ends when its open transactions have.
     ending = threading.Timer(_LEAVE_SECONDS, pgbouncer.send_signal, [signal.SIGINT])
     signal.signal(signal.SIGTERM, lambda _number, _frame: None if ending.ident else ending.start())
     threading.Thread(target=_follow_primary, args=[pgbouncer], daemon=True).start()
-    threading.Thread(target=_reload_tls, args=[pgbouncer, loaded], daemon=True).start()
+    threading.Thread(target=_reload, args=[pgbouncer, loaded], daemon=True).start()
     return abs(pgbouncer.wait())
 
 

@@ -17,12 +17,14 @@ from typing import Any, NamedTuple
 from .archive import SEGMENT_BYTES, parse_forks
 from .election import EMPTY, PRIMARY, STANDBY, STARTING, STOPPED, Position
 from .files import write_file
+from .passwords import get_password
 from .places import (
     DATA,
     GUARDED,
     PORT,
     REWINDER,
     TEMPORARY,
+    get_host,
     get_name,
     make_standby_names,
     read_pid_file,
@@ -180,8 +182,8 @@ class Server:
 
         if not self.query("SELECT 1 FROM pg_roles WHERE rolname = %s", REWINDER):
             return False
-        for account in (REWINDER, "replicator"):
-            password = os.environ[GUARDED[account]]
+        for account in GUARDED:
+            password = get_password(account)
             self.query(
                 f"ALTER ROLE {account} PASSWORD %s",
                 encrypt_password(password, account, self._connection, "scram-sha-256"),
@@ -190,6 +192,17 @@ class Server:
         self.query("ALTER SYSTEM SET synchronous_standby_names = %s", make_standby_names(get_name()))
         self.query("SELECT pg_reload_conf()")
         return True
+
+
+def accepts(member: str, account: str, password: str) -> bool:
+    """Whether the server of another member lets this account in."""
+    import psycopg2
+
+    kind = {"dbname": "postgres"} if account == REWINDER else {"replication": "true"}
+    with suppress(psycopg2.Error):
+        psycopg2.connect(host=get_host(member), user=account, password=password, connect_timeout=2, **kind).close()
+        return True
+    return False
 
 
 def stop_as_standby() -> None:

@@ -10,6 +10,7 @@ import sys
 import threading
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -17,9 +18,11 @@ from . import election, patches
 from .election import EMPTY, State
 from .files import delete_data, link_data, write_file
 from .keys import Etcd
+from .passwords import get_password, list_passwords
 from .patroni_api import answers
 from .peers import Peers, ask_own_guard
 from .places import (
+    API_USER,
     BOOTSTRAP,
     CONFIGURATION,
     COPY_PASSWORD,
@@ -33,7 +36,7 @@ from .places import (
 )
 
 _NAME = Path("/proc/self/comm")
-_PAUSE = 0.1
+_PAUSE, _FILE_SECONDS = 0.1, 0.5
 _REFUSAL_SECONDS = 10.0  # between two attempts with data that Patroni refuses
 
 
@@ -77,11 +80,30 @@ def _prepare_creation() -> None:
     link_data()
 
 
-def _end_creation(configuration: Mapping[str, Any]) -> None:
-    while not ((own := ask_own_guard()[0]) and own.number):
+def _make_file(bootstrap: Mapping[str, Any]) -> str:
+    configuration = json.loads(CONFIGURATION.read_text())
+    configuration["restapi"]["authentication"] = {"username": API_USER, "password": get_password(API_USER)}
+    configuration["etcd3"]["password"] = get_password("etcd")
+    return json.dumps(configuration | bootstrap)
+
+
+def _update_file(bootstrap: Mapping[str, Any]) -> None:
+    """When the database has been created, and when a password changes."""
+    while True:
+        time.sleep(_PAUSE if bootstrap else _FILE_SECONDS)
+        if bootstrap and (own := ask_own_guard()[0]) and own.number:
+            bootstrap = {}
+        with suppress(OSError):  # its files are just being replaced
+            if (text := _make_file(bootstrap)) != PATRONI_FILE.read_text():
+                write_file(PATRONI_FILE, text)
+                _await_handler()
+                os.kill(os.getpid(), signal.SIGHUP)
+
+
+def _await_handler() -> None:
+    """Until Patroni has one, the signal would end it."""
+    while not callable(signal.getsignal(signal.SIGHUP)):
         time.sleep(_PAUSE)
-    write_file(PATRONI_FILE, json.dumps(configuration))
-    os.kill(os.getpid(), signal.SIGHUP)
 
 
 def _run_patroni() -> None:
@@ -110,16 +132,16 @@ def main() -> None:
     _NAME.write_text("patroni")
     patches.fix_etcd_errors()
     patches.drop_token_after_errors()
+    patches.try_etcd_passwords(lambda: list_passwords("etcd"))
     patches.return_to_etcd_member(next(iter(list_etcd_hosts())), lambda host: answers(host, "/health", 0.5))
     patches.widen_failsafe(_hears_a_member)
     patches.notice_stop_at_once()
-    configuration = json.loads(CONFIGURATION.read_text())
     is_creator = election.may_create(_await_data_or_source())
     bootstrap = {"bootstrap": json.loads(BOOTSTRAP.read_text())} if is_creator else {}
-    write_file(PATRONI_FILE, json.dumps(configuration | bootstrap))
+    write_file(PATRONI_FILE, _make_file(bootstrap))
     if is_creator:
         _prepare_creation()
-        threading.Thread(target=_end_creation, args=[configuration], daemon=True).start()
+    threading.Thread(target=_update_file, args=[bootstrap], daemon=True).start()
     _run_patroni()
 
 

@@ -7,17 +7,26 @@ import base64
 import hashlib
 import hmac
 import re
-from collections.abc import Collection, Mapping
+import stringprep
+import unicodedata
+from collections.abc import Collection, Iterable, Mapping
 
-from ..pod.places import POOLER, REWINDER
+from ..pod.places import API_USER, GUARDED, OTHER, POOLER, REWINDER
 
 ROLES = ("postgres", "replicator", REWINDER, POOLER)
+OF_MEMBERS = (*GUARDED, "guard", API_USER, "etcd")
+ACCOUNTS = ("postgres", POOLER, *OF_MEMBERS)
+# A key in their Secret, and its values during a change: the other passwords are the new ones, or the old ones.
+STEP, OFFERED, SWITCHED = "step", "offered", "switched"
 READ_ROLES = f"""
 SELECT concat('role ', rolname, ' ', CASE
   WHEN rolcanlogin AND coalesce(rolvaliduntil > now(), true) AND rolconnlimit < 0
     AND (rolreplication OR rolname <> 'replicator') THEN rolpassword
   WHEN rolpassword IS NOT NULL THEN 'locked' END) FROM pg_authid WHERE rolname = ANY ('{{{",".join(ROLES)}}}')
 """  # noqa: S608 - constants
+# A verifier must not get into the log, or into pg_stat_statements.
+_OFF = {"log_statement": "none", "log_min_error_statement": "panic", "log_min_duration_statement": -1}
+QUIET = [f"SET {name} = {value}" for name, value in (_OFF | {"pg_stat_statements.track": "none"}).items()]
 _ITERATIONS = 4096  # as in PostgreSQL
 _VERIFIER = re.compile(r"SCRAM-SHA-256\$(\d{1,6}):((?:[A-Za-z0-9+/]{4})+(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?)\$.*")
 _OF_REWIND = (
@@ -29,14 +38,55 @@ _RIGHTS = (
     f"GRANT CONNECT ON DATABASE postgres TO {REWINDER}, {POOLER}",  # DBAs take it from PUBLIC
     f"GRANT EXECUTE ON FUNCTION {_OF_REWIND} TO {REWINDER}",
     f"ALTER ROLE {REWINDER} SET default_transaction_read_only = off",  # Patroni only rewinds to a server that can write
-    # PgBouncer looks passwords up in the database of each client, and only this right holds in all of them.
-    f"GRANT pg_read_all_data TO {POOLER}",
+    f"GRANT SELECT ON pg_catalog.pg_shadow TO {POOLER}",
+)
+_PROHIBITED = (
+    *(stringprep.in_table_a1, stringprep.in_table_c21_c22, stringprep.in_table_c3, stringprep.in_table_c4),
+    *(stringprep.in_table_c5, stringprep.in_table_c6, stringprep.in_table_c7, stringprep.in_table_c8),
+    stringprep.in_table_c9,
 )
 
 
+def list_keys(accounts: Iterable[str]) -> list[str]:
+    """Theirs in the Secret."""
+    return [key for account in accounts for key in (account, account + OTHER)]
+
+
+def complete_passwords(passwords: Mapping[str, str]) -> dict[str, str]:
+    """With the keys that are empty unless a password is being changed."""
+    return dict.fromkeys([*list_keys(ACCOUNTS), STEP], "") | dict(passwords)
+
+
+def offer_passwords(passwords: Mapping[str, str], new: Mapping[str, str]) -> dict[str, str]:
+    """The Secret with which a change begins, if there is one."""
+    others = {account + OTHER: password for account, password in new.items() if password != passwords[account]}
+    return {**passwords, **others, STEP: OFFERED} if others else dict(passwords)
+
+
+def make_next_passwords(passwords: Mapping[str, str]) -> dict[str, str]:
+    """The Secret after its present step."""
+    changed = {**passwords, STEP: SWITCHED if passwords[STEP] == OFFERED else ""}
+    for account in (each for each in ACCOUNTS if passwords[each + OTHER]):
+        pair = (passwords[account + OTHER], passwords[account]) if changed[STEP] else (passwords[account], "")
+        changed[account], changed[account + OTHER] = pair
+    return changed
+
+
+def _prepare(password: str) -> str:
+    """SASLprep, of RFC 4013. As PostgreSQL and its drivers do, it leaves a password alone that this would refuse."""
+    spaced = (" " if stringprep.in_table_c12(each) else each for each in password)
+    mapped = "".join(each for each in spaced if not stringprep.in_table_b1(each))
+    if not mapped or any(is_prohibited(each) for each in mapped for is_prohibited in _PROHIBITED):
+        return password
+    from_right = [*map(stringprep.in_table_d1, mapped)]
+    if any(from_right) and (any(map(stringprep.in_table_d2, mapped)) or not (from_right[0] and from_right[-1])):
+        return password
+    return unicodedata.normalize("NFKC", mapped)
+
+
 def make_verifier(password: str, salt: bytes, iterations: int = _ITERATIONS) -> str:
-    """As PostgreSQL stores a password of ASCII characters. See RFC 5802."""
-    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, iterations)
+    """As PostgreSQL stores a password. See RFC 5802."""
+    salted = hashlib.pbkdf2_hmac("sha256", _prepare(password).encode(), salt, iterations)
     stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
     salt_text, stored_text, server_text = (
         base64.b64encode(each).decode() for each in (salt, stored, hmac.digest(salted, b"Server Key", "sha256"))
@@ -49,22 +99,23 @@ def parse_roles(output: str) -> dict[str, str]:
     return dict(re.findall(rf"^role ({'|'.join(ROLES)}) (\S*)$", output, re.MULTILINE))
 
 
+def fits_verifier(password: str, verifier: str) -> bool:
+    match = _VERIFIER.fullmatch(verifier)
+    if not match or not int(match[1]):
+        return False
+    return verifier == make_verifier(password, base64.b64decode(match[2]), int(match[1]))
+
+
 def list_wrong_roles(verifiers: Mapping[str, str], passwords: Mapping[str, str]) -> list[str]:
-    """Those that cannot log in with their password."""
-
-    def fits(role: str) -> bool:
-        match = _VERIFIER.fullmatch(verifiers.get(role, ""))
-        if not match or not int(match[1]):
-            return False
-        return verifiers[role] == make_verifier(passwords[role], base64.b64decode(match[2]), int(match[1]))
-
-    return [role for role in ROLES if not fits(role)]
+    """Those that cannot log in with their password, nor with the other one during a change."""
+    known = {role: filter(None, map(passwords.get, list_keys([role]))) for role in ROLES}
+    return [role for role in ROLES if not any(fits_verifier(each, verifiers.get(role, "")) for each in known[role])]
 
 
 def make_statements(verifiers: Mapping[str, str], existing: Collection[str]) -> list[str]:
     """They create the roles that are missing, and give those of ``verifiers`` their passwords."""
     # Replicas cannot confirm this while the password of replicator is wrong.
-    session = ["SET synchronous_commit = local", "SET default_transaction_read_only = off", "SET log_statement = none"]
+    session = ["SET synchronous_commit = local", "SET default_transaction_read_only = off", *QUIET]
     created = [f"CREATE ROLE {role}" for role in ROLES if role not in existing]
     passwords = [
         f"ALTER ROLE {role} LOGIN CONNECTION LIMIT -1 PASSWORD '{each}' VALID UNTIL 'infinity'"

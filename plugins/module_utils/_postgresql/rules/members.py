@@ -17,7 +17,7 @@ from ..pod.election import EMPTY, STANDBY, is_winner
 from ..pod.peers import parse_state
 from ..pod.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
 from .parameters import NEEDED_BY, SAFE_VALUES
-from .settings import list_foreign_settings, list_foreign_slots, make_settings_id
+from .settings import get_slots, list_declared_slots, list_foreign_settings, make_settings_id
 
 MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
 _READ_ONLY = "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
@@ -44,7 +44,8 @@ class Report:
     with which the running server can lose commits. None if it was not asked, or did not answer. ``errors``: in its
     configuration files. ``lsn``: what its server has written or replayed. ``definition``: of its Pod. ``is_held``: a
     playbook keeps its server from starting. ``is_read_only``: it was started with its reserve used.
-    ``in_use``: how many of each of ``NEEDED_BY`` it has. ``copy_error``: why its last copy has failed."""
+    ``in_use``: how many of each of ``NEEDED_BY`` it has. ``copy_error``: why its last copy has failed.
+    ``slots``: the database and the plugin of each that can be read."""
 
     pod: str
     scope: str = ""
@@ -71,6 +72,7 @@ class Report:
     has_bad_pages: bool = False
     copy_error: str = ""
     in_use: Mapping[str, int] = field(default_factory=dict)
+    slots: Mapping[str, Sequence[str]] = field(default_factory=dict)
 
     @property
     def is_working(self) -> bool:
@@ -161,6 +163,7 @@ def _add_server(report: Report, answer: Mapping[str, Any]) -> Report:
         cannot_archive=bool(answer.get("cannot_archive")),
         has_bad_pages=bool(answer.get("has_bad_pages")),
         in_use={name: int(count) for name, count in answer.get("in_use", {}).items() if name in NEEDED_BY},
+        slots={_clean(name): [str(one), str(other)] for name, (one, other) in (answer.get("slots") or {}).items()},
     )
 
 
@@ -209,10 +212,22 @@ def make_state(report: Report) -> MemberState:
             "heard": [*report.guard.heard] if report.guard else [],
             "is_paused": bool(report.settings.get("pause")),
             "foreign_settings": [_clean(name) for name in list_foreign_settings(report.settings)],
-            "foreign_slots": [_clean(name) for name in list_foreign_slots(report.settings)],
+            "foreign_slots": _list_foreign_slots(report),
+            "missing_slots": _list_missing_slots(report),
             "settings_id": make_settings_id(report.settings) if report.settings else "",
         },
     }
+
+
+def _list_foreign_slots(report: Report) -> list[str]:
+    """Those that Patroni keeps, and that are not in the inventory."""
+    kept = {*get_slots(report.settings), *(name for name, (database, _plugin) in report.slots.items() if database)}
+    return sorted(map(_clean, kept - {*list_declared_slots(report.settings)})) if report.settings else []
+
+
+def _list_missing_slots(report: Report) -> list[str]:
+    has_answered = report.unsafe is not None
+    return [_clean(name) for name in list_declared_slots(report.settings) if has_answered and name not in report.slots]
 
 
 def _describe_role(report: Report) -> str:
@@ -320,10 +335,18 @@ def find_foreign_slots(samples: Sequence[MemberSample]) -> list[str]:
     """A line if Patroni keeps any. site leaves them, because somebody may need them."""
     names = sorted({name for each in _get_details(samples).values() for name in each["foreign_slots"]})
     line = (
-        f"Patroni keeps replication slots of others, which hold back WAL: {shorten_list(names)}. If nobody needs them, "
-        "take them out of slots and ignore_slots with patronictl edit-config"
+        f"it has replication slots that are not in the inventory, and hold back WAL: {shorten_list(names)}. Add them "
+        "to postgresql_slots, so that they survive a failover, or with state absent if nobody needs them"
     )
     return [line] if names else []
+
+
+def find_missing_slots(samples: Sequence[MemberSample]) -> list[str]:
+    return [
+        f"{pod} lacks the slot {shorten_list(each['missing_slots'])}, or its WAL, so a reader would miss changes there"
+        for pod, each in _get_details(samples).items()
+        if each["missing_slots"]
+    ]
 
 
 def find_other_parameters(samples: Sequence[MemberSample], desired: Mapping[str, Any]) -> list[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -22,15 +22,14 @@ from ..pod.places import (
     API_PORT,
     DEFINITION_VARIABLE,
     GUARD_PORT,
-    GUARDED,
     PATRONI_FILE,
-    POOLER,
     PORT,
     PROGRAMS,
     REWINDER,
     TEMPORARY,
     VOLUME,
 )
+from .accounts import OF_MEMBERS, list_keys
 from .programs import make_command, read_programs
 from .settings import POSTGRESQL, get_programs, make_bootstrap, make_configuration
 from .setup import ANNOTATION, Setup
@@ -40,12 +39,10 @@ POD_SECURITY = {"runAsUser": 101, "runAsGroup": 103, "runAsNonRoot": True, "secc
 CONTAINER_SECURITY = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
 PORTS = {"postgresql": PORT, "patroni": API_PORT, "guard": GUARD_PORT}
 CONTAINER_PORTS = [{"name": name, "containerPort": port} for name, port in PORTS.items()]
-# Key in the Secret → its variable in a member.
-_PASSWORDS = {**GUARDED, "patroni": "PATRONI_RESTAPI_PASSWORD", "etcd": "PATRONI_ETCD3_PASSWORD"}
-ACCOUNTS = ("postgres", POOLER, *_PASSWORDS)
 TOOLS_VOLUME = {"name": "tools", "emptyDir": {}}
 TOOLS_MOUNT = {"name": "tools", "mountPath": str(places.RCLONE.parent)}
 TLS_MOUNT = {"name": "tls", "mountPath": str(places.TLS), "readOnly": True}
+PASSWORDS_MOUNT = {"name": "passwords", "mountPath": str(places.PASSWORDS), "readOnly": True}
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -64,7 +61,10 @@ def render(database: Database, setup: Setup, policy: str) -> Rendering:
     programs = make_files(database, "programs", {**read_programs(), places.CONFIGURATION.name: configuration})
     settings = _make_settings(database, setup)
     volumes = [make_volume("programs", programs), make_volume("settings", settings), make_tls_volume(database)]
-    volumes.append(_make_secret_volume("etcd", get_etcd_secret_name(database)))
+    volumes += [
+        _make_secret_volume("etcd", get_etcd_secret_name(database)),
+        make_passwords_volume(database, OF_MEMBERS),
+    ]
     spec = _make_definition_spec(setup.version, _make_container(database, setup), volumes)
     spec["runtime"] |= setup.pod_settings
     if setup.backup_image:
@@ -156,7 +156,6 @@ def _make_environment(database: Database, setup: Setup) -> list[dict[str, Any]]:
         "PATRONI_SCOPE": setup.scope,
         "PATRONI_ETCD3_USERNAME": setup.scope,
         "PATRONI_ETCD3_HOSTS": ",".join(setup.etcd_hosts),
-        "PATRONI_RESTAPI_USERNAME": "patroni",
         "PATRONICTL_CONFIG_FILE": str(PATRONI_FILE),
         "PATH": f"{PROGRAMS}:{get_programs(setup.version)}:{_PATH}",
         "PYTHONPATH": str(PROGRAMS.parent),
@@ -164,8 +163,7 @@ def _make_environment(database: Database, setup: Setup) -> list[dict[str, Any]]:
         **places.VERIFIED,
     }
     own = [{"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}} for name, path in fields.items()]
-    passwords = [make_password_variable(name, database, key) for key, name in _PASSWORDS.items()]
-    return [*own, *make_variables(values), *passwords]
+    return [*own, *make_variables(values)]
 
 
 def _make_container(database: Database, setup: Setup) -> dict[str, Any]:
@@ -193,6 +191,7 @@ def _make_container(database: Database, setup: Setup) -> dict[str, Any]:
             {"name": "programs", "mountPath": str(PROGRAMS), "readOnly": True},
             {"name": "settings", "mountPath": str(places.SETTINGS), "readOnly": True},
             TLS_MOUNT,
+            PASSWORDS_MOUNT,
             {"name": "etcd", "mountPath": str(places.ETCD_TLS), "readOnly": True},
             {"name": "shared-memory", "mountPath": str(places.SHARED_MEMORY)},
         ],
@@ -268,21 +267,23 @@ def get_store_secret_name(database: Database) -> str:
 
 
 def make_secret(database: Database, passwords: Mapping[str, str]) -> dict[str, Any]:
-    return _make_secret(database, get_secret_name(database), passwords)
+    return make_named_secret(database, get_secret_name(database), passwords)
 
 
 def make_store_secret(database: Database, settings: str) -> dict[str, Any]:
     """For the data planes. ``settings``: see rules/backups.py."""
-    return _make_secret(database, get_store_secret_name(database), {places.STORE_SETTINGS.name: settings})
+    return make_named_secret(database, get_store_secret_name(database), {places.STORE_SETTINGS.name: settings})
 
 
-def _make_secret(database: Database, name: str, texts: Mapping[str, str]) -> dict[str, Any]:
+def make_named_secret(database: Database, name: str, texts: Mapping[str, str]) -> dict[str, Any]:
     data = {key: base64.b64encode(value.encode()).decode() for key, value in texts.items()}
     return {"apiVersion": "v1", "kind": "Secret", "metadata": make_metadata(database, name), "data": data}
 
 
-def make_password_variable(name: str, database: Database, key: str) -> dict[str, Any]:
-    return {"name": name, "valueFrom": {"secretKeyRef": {"name": get_secret_name(database), "key": key}}}
+def make_passwords_volume(database: Database, accounts: Iterable[str]) -> dict[str, Any]:
+    volume = _make_secret_volume("passwords", get_secret_name(database))
+    volume["secret"]["items"] = [{"key": key, "path": key} for key in list_keys(accounts)]
+    return volume
 
 
 def make_variables(values: Mapping[str, str]) -> list[dict[str, Any]]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -15,6 +15,12 @@ from ..._report import format_size
 
 # A parameter of our own, whose value shows which of the others a server has read.
 LOADED = "kubeblocks.parameters"
+STATISTICS = "pg_stat_statements"
+# Extensions that only work if the library of their name is loaded when the server starts.
+_PRELOADED = (
+    *("citus", "timescaledb", "credcheck", "pg_auth_mon", "pg_cron", "pg_mon", "pg_qualstats", "pg_squeeze"),
+    *("pg_stat_kcache", "pg_stat_monitor", "pg_tle", "pg_wait_sampling", "pgaudit", "pglogical", "set_user"),
+)
 # Parameter → the values with which no commit is lost.
 SAFE_VALUES = {
     "fsync": ("on",),
@@ -90,7 +96,9 @@ def get_memory(resources: Mapping[str, Any]) -> int:
     return parse_size(limit) or parse_size(request)
 
 
-def make_parameters(requested: Mapping[str, Any], volume: int, memory: int) -> dict[str, str]:
+def make_parameters(
+    requested: Mapping[str, Any], volume: int, memory: int, extensions: Collection[str] = ()
+) -> dict[str, str]:
     """All that the members get. ``volume`` and ``memory``: in bytes."""
     sizes = {
         "max_wal_size": min(volume // 8, 16 * 2**30),
@@ -101,7 +109,15 @@ def make_parameters(requested: Mapping[str, Any], volume: int, memory: int) -> d
         sizes |= {"shared_buffers": memory // 4, "effective_cache_size": memory * 3 // 4}
         sizes |= {"maintenance_work_mem": min(memory // 16, 2**30)}
     parameters = _DEFAULTS | {name: f"{size // _MIB}MB" for name, size in sizes.items()} | _normalize(requested)
+    parameters["shared_preload_libraries"] = _add_libraries(parameters.get("shared_preload_libraries", ""), extensions)
     return parameters | {LOADED: make_id(json.dumps(parameters, sort_keys=True))}
+
+
+def _add_libraries(requested: str, extensions: Collection[str]) -> str:
+    """citus must be the first, and pg_stat_kcache must come after pg_stat_statements."""
+    own = [name.strip() for name in requested.split(",") if name.strip()]
+    libraries = dict.fromkeys([STATISTICS, *own, *(name for name in _PRELOADED if name in extensions)])
+    return ", ".join(sorted(libraries, key=lambda name: name != "citus"))
 
 
 def _normalize(parameters: Mapping[str, Any]) -> dict[str, str]:

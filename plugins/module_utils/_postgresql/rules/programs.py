@@ -21,6 +21,7 @@ from ..pod import (
     keys,
     launcher,
     member,
+    passwords,
     patches,
     patroni_api,
     peers,
@@ -40,7 +41,7 @@ from ..pod import (
 
 # Ansible only takes files along that a module imports.
 _MODULES = (
-    *(candidacy, election, files, guard, keys, member, patroni_api, peers, places, server, tls),
+    *(candidacy, election, files, guard, keys, member, passwords, patroni_api, peers, places, server, tls),
     *(commands, launcher, patches, start_patroni, start_patronictl, volume, wrappers),
     *(archive, backup_commands, backups, recovery, store, wal),
 )
@@ -74,7 +75,7 @@ def read_programs() -> dict[str, str]:
 @cache
 def read_pooler() -> dict[str, str]:
     """The same for PgBouncer."""
-    return _read_sources([election, places, pooler, tls])
+    return _read_sources([election, files, passwords, places, pooler, tls])
 
 
 def _read_sources(modules: Iterable[ModuleType]) -> dict[str, str]:

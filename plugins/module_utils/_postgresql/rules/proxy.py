@@ -17,17 +17,18 @@ from ..._kubeblocks.rules.services import DATABASE_LABEL, MEMBER_LABEL, Exposure
 from ..._kubeblocks.rules.tls import TRUSTED
 from ..pod import pooler
 from ..pod.election import MEMBERS
-from ..pod.places import POOL_PORT, POOLER, PORT, PROGRAMS, VERIFIED
+from ..pod.places import PEERS_VARIABLE, POOL_PORT, POOLER, PORT, PROGRAMS, VERIFIED
 from .objects import (
     CONTAINER_SECURITY,
     LABEL,
+    PASSWORDS_MOUNT,
     POD_SECURITY,
     PORTS,
     TLS_MOUNT,
     format_resources,
     make_files,
     make_metadata,
-    make_password_variable,
+    make_passwords_volume,
     make_tls_volume,
     make_variables,
     make_volume,
@@ -55,11 +56,10 @@ def make_proxy(database: Database, setup: Setup, context: str, trusted: str) -> 
     services = [_make_service(make_metadata(database, database.name), _make_service_spec(database, context))]
     if database.members_in(context):
         files |= {"pgbouncer.ini": PGBOUNCER, **read_pooler()}
-        variables = make_variables({"PYTHONPATH": str(PROGRAMS.parent), **VERIFIED})
-        variables.append(make_password_variable("PGPASSWORD", database, POOLER))
-        pgbouncer = _make_container("pgbouncer", setup.image, make_command(pooler), POOL_PORT)
-        containers.append(pgbouncer | {"env": variables, "volumeMounts": [*pgbouncer["volumeMounts"], TLS_MOUNT]})
-        volumes.append(make_tls_volume(database))
+        peers = {"selector": {LABEL: database.name}, "clusterIP": "None", "publishNotReadyAddresses": True}
+        services.append(_make_service(make_metadata(database, f"{database.name}-poolers"), peers))
+        containers.append(_make_pooler(setup.image, f"{database.name}-poolers.{database.namespace}.svc"))
+        volumes += [make_tls_volume(database), make_passwords_volume(database, [POOLER])]
     elif not setup.has_balancers:
         mesh = {"annotations": dict(setup.mesh)}
         services += [
@@ -104,6 +104,13 @@ def _make_container(name: str, image: str, command: Sequence[str], port: int) ->
         "securityContext": CONTAINER_SECURITY,
         "startupProbe": {"tcpSocket": {"port": port}, "periodSeconds": 1, "failureThreshold": 120},
     }
+
+
+def _make_pooler(image: str, peers: str) -> dict[str, Any]:
+    variables = make_variables({"PYTHONPATH": str(PROGRAMS.parent), PEERS_VARIABLE: peers, **VERIFIED})
+    variables.append({"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}})
+    container = _make_container("pgbouncer", image, make_command(pooler), POOL_PORT)
+    return container | {"env": variables, "volumeMounts": [*container["volumeMounts"], TLS_MOUNT, PASSWORDS_MOUNT]}
 
 
 def _make_deployment(

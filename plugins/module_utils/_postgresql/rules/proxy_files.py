@@ -4,7 +4,19 @@
 from __future__ import annotations
 
 from ..._kubeblocks.rules.database import Database
-from ..pod.places import API_PORT, CA, CERTIFICATE, KEY, POOL_PORT, POOL_USERS, POOLER, PORT, PROGRAMS, TEMPORARY
+from ..pod.places import (
+    API_PORT,
+    CA,
+    CERTIFICATE,
+    KEY,
+    POOL_PEERS,
+    POOL_PORT,
+    POOL_USERS,
+    POOLER,
+    PORT,
+    PROGRAMS,
+    TEMPORARY,
+)
 
 READ_PORT = 5433
 HAPROXY_CA = PROGRAMS / "ca.pem"  # it only reads that when it starts, so another one gives it new Pods
@@ -33,7 +45,8 @@ defaults
   option httpchk
   default-server check port {api_port} rise 1 fall 2 resolvers cluster init-addr libc,none
   default-server check-ssl verify required ca-file {ca}
-  default-server observe layer4 error-limit 1 on-error mark-down on-marked-down shutdown-sessions
+  # A connection that fails only lets the next check come sooner.
+  default-server observe layer4 error-limit 1 on-error fastinter on-marked-down shutdown-sessions
 listen write
   bind :{port}
   tcp-request connection reject unless {{ nbsrv(write) eq 1 }}
@@ -46,6 +59,7 @@ listen write
 listen read
   bind :{read_port}
   option allbackups
+  balance source  # so that a request to cancel a query reaches the same member
   tcp-request connection reject unless {{ nbsrv(read) ge 1 }}
   http-check send meth OPTIONS uri /read-only
   http-check expect status 200
@@ -64,13 +78,10 @@ sleep 5
 kill -USR1 1
 sleep 3600
 """
-# It runs with the right to read all data in the client's database, whose owner could define operators with these names.
-_PASSWORD_QUERY = (
-    "SELECT usename, passwd FROM pg_catalog.pg_shadow WHERE usename OPERATOR(pg_catalog.=) $1 "  # noqa: S105 - a query
-    "AND (valuntil IS NULL OR valuntil OPERATOR(pg_catalog.>) pg_catalog.now())"
-)
+_USER_QUERY = "SELECT usename, passwd FROM pg_catalog.pg_shadow WHERE usename = $1 AND coalesce(valuntil > now(), true)"
 PGBOUNCER = f"""\
 [databases]
+postgres = host=127.0.0.1 port={PORT} auth_user={POOLER}
 * = host=127.0.0.1 port={PORT} auth_user={POOLER}
 [pgbouncer]
 listen_addr = 0.0.0.0
@@ -83,10 +94,12 @@ server_tls_sslmode = verify-full
 server_tls_ca_file = {CA}
 auth_type = scram-sha-256
 auth_file = {POOL_USERS}
-auth_query = {_PASSWORD_QUERY}
+auth_query = {_USER_QUERY}
+auth_dbname = postgres
 unix_socket_dir = {TEMPORARY}
 pool_mode = transaction
-max_client_conn = 1000
+max_client_conn = 1200
+max_prepared_statements = 200
 default_pool_size = 10
 server_login_retry = 1
 server_connect_timeout = 3
@@ -95,6 +108,7 @@ client_login_timeout = 30
 ignore_startup_parameters = extra_float_digits
 log_connections = 0
 log_disconnections = 0
+%include {POOL_PEERS}
 """
 
 

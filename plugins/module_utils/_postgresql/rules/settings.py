@@ -35,11 +35,12 @@ ARCHIVE_COMMAND = shlex.join(make_command(wal, "push", "%p"))
 # With backups. Replicas archive too, because a primary that is lost may not have. The timeout leaves 15 s of a minute.
 ARCHIVING = {"archive_mode": "always", "archive_command": ARCHIVE_COMMAND, "archive_timeout": "45s"}
 # In Patroni's dynamic configuration. None of them runs a program or lets anybody in.
-_LEFT_TO_PEOPLE = ("pause", "slots", "ignore_slots")
+_LEFT_TO_PEOPLE = ("pause", "slots")
+DECLARED = "declared"  # a key of our own in each of these slots that is in the inventory
 _ACCESS = [
     "local all all trust",
     "local replication all trust",  # only there does a standby say its timeline
-    "hostssl replication replicator all scram-sha-256",
+    "hostssl replication all all scram-sha-256",
     "hostssl all all all scram-sha-256",
 ]
 
@@ -54,6 +55,8 @@ def make_settings(parameters: Mapping[str, str], failover_seconds: int) -> dict[
         # The guard compares the members. With the default, none would stand during a large import.
         "maximum_lag_on_failover": 2**50,
         "member_slots_ttl": 30 * DAY,  # by default, a member cannot catch up after half an hour
+        # Patroni would drop those of subscribers, also in the middle of their first copy.
+        "ignore_slots": [{"type": "logical"}],
         "synchronous_mode": False,  # with it, Patroni would change who confirms commits
         "failsafe_mode": True,
         FAILOVER_SECONDS: failover_seconds,
@@ -104,11 +107,12 @@ def list_foreign_settings(observed: Mapping[str, Any]) -> list[str]:
     return sorted([*patch, *below])
 
 
-def list_foreign_slots(observed: Mapping[str, Any]) -> list[str]:
-    """Those that Patroni creates for others, or does not drop."""
-    ignored = observed.get("ignore_slots") or []
-    matchers = [each if isinstance(each, dict) else {} for each in (ignored if isinstance(ignored, list) else [{}])]
-    return sorted({*_get_section(observed, "slots"), *(str(each.get("name") or "any name") for each in matchers)})
+def get_slots(settings: Mapping[str, Any]) -> Mapping[str, Any]:
+    return _get_section(settings, "slots")
+
+
+def list_declared_slots(settings: Mapping[str, Any]) -> list[str]:
+    return [name for name in get_slots(settings) if DECLARED in _get_section(get_slots(settings), name)]
 
 
 def get_parameters(settings: Mapping[str, Any]) -> Mapping[str, Any]:

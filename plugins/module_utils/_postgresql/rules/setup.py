@@ -33,7 +33,8 @@ class Setup:
     ``etcd_hosts``: host and port of each etcd member, first those beside the members. ``mesh``: annotations of the
     members' Services. ``etcd_contexts``: that of each etcd member if they use load balancers, and empty in a mesh.
     ``has_tls``: only false if an earlier version has created it.
-    ``primary``: the context of its home, or empty.
+    ``primary``: the context of its home, or empty. ``extensions``: that a database has got, and none has dropped.
+    ``is_logical``: whether it has had a logical slot. A server does not start with one, unless its wal_level fits.
     ``backup_image``: the one with rclone, or empty without backups. ``restore``: what it is
     restored from, until that is finished. The last three are the result of a trial: ``tried`` is its ``trial_id``,
     ``patroni`` the version in the image, and ``values`` the parameters as PostgreSQL shows them.
@@ -58,6 +59,8 @@ class Setup:
     tolerations: Sequence[Mapping[str, Any]] = field(default_factory=list)
     node_selector: Mapping[str, Any] = field(default_factory=dict)
     priority_class: str = ""
+    extensions: Sequence[str] = field(default_factory=list)
+    is_logical: bool = False
     has_tls: bool = False
     etcd_contexts: Mapping[str, str] = field(default_factory=dict)
     restore: Mapping[str, Any] = field(default_factory=dict)
@@ -85,12 +88,13 @@ class Setup:
 
     @property
     def all_parameters(self) -> dict[str, str]:
-        requested = {**ARCHIVING, **self.parameters} if self.backup_image else self.parameters
-        return make_parameters(requested, parse_size(self.storage), get_memory(self.resources))
+        own = (ARCHIVING if self.backup_image else {}) | ({"wal_level": "logical"} if self.is_logical else {})
+        sizes = (parse_size(self.storage), get_memory(self.resources))
+        return make_parameters({**own, **self.parameters}, *sizes, self.extensions)
 
     @property
     def trial_id(self) -> str:
-        return make_id(json.dumps([self.image, self.all_parameters], sort_keys=True))
+        return make_id(json.dumps([self.image, self.all_parameters, self.extensions], sort_keys=True))
 
     @property
     def settings(self) -> dict[str, Any]:

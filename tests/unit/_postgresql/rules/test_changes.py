@@ -250,10 +250,10 @@ def test_large_buffers_wait_for_both_replicas(of_primary: str, of_last: str, sta
 
 
 def test_check_mode_knows_that_a_removed_parameter_needs_a_restart() -> None:
-    names = {"shared_preload_libraries": "postmaster", "work_mem": "user", "wal_level": "postmaster"}
+    names = {"huge_pages": "postmaster", "work_mem": "user", "wal_level": "postmaster"}
     running = {name: Setting("a", context, "configuration file", "", False) for name, context in names.items()}
     member = Member("r", report=replace(REPLICA, settings={"postgresql": {"parameters": names}}), settings=running)
-    assert predict_reason(member, SETUP) == "a restart for shared_preload_libraries"
+    assert predict_reason(member, SETUP) == "a restart for huge_pages"
 
 
 def test_number_of_a_hostile_member() -> None:

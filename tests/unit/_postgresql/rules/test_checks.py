@@ -152,7 +152,9 @@ def test_defaults_follow_memory_and_volume() -> None:
         SETUP, storage="80Gi", parameters={"shared_preload_libraries": ["a", "b"], "JIT": False}
     ).all_parameters
     expected = {"shared_buffers": "512MB", "effective_cache_size": "1536MB", "max_wal_size": "10240MB"}
-    assert (expected | {"shared_preload_libraries": "a, b", "jit": "off"}).items() <= parameters.items()
+    assert (
+        expected | {"shared_preload_libraries": "pg_stat_statements, a, b", "jit": "off"}
+    ).items() <= parameters.items()
 
 
 @pytest.mark.parametrize(("option", "value"), [("version", 14), ("storage_class", "fast"), ("storage", "1000Mi")])
@@ -184,8 +186,13 @@ def test_which_pods_a_change_replaces(change: dict[str, Any], members: bool, pro
 
 def test_each_container_has_only_its_passwords() -> None:
     rendering, proxy = render(DATABASE, SETUP, "Delete"), make_proxy(DATABASE, SETUP, "a", "CA")[-1]
-    containers = rendering.definition["spec"]["runtime"]["containers"] + proxy["spec"]["template"]["spec"]["containers"]
-    keys = {each["name"]: set(re.findall(r"'key': '(\w+)'", str(each))) for each in containers}
+    keys = {}
+    for pod in (rendering.definition["spec"]["runtime"], proxy["spec"]["template"]["spec"]):
+        for container in pod["containers"]:
+            mounted = [
+                each for each in pod["volumes"] if each["name"] in (m["name"] for m in container["volumeMounts"])
+            ]
+            keys[container["name"]] = set(re.findall(r"'key': '(\w+)'", str([container, mounted])))
     assert keys == {
         "postgresql": {"replicator", "rewinder", "guard", "patroni", "etcd"},
         "haproxy": set(),

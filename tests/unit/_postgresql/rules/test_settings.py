@@ -49,9 +49,9 @@ def test_replacement_keeps_what_is_left_to_people() -> None:
 @pytest.mark.parametrize(
     ("more", "names"),
     [
-        ({"slots": {"cdc": {"type": "physical"}}, "ignore_slots": [{"name": "a\nb"}]}, ["a?b", "cdc"]),
-        ({"ignore_slots": [{"type": "logical"}, 1]}, ["any name"]),
-        ({"slots": 1, "ignore_slots": None}, []),
+        ({"slots": {"cdc": {"type": "physical"}, "a\nb": 1}}, ["a?b", "cdc"]),
+        ({"slots": {"cdc": {"type": "physical", "declared": True}}}, []),
+        ({"slots": 1}, []),
     ],
 )
 def test_slots_of_others_are_named(more: dict[str, Any], names: list[str]) -> None:

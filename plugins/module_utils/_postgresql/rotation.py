@@ -1,0 +1,130 @@
+# Private to this collection.
+"""Changes the passwords of this collection's own accounts, without a restart: see pod/passwords.py.
+
+First all Pods get the new ones beside the old. Then the servers get them, they change places, and the old ones go.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.objects import decode_secret, object_path
+from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.credentials import Credentials, read_credentials
+from .._kubeblocks.rules.cluster_object import parse_database
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.tls import Copy, Reader
+from .._kubeblocks.store import OpenStore
+from .._kubeblocks.tls import await_files
+from .._module import Module
+from . import logins
+from .cluster import apply_objects, plan_objects
+from .passwords import make_password, read_passwords, set_passwords
+from .pod import commands, places
+from .pod.places import OTHER, POOLER
+from .remains import read_setups
+from .roll import MemberRoll
+from .rules.accounts import ACCOUNTS, OF_MEMBERS, OFFERED, ROLES, STEP, list_keys, make_next_passwords, offer_passwords
+from .rules.objects import LABEL, get_secret_name, make_secret
+from .rules.programs import make_command
+from .rules.settings import POSTGRESQL
+
+
+def _list_copies(database: Database) -> list[Copy]:
+    members = Reader(POSTGRESQL, database.labels, check=make_command(commands, commands.try_patroni.__name__))
+    poolers = Reader("pgbouncer", {LABEL: database.name}, f"{database.name}-proxy-")
+    return [
+        Copy(
+            database.key,
+            database,
+            get_secret_name(database),
+            dict(zip(keys, keys, strict=True)),
+            str(places.PASSWORDS),
+            [reader],
+        )
+        for keys, reader in ((list_keys(OF_MEMBERS), members), (list_keys([POOLER]), poolers))
+    ]
+
+
+def change_passwords(roll: MemberRoll, open_store: OpenStore) -> bool:
+    """Also finishes an earlier change. Returns whether there was any. Raises ApiError and ModuleError."""
+    module, database = roll.module, roll.database
+    passwords = read_passwords(roll.control, roll.clients, database)
+    new = {each["name"]: each["password"] for each in module.params["users"] if each["name"] in ACCOUNTS}
+    new = {name: password for name, password in new.items() if password}
+    new |= {name: make_password() for name in module.params["new_passwords"] if name in ACCOUNTS}
+    if not (passwords[STEP] or offer_passwords(passwords, new)[STEP]):
+        return False
+    changing = [
+        name for name in ACCOUNTS if passwords[name + OTHER] or new.get(name, passwords[name]) != passwords[name]
+    ]
+    module.display(
+        f"{database.key}: {'would ' if module.check_mode else ''}change the password of {', '.join(changing)}"
+    )
+    if not module.check_mode:
+        roll.lock()
+        finished = _finish(roll, read_passwords(roll.control, roll.clients, database), open_store)
+        _finish(roll, offer_passwords(finished, new), open_store)
+    return True
+
+
+def _finish(roll: MemberRoll, passwords: Mapping[str, str], open_store: OpenStore) -> Mapping[str, str]:
+    while True:
+        _write(roll.control, roll.clients, roll.database, passwords)
+        await_files(roll.module, roll.clients, _list_copies(roll.database), passwords, "passwords")
+        if not passwords[STEP]:
+            return passwords
+        if passwords[STEP] == OFFERED:
+            _change_servers(roll, {name: passwords[name + OTHER] for name in ACCOUNTS}, open_store)
+        passwords = make_next_passwords(passwords)
+
+
+def _write(control: Client, clients: Mapping[str, Client], database: Database, passwords: Mapping[str, str]) -> None:
+    holders = [control, *(client for name, client in clients.items() if database.members_in(name))]
+    steps = [step for client in holders for step in plan_objects(client, [make_secret(database, passwords)])]
+    apply_objects(steps)
+
+
+def _change_servers(roll: MemberRoll, new: Mapping[str, str], open_store: OpenStore) -> None:
+    """``new``: empty for those that stay."""
+    primary, store = roll.read().primary, open_store(roll.setup.etcd)
+    if primary is None or store is None:
+        raise ModuleError(
+            f"{roll.database.key}: cannot change its passwords without a primary and its etcd. Run again."
+        )
+    if of_roles := {role: new[role] for role in ROLES if new[role]}:
+        set_passwords(roll.get_client(primary.pod), roll.database, primary.pod, primary.roles, of_roles)
+    if new["etcd"]:
+        admin = read_credentials(roll.module.params["credentials_secret"])
+        store.set_password(admin, Credentials(roll.setup.scope, new["etcd"]))
+
+
+def update_returned(module: Module, returned: Sequence[Client]) -> bool:
+    """Give these clusters the passwords and logins that they have missed. Returns whether they had missed any. Raises
+    ApiError and ModuleError."""
+    control, clients, is_changed = module.client(), {each.context: each for each in returned}, False
+    for key in read_setups(control, module.params["operator_namespace"]):
+        if cluster := control.get(cluster_path(*key.split("/"))):
+            is_changed |= _update_database(module, clients, cluster)
+    return is_changed
+
+
+def _update_database(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> bool:
+    control, database = module.client(), parse_database(cluster, POSTGRESQL)
+    passwords = decode_secret(control.get(object_path(make_secret(database, {}))))
+    holders = [client for name, client in clients.items() if passwords and database.members_in(name)]
+    steps = [step for client in holders for step in plan_objects(client, [make_secret(database, passwords)])]
+    writes: logins.Writes = [*steps]
+    if (known := logins.read_logins(control, {}, database)) is not None:
+        writes += logins.plan_record(control, clients, database, known)
+        writes += logins.plan_secrets(control, clients, database, known)
+    module.display(
+        *dict.fromkeys(f"{client.context}: gets the passwords of {database.key}" for client, _step in writes)
+    )
+    if not module.check_mode:
+        logins.write(writes)
+        await_files(module, clients, _list_copies(database) if steps else [], passwords, "passwords")
+    return bool(writes)

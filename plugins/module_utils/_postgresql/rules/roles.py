@@ -1,0 +1,261 @@
+# Private to this collection.
+"""The users and databases of the inventory: what is refused, and the SQL that makes them. Pure functions."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from .accounts import ACCOUNTS, ROLES, fits_verifier
+from .parameters import STATISTICS, Problem
+
+Entry = Mapping[str, Any]
+PRESENT, ABSENT = STATES = ("present", "absent")
+_OWN_DATABASES = ("postgres", "template0", "template1")
+_MAX_NAME = 63  # bytes. PostgreSQL would cut a longer one without an error
+_NAMESPACE = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
+# Keyword → its column in pg_authid.
+_FLAGS = {name.upper(): f"rol{name}" for name in ("createdb", "createrole", "inherit", "replication", "bypassrls")}
+_FLAGS |= {"SUPERUSER": "rolsuper", "LOGIN": "rolcanlogin"}
+# Option of CREATE DATABASE → its key in the answer to READ_CATALOG.
+_FIXED = {"encoding": "encoding_name", "lc_collate": "datcollate", "lc_ctype": "datctype", "icu_locale": "locale"}
+READ_CATALOG = """
+SELECT jsonb_build_object(
+  'roles', (SELECT jsonb_object_agg(rolname, to_jsonb(r)) FROM pg_authid r),
+  'databases', (SELECT jsonb_object_agg(datname, to_jsonb(d) || jsonb_build_object(
+    'owner', pg_get_userbyid(datdba), 'encoding_name', pg_encoding_to_char(encoding),
+    'locale', coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale'),
+    'connecting', ARRAY(SELECT CASE WHEN grantee <> 0 THEN pg_get_userbyid(grantee) ELSE 'public' END
+      FROM aclexplode(coalesce(datacl, acldefault('d', datdba))) WHERE privilege_type = 'CONNECT')))
+    FROM pg_database d WHERE datname <> 'template0'))::text
+"""
+READ_EXTENSIONS = "SELECT jsonb_agg(extname)::text FROM pg_extension"
+
+
+@dataclass(frozen=True)
+class Catalog:
+    """The answer to READ_CATALOG, by names. Never print it."""
+
+    roles: Mapping[str, Entry]
+    databases: Mapping[str, Entry]
+
+
+@dataclass(frozen=True)
+class Step:
+    """``line``: what it does, without a password. ``database``: in which its statements run."""
+
+    line: str
+    statements: Sequence[str]
+    database: str = "postgres"
+
+
+def quote_name(name: str) -> str:
+    return '"{}"'.format(name.replace('"', '""'))
+
+
+def quote_text(text: str) -> str:
+    """With any value of standard_conforming_strings."""
+    return "E'{}'".format(text.replace("\\", "\\\\").replace("'", "''"))
+
+
+def show(name: str) -> str:
+    """For a message."""
+    return name if re.fullmatch(r"[\w.-]+", name) else json.dumps(name, ensure_ascii=not name.isprintable())
+
+
+def select(entries: Sequence[Entry], state: str = PRESENT) -> dict[str, Entry]:
+    return {each["name"]: each for each in entries if each["state"] == state}
+
+
+def list_extensions(database: Entry) -> list[Entry]:
+    """An entry can be just a name."""
+    return [
+        {"state": PRESENT, **(each if isinstance(each, dict) else {"name": each})} for each in database["extensions"]
+    ]
+
+
+def list_databases_of(user: Entry, databases: Sequence[Entry]) -> list[str]:
+    """Those that are meant for it, its own first."""
+    own = [name for name, each in select(databases).items() if each["owner"] == user["name"]]
+    return [*dict.fromkeys([*own, *user["databases"]])]
+
+
+def _parse_flags(user: Entry) -> list[str]:
+    return str(user["role_attr_flags"]).replace(",", " ").upper().split()
+
+
+def find_refused_entries(users: Sequence[Entry], databases: Sequence[Entry]) -> Iterator[Problem]:
+    """What can be seen without a server."""
+    for variable, entries in (("postgresql_users", users), ("postgresql_databases", databases)):
+        for name, count in Counter(each["name"] for each in entries).items():
+            if count > 1 or not 0 < len(name.encode()) <= _MAX_NAME or "\0" in name or name == "pgbouncer":
+                impact = f"a name must be there once, have 1 to {_MAX_NAME} bytes, and not be pgbouncer"
+                yield f"{variable} has {show(name)}", impact, "Correct it"
+    for user in users:
+        for impact in _find_user_problems(user, databases):
+            yield f"postgresql_users has {show(user['name'])}", impact, "Correct it"
+    for database in databases:
+        for impact in _find_database_problems(database, select(users, ABSENT)):
+            yield f"postgresql_databases has {show(database['name'])}", impact, "Correct it"
+
+
+def find_refused_renewals(users: Sequence[Entry], names: Sequence[str]) -> Iterator[Problem]:
+    """``names``: of those that are to get a generated password."""
+    for name in names:
+        start = f"postgresql_new_passwords has {show(name)}"
+        if name not in (*ACCOUNTS, *select(users)):
+            yield (
+                start,
+                "it has no such user in the inventory",
+                "Correct it, or name the database in kubeblocks_database",
+            )
+        elif select(users).get(name, {}).get("password"):
+            yield start, "the next run would set the password of the inventory again", "Change that one"
+
+
+def _find_user_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str]:
+    name, password = user["name"], user["password"]
+    if password is not None and (not password or "\0" in password):
+        yield "its password is empty, or has a zero byte"
+    if name in ACCOUNTS:
+        has_more = any(user[key] for key in ("role_attr_flags", "databases", "secret_namespaces"))
+        if has_more or user["conn_limit"] is not None or user["state"] == ABSENT:
+            yield "the members need this account, so only its password can be set"
+        if password and not (password.isascii() and password.isprintable()):
+            yield "the password of this account can only have printable characters of ASCII"
+    if name.startswith("pg_") or name in ("public", "none"):
+        yield "PostgreSQL reserves this name"
+    if unknown := [flag for flag in _parse_flags(user) if flag.removeprefix("NO") not in _FLAGS]:
+        yield f"{show(unknown[0])} in role_attr_flags is none of {', '.join(_FLAGS)}, with or without NO"
+    if wrong := [each for each in user["secret_namespaces"] if not _NAMESPACE.fullmatch(each)]:
+        yield f"{show(wrong[0])} is not the name of a namespace"
+    if user["state"] == PRESENT and (unknown := sorted({*user["databases"]} - {"postgres", *select(databases)})):
+        yield f"its database {show(unknown[0])} is not in postgresql_databases"
+    if user["state"] == PRESENT and user["secret_namespaces"] and not list_databases_of(user, databases):
+        yield "its Secret needs a database, but it owns none, and has none in databases"
+
+
+def _find_database_problems(database: Entry, absent_users: Mapping[str, Entry]) -> Iterator[str]:
+    if database["name"] in _OWN_DATABASES[1:] or (
+        database["name"] == "postgres" and (database["state"] == ABSENT or database["owner"])
+    ):
+        yield "the members need this database as it is. That of the name postgres can get extensions"
+    if database["state"] == PRESENT and database["owner"] in absent_users:
+        yield "its owner is to be dropped"
+    for each in list_extensions(database):
+        if each.keys() != {"name", "state"} or each["state"] not in STATES or not isinstance(each["name"], str):
+            yield "an extension is a name, or has the keys name and state"
+
+
+def find_conflicts(users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Problem]:
+    """With what the server has."""
+    for name, database in select(databases).items():
+        start, existing = f"postgresql_databases has {show(name)}", catalog.databases.get(name)
+        if database["owner"] and database["owner"] not in {*catalog.roles, *select(users)}:
+            yield start, f"its owner {show(database['owner'])} does not exist", "Add that to postgresql_users"
+        for option, key in _FIXED.items() if existing else ():
+            if existing and database[option] and _simplify(database[option]) != _simplify(existing[key] or ""):
+                impact = f"its {option} is {show(existing[key] or 'not set')}, and cannot be changed"
+                yield start, impact, "Set it back, or copy the data into a new database"
+
+
+def _simplify(name: str) -> str:
+    """UTF-8 and utf8 are the same."""
+    return re.sub("[^a-z0-9]", "", name.lower())
+
+
+def plan_users(
+    users: Sequence[Entry], passwords: Mapping[str, str], verifiers: Mapping[str, str], catalog: Catalog
+) -> Iterator[Step]:
+    """``passwords`` and ``verifiers``: of the users whose password is ours to set."""
+    for name, user in select(users).items():
+        existing = catalog.roles.get(name, {})
+        changes = [
+            flag for flag in _parse_flags(user) if existing.get(_FLAGS[flag.removeprefix("NO")]) != (flag in _FLAGS)
+        ]
+        if user["conn_limit"] not in (None, existing.get("rolconnlimit")):
+            changes.append(f"CONNECTION LIMIT {user['conn_limit']}")
+        statements = [f"ALTER ROLE {quote_name(name)} {each}" for each in changes]
+        if "REPLICATION" in changes:  # members have 5 s, in which a reader does not answer while it is busy
+            statements.append(f"ALTER ROLE {quote_name(name)} SET wal_sender_timeout = '1min'")
+        if name in passwords and not fits_verifier(passwords[name], existing.get("rolpassword") or ""):
+            changes.append("a new password")
+            statements.append(f"ALTER ROLE {quote_name(name)} PASSWORD {quote_text(verifiers[name])}")
+        if not existing:
+            yield Step(f"create user {show(name)}", ["BEGIN", f"CREATE USER {quote_name(name)}", *statements, "COMMIT"])
+        elif statements:
+            yield Step(f"give user {show(name)} {', '.join(changes)}", statements)
+
+
+def plan_databases(databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
+    """A new one takes no connections until its rights are set."""
+    for name, database in select(databases).items():
+        existing, alter = catalog.databases.get(name, {}), f"ALTER DATABASE {quote_name(name)}"
+        if not existing:
+            yield Step(f"create database {show(name)}", [_make_creation(database)])
+        elif database["owner"] not in ("", existing["owner"]):
+            line = f"give database {show(name)} to {show(database['owner'])}"
+            yield Step(line, [f"{alter} OWNER TO {quote_name(database['owner'])}"])
+        if not existing.get("datallowconn"):
+            closing = f"REVOKE CONNECT ON DATABASE {quote_name(name)} FROM PUBLIC"
+            yield Step(f"open database {show(name)} to its users", [closing, f"{alter} ALLOW_CONNECTIONS true"])
+        if database["conn_limit"] not in (None, existing.get("datconnlimit")):
+            limit = f"CONNECTION LIMIT {database['conn_limit']}"
+            yield Step(f"give database {show(name)} {limit}", [f"{alter} {limit}"])
+
+
+def _make_creation(database: Entry) -> str:
+    """No other template can get another encoding or locale."""
+    options = [f"{option} {quote_text(database[option])}" for option in _FIXED if database[option]]
+    options += ["LOCALE_PROVIDER icu"] if database["icu_locale"] else []
+    template = database["template"] or ("template0" if options else "template1")
+    options += [f"OWNER {quote_name(database['owner'])}"] if database["owner"] else []
+    start = f"CREATE DATABASE {quote_name(database['name'])} TEMPLATE {quote_name(template)} ALLOW_CONNECTIONS false"
+    return " ".join([start, *options])
+
+
+def plan_rights(users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
+    """PostgreSQL lets everybody connect to a new database. That ends when the inventory has a user, but those that were
+    made with SQL keep what they had."""
+    declared = {each["name"] for each in users} | {*ROLES}
+    others = {name for name, each in catalog.roles.items() if each["rolcanlogin"] and not each["rolsuper"]} - declared
+    for name, existing in catalog.databases.items():
+        connecting = {*existing["connecting"]}
+        meant = {user for user, each in select(users).items() if name in list_databases_of(each, databases)}
+        is_closed_now = "public" in connecting and (select(users) or name in select(databases).keys() - {"postgres"})
+        granted = sorted((meant | (others if is_closed_now else set())) - connecting)
+        revoked = sorted((connecting & select(users).keys()) - meant - {existing["owner"]})
+        revoked += ["public"] if is_closed_now else []
+        right = f"CONNECT ON DATABASE {quote_name(name)}"
+        for user in granted:
+            yield Step(f"let {show(user)} connect to {show(name)}", [f"GRANT {right} TO {quote_name(user)}"])
+        for user in revoked:
+            line = f"do not let {'everybody' if user == 'public' else show(user)} connect to {show(name)}"
+            yield Step(line, [f"REVOKE {right} FROM {quote_name(user)} CASCADE"])
+
+
+def plan_extensions(name: str, requested: Sequence[Entry], existing: Sequence[str]) -> Iterator[Step]:
+    """In one database. With CASCADE, an extension that has a schema of its own ignores ours."""
+    present, absent = ([*select(requested, state)] for state in STATES)
+    for each in dict.fromkeys([STATISTICS, *present]):
+        if each not in (*existing, *absent):
+            statement = f"CREATE EXTENSION IF NOT EXISTS {quote_name(each)} SCHEMA public CASCADE"
+            yield Step(f"create extension {show(each)} in {show(name)}", [statement], name)
+    for each in absent:
+        if each in existing:
+            yield Step(f"drop extension {show(each)} in {show(name)}", [f"DROP EXTENSION {quote_name(each)}"], name)
+
+
+def plan_drops(users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
+    """PostgreSQL refuses to drop a user that still owns something."""
+    dropped = sorted(select(databases, ABSENT).keys() & catalog.databases.keys())
+    for name in dropped:
+        yield Step(f"drop database {show(name)}", [f"DROP DATABASE {quote_name(name)} WITH (FORCE)"])
+    for name in sorted(select(users, ABSENT).keys() & catalog.roles.keys()):
+        granting = [key for key, each in catalog.databases.items() if name in each["connecting"] and key not in dropped]
+        revoked = [f"REVOKE CONNECT ON DATABASE {quote_name(each)} FROM {quote_name(name)}" for each in granting]
+        yield Step(f"drop user {show(name)}", ["BEGIN", *revoked, f"DROP ROLE {quote_name(name)}", "COMMIT"])

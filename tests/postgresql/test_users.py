@@ -1,0 +1,86 @@
+"""The users, databases and slots of the inventory, in real servers."""
+
+from __future__ import annotations
+
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from helpers.local_changes import complete_entries, declare
+from helpers.local_faults import cut_off, restart
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL, make_postgresql
+from helpers.waiting import wait_for, wait_until
+from helpers.written_rows import NAMESPACE, find_missing_rows
+
+ODD = "a\"; DROP --'b\\ %s é=x"
+# The last ones are changed by SASLprep, and refused by it.
+PASSWORDS = {"shop": "p@ss w/:#$%\"'\\é", ODD: "ﬁ\u00a0\u00ad²", "bell": "ﬁ\a", "mixed": "ﬁא"}
+
+
+def log_in(cluster: LocalCluster, user: str, password: str, name: str, port: int = 5432) -> str:
+    """The user, or the error."""
+    variables = {"PGUSER": user, "PGPASSWORD": password, "PGDATABASE": name, "PGHOST": "db", "PGPORT": port}
+    words = ["env", *(f"{key}={value}" for key, value in variables.items()), "psql", "-XAtc", "SELECT user"]
+    return cluster.execute(NAMESPACE, cluster.member.name, "postgresql", words, 60)[1].strip()
+
+
+def test_users_only_reach_their_own_databases(database: LocalPostgreSQL) -> None:
+    primary = database.await_healthy()[0]
+    primary.query("CREATE USER earlier PASSWORD 'of-earlier'")
+    users: list[dict[str, Any]] = [{"name": name, "databases": ["shop"] * (name != ODD)} for name in PASSWORDS]
+    shop = {"name": "shop", "owner": "shop", "extensions": ["pg_trgm"]}
+    odd = {"name": ODD, "owner": ODD, "encoding": "UTF-8", "lc_collate": "C"}
+    assert declare(database, PASSWORDS, users=users, databases=[shop, odd])
+    assert declare(database, PASSWORDS, users=users, databases=[shop, odd]) == []
+    for port in (5432, 6432):
+        for user, password in PASSWORDS.items():
+            assert log_in(primary, user, password, ODD if user == ODD else "shop", port) == user
+        for name in (ODD, "postgres"):
+            assert "permission denied for database" in log_in(primary, "shop", PASSWORDS["shop"], name, port)
+    assert log_in(primary, "earlier", "of-earlier", "postgres") == "earlier"
+    assert "permission denied for database" in log_in(primary, "earlier", "of-earlier", "shop")
+    assert "SCRAM" not in primary.query("SELECT query FROM public.pg_stat_statements WHERE query LIKE 'ALTER%shop%'")
+    assert declare(database, {}) == []  # nothing goes with its entry
+    with pytest.raises(ModuleError, match="Its lc_collate is C, and cannot be changed"):
+        declare(database, {}, databases=[odd | {"lc_collate": "C.UTF-8"}])
+    absent = [{"name": name, "state": "absent"} for name in (*PASSWORDS, "earlier")]
+    with pytest.raises(ModuleError, match="some objects depend on it: owner of database"):
+        declare(database, {}, users=absent)
+    declare(database, {}, users=absent, databases=absent)
+    assert primary.query("SELECT count(*) FROM pg_database UNION ALL SELECT count(*) FROM pg_user").split() == [
+        "3",
+        "4",
+    ]
+
+
+def test_reader_of_a_slot_gets_each_row(tmp_path: Path) -> None:
+    """After a restart of the primary, and after it was cut off while the reader was behind."""
+
+    def read(cluster: LocalCluster) -> str:
+        changes = cluster.query("SELECT data FROM pg_logical_slot_get_changes('reader', NULL, NULL)")
+        return changes.replace("'", " ")
+
+    slots = [{"name": "reader", "database": "postgres", "plugin": "test_decoding"}, {"name": "barman"}]
+    with make_postgresql(tmp_path, slots=complete_entries(slots=slots)["slots"]) as database:
+        database.start()
+        declare(database, {}, slots=slots)
+        since, first = time.time(), database.await_healthy()[0]
+        database.await_writes()
+        seen = read(first)
+        restart(first.member)
+        old, *others = database.await_healthy()
+        wait_until(lambda: not any(each["details"]["missing_slots"] for each in database.read_samples()))
+        database.await_writes()
+        seen += read(old)
+        database.await_writes()
+        with cut_off(database, old):
+            database.await_writes(*others)
+            rows = [row for row in database.read_rows() if row.began > since]
+            (new,) = wait_for(
+                lambda: [each for each in others if each.query("SELECT pg_is_in_recovery()") == "f"], bool
+            )
+            assert not find_missing_rows(rows, seen + read(new))
+            assert new.query("SELECT slot_type FROM pg_replication_slots WHERE slot_name = 'barman'") == "physical"
