@@ -12,6 +12,7 @@ action_groups:
     - database_backup
     - database_leader
     - database_members_info
+    - database_metrics
     - database_repair
     - database_restore
     - deleted_clusters

@@ -34,7 +34,7 @@
     __hosts: "{{ (groups.control_plane + groups.data_plane) | map('extract', hostvars) }}"
     __results: "{{ [control_plane_images] + __hosts | map(attribute='cluster_mesh_images') + __hosts | map(attribute='load_balancer_images') }}"
     __rendered: "{{ __results | selectattr('images', 'defined') }}"
-    __images: "{{ __rendered | map(attribute='images') | flatten + postgresql_images + __others }}"
+    __images: "{{ __rendered | map(attribute='images') | flatten + postgresql_images + metrics_images + __others }}"
     __others: "{{ [kubeblocks_probe_image, kubeblocks_bash_image] + __common_of_version.images }}"
   tasks:
     - name: Render the operator and the etcd addon
@@ -45,6 +45,11 @@
     - name: List the images of PostgreSQL
       ansible.builtin.import_role:
         name: kubeblocks.multicluster.postgresql
+        tasks_from: images
+
+    - name: List the image of the exporter
+      ansible.builtin.import_role:
+        name: kubeblocks.multicluster.metrics
         tasks_from: images
 
     - name: Show the list

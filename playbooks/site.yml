@@ -147,6 +147,16 @@
     - role: kubeblocks.multicluster.postgresql
       when: postgresql_name | length > 0 or postgresql_clusters | length > 0
 
+- name: Let Prometheus see the databases
+  hosts: control_plane
+  connection: local
+  gather_facts: false
+  strategy: ansible.builtin.linear
+  vars:
+    ansible_become: false # another user has another kubeconfig
+  roles:
+    - role: kubeblocks.multicluster.metrics
+
 - name: Clean the data planes that were removed
   hosts: control_plane
   connection: local

@@ -10,7 +10,7 @@
         that:
           - report_result.status_report.problems == []
           - report_result.table[2:6] | map("split") | map("first") == groups["control_plane"] + groups["data_plane"]
-          - report_result.table[2] is search("control +ready +- +Cluster Running")
+          - report_result.table[2] is search("control +ready +etcd/etcd +Cluster Running")
           - report_result.table[0] is search("3 of 3 members vote")
 
 - name: Compare the rows with the members' own status

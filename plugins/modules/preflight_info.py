@@ -40,6 +40,7 @@ options:
       placement: {description: Its contexts., type: list, elements: str, default: []}
       resources: {description: Resources of each of its members., type: dict, default: {}}
       proxy_resources: {description: Resources of each container of its proxies., type: dict, default: {}}
+      metrics: {description: Whether Prometheus is to see it., type: bool, default: false}
       storage_class: {description: Its StorageClass., type: str, default: ""}
   operator_release: {description: Helm release of the operator., type: str, default: kubeblocks}
   secret:
@@ -241,6 +242,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
             "placement": {"type": "list", "elements": "str", "default": []},
             "resources": {"type": "dict", "default": {}},
             "proxy_resources": {"type": "dict", "default": {}},
+            "metrics": {"type": "bool", "default": False},
             "storage_class": {"type": "str", "default": ""},
         },
     },

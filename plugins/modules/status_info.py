@@ -65,6 +65,10 @@ status_report:
     - C(notes) has risks that somebody may have accepted, such as open ports.
   returned: success
   type: dict
+overview:
+  description: All that is shown, as data for the page and the JSON.
+  returned: success
+  type: dict
 login: {description: 'The user and the name of this host, as for ssh.', returned: success, type: str}
 table:
   description: All that is shown, line by line.
@@ -79,6 +83,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
+from datetime import UTC, datetime
 from functools import cache, partial
 from typing import Any, TypeVar
 
@@ -94,6 +99,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
     read_links,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules import overview
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
     DatabaseStatus,
     States,
@@ -101,8 +107,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
     find_failures,
     find_filling_volumes,
     find_shared_leaders,
-    format_status,
-    summarize,
+    list_actions,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import read_version
@@ -153,7 +158,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import (
     INFO,
+    SECRETS,
     Finding,
+    hide_secrets,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_user
 
@@ -200,20 +207,50 @@ def run(module: Module) -> dict[str, Any]:
         states, statuses, refused = _observe(contexts, params, [*keys, *further])
     statuses = _map_parallel(partial(_add_failures, contexts, states), statuses)
     statuses = _add_wrong_links(contexts, states, statuses, params["operator_namespace"])
+    result = _describe(contexts, params, states, statuses, refused, unknown)
+    module.display(*result["table"])
+    return result | {"login": f"{get_user()}@{socket.gethostname()}"}
+
+
+def _describe(
+    contexts: Contexts,
+    params: Mapping[str, Any],
+    states: States,
+    statuses: Sequence[DatabaseStatus],
+    refused: list[str],
+    unknown: Sequence[str],
+) -> dict[str, Any]:
+    """``unknown``: the databases that are not in the inventory."""
+    now, backups = time.time(), _describe_backups(states, statuses)
     findings = _check_marks(contexts, states) + _check_former_members(contexts, states) + _check_tokens(states)
-    expired, expiring = find_expiring(statuses, time.time())
-    summary = expired + summarize(statuses, states, contexts.failure_domains)
+    expired, expiring = find_expiring(statuses, now)
+    actions = expired + list_actions(statuses, states)
+    clusters = overview.list_clusters(states, statuses)
+    databases = overview.list_databases(statuses, contexts.failure_domains, backups, now)
+    summary = actions + overview.summarize_databases(databases)
     problems = _find_problems(states, statuses, params) + refused + expired + expiring
     details = [line for line in problems if not any(line.partition(" ")[2] in each for each in summary)]
-    lines = [*summary, *format_status(states), *_describe_backups(states, statuses), *map(str, findings), *details]
+    warnings = overview.join_lines([*map(str, findings), *details, *find_filling_volumes(statuses)], statuses)
     notes = [f"{status.name}: {line}" for status in statuses for line in status.notes]
-    lines += notes + find_filling_volumes(statuses) + find_shared_leaders(statuses)
-    lines += [_NOT_IN_INVENTORY.format(key=key) for key in unknown]
-    module.display(*lines)
+    hints = overview.join_lines(notes, statuses) + find_shared_leaders(statuses)
+    hints += [_NOT_IN_INVENTORY.format(key=key) for key in unknown]
+    failures = find_failures(statuses, states) + [line.partition(". ")[0] for line in expired]
+    is_well = not (actions or warnings) and all(each["has_spare"] for each in databases)
+    shown = {
+        "time": f"{datetime.fromtimestamp(now, UTC):%Y-%m-%dT%H:%M:%SZ}",
+        "verdict": "failure" if failures else "well" if is_well else "warning",
+        "actions": [*map(overview.make_advice, actions)],
+        "warnings": [*map(overview.make_advice, warnings)],
+        "notes": hints,
+        "clusters": clusters,
+        "links": overview.list_links(states, statuses),
+        "databases": databases,
+    }
+    of_backups = overview.join_lines([f"{name}: {line}" for name, line in backups.items()], statuses)
     problems = [str(finding) for finding in findings if finding.severity != INFO] + problems
-    report = {"contexts": states, "summary": summary, "problems": problems, "notes": notes}
-    report["failures"] = find_failures(statuses, states) + [line.partition(". ")[0] for line in expired]
-    return {"status_report": report, "table": lines, "login": f"{get_user()}@{socket.gethostname()}"}
+    report = {"contexts": states, "summary": summary, "problems": problems, "notes": notes, "failures": failures}
+    table = [*summary, *overview.format_status(clusters, databases), *of_backups, *warnings, *hints]
+    return {"status_report": report, "overview": hide_secrets(shown, SECRETS), "table": table}
 
 
 def _map_parallel(function: Callable[[Item], Result], items: Sequence[Item]) -> list[Result]:
@@ -273,8 +310,8 @@ def _add_failures(contexts: Contexts, states: States, status: DatabaseStatus) ->
     inspect = get_engine(status.database.definition).parts.inspect
     if not (status.can_write and inspect):
         return status
-    failures, advice, notes = inspect(_connect_available(contexts, states, status), status.database, status.counted)
-    return replace(status, failures=failures, advice=advice, notes=[*status.notes, *notes])
+    found = inspect(_connect_available(contexts, states, status), status.database, status.counted)
+    return replace(status, **found._replace(notes=[*status.notes, *found.notes])._asdict())
 
 
 def _connect_available(contexts: Contexts, states: States, status: DatabaseStatus) -> dict[str, Client]:
@@ -349,17 +386,16 @@ def _check_cluster(
     return lines
 
 
-def _describe_backups(states: States, statuses: Sequence[DatabaseStatus]) -> list[str]:
+def _describe_backups(states: States, statuses: Sequence[DatabaseStatus]) -> dict[str, str]:
+    """A line for each database of which they are known."""
     notes = next((state["backups"] for state in states.values() if "backups" in state), None)
-    saved = [
-        each.database for each in statuses if get_engine(each.database.definition).parts.backup and each.phase != ABSENT
-    ]
-    keys = {each.key: make_database_key(each.namespace, each.name, each.component) for each in saved}
-    return (
-        []
-        if notes is None
-        else [f"{name}: {notes.get(key, 'no backup is known. Run backup')}" for name, key in keys.items()]
-    )
+    lines = {each.name: each.backups for each in statuses}
+    for each in statuses:
+        database = each.database
+        if notes is not None and get_engine(database.definition).parts.backup and each.phase != ABSENT:
+            key = make_database_key(database.namespace, database.name, database.component)
+            lines[each.name] = notes.get(key, "no backup is known. Run backup")
+    return {name: line for name, line in lines.items() if line}
 
 
 def _check_marks(contexts: Contexts, states: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
@@ -417,7 +453,6 @@ def _read_operator(client: Client, params: Mapping[str, Any], keys: Sequence[str
         "operator_ready": bool(deployments) and all(body["status"].get("readyReplicas") for body in deployments),
         "clusters": clusters,
         "databases": _list_keys(client) if params["everything"] else [],
-        "cluster_phase": ", ".join(dict.fromkeys(map(get_cluster_phase, clusters.values()))),
         "backups": describe_last_backups(client, namespace),
     }
 

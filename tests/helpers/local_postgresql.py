@@ -39,9 +39,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import MEMBERS, State
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.peers import parse_state
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import POOLER, STOP
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    GUARDED,
+    OUTSIDERS,
+    STOP,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import ROLES
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
     get_folder,
     make_store_settings,
@@ -243,8 +246,10 @@ class LocalPostgreSQL:
 
     def prepare(self, primary: LocalCluster) -> None:
         """The passwords that site sets, and the table of the writers."""
-        passwords = {role: self.passwords[role] for role in ("postgres", POOLER)}
-        set_passwords(self.clients[primary.context], self.database, primary.member.name, {*ROLES} - {POOLER}, passwords)
+        passwords = {role: self.passwords[role] for role in OUTSIDERS}
+        set_passwords(
+            self.clients[primary.context], self.database, primary.member.name, {"postgres", *GUARDED}, passwords
+        )
         primary.query(CREATE_TABLE)
 
     def start(self) -> None:

@@ -52,7 +52,7 @@ def test_users_only_reach_their_own_databases(database: LocalPostgreSQL) -> None
     declare(database, {}, users=absent, databases=absent)
     assert primary.query("SELECT count(*) FROM pg_database UNION ALL SELECT count(*) FROM pg_user").split() == [
         "3",
-        "4",
+        "5",
     ]
 
 

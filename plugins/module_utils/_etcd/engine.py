@@ -12,6 +12,7 @@ from .._kube.parallel import query_all
 from .._kubeblocks.engine import Engine, Inspection, Parts, Returning, Takeover
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
+from .._kubeblocks.rules.prometheus import Source
 from .._kubeblocks.stubs import find_missing_stub
 from .._module import Module
 from .._report import Finding
@@ -29,7 +30,7 @@ from .restore.continue_alone import continue_alone
 from .restore.database import RestoredDatabase
 from .restore.from_backup import restore_backup
 from .rules.cluster_object import ETCD
-from .rules.configuration import get_config_map_name
+from .rules.configuration import METRICS_PORT, get_config_map_name
 from .rules.members import find_alarms, find_changed_urls, find_member_problems
 from .rules.placement import check_failure_domains, check_replicas
 from .rules.probe import parse_member_view
@@ -71,6 +72,7 @@ class Etcd(Engine):
     leader_move = EtcdLeaderMove
     formats = FORMATS
     is_addon = True
+    metrics = (Source(ETCD, "client", ETCD, number=METRICS_PORT),)
     parts = Parts(
         backup=choose_backup_source,
         repair=repair_database,

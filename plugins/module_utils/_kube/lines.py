@@ -17,6 +17,7 @@ from .versions import is_full_version, parse_minor
 APPS, WORKLOADS, OPERATIONS = "apps.kubeblocks.io/v1", "workloads.kubeblocks.io/v1", "operations.kubeblocks.io/v1alpha1"
 # What a line may lack, in words.
 TLS, POSTGRESQL, REPAIR, RESTORE, TAKEOVER = "TLS", "PostgreSQL", "repair", "restore", "a new control plane"
+METRICS = "metrics"
 ETCD_SETTINGS, POD_SETTINGS = "another version or other settings of etcd", "a choice of nodes, or a priority class"
 
 
@@ -98,6 +99,7 @@ OLDER = Line(
         POSTGRESQL: "Remove it from the inventory, or use KubeBlocks 1.0",
         ETCD_SETTINGS: "Remove etcd_version, etcd_quota, etcd_retention and the two timeouts from the inventory",
         POD_SETTINGS: "Remove kubeblocks_node_selector, kubeblocks_tolerations and kubeblocks_priority_class",
+        METRICS: "Remove metrics_enabled",
         REPAIR: _MOVE,
         RESTORE: "Restore a backup in other clusters with KubeBlocks 1.0",
         TAKEOVER: "The members go on without one. Copy their data to a new etcd with etcdctl",

@@ -4,13 +4,15 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 from .client import Client
+from .errors import ModuleError
 from .quantities import has_quantities
+from .wait import wait_until
 
 with suppress(ImportError):  # comes with the package kubernetes; _execute.execute reports if that is missing
     import yaml
@@ -46,6 +48,8 @@ KINDS = {
     ("apps.kubeblocks.io/v1", "Component"): ("components", True),
     ("apps.kubeblocks.io/v1", "ComponentDefinition"): ("componentdefinitions", False),
     ("workloads.kubeblocks.io/v1", "InstanceSet"): ("instancesets", True),
+    ("monitoring.coreos.com/v1", "PodMonitor"): ("podmonitors", True),
+    ("monitoring.coreos.com/v1", "PrometheusRule"): ("prometheusrules", True),
     ("metallb.io/v1beta1", "IPAddressPool"): ("ipaddresspools", True),
     ("metallb.io/v1beta1", "L2Advertisement"): ("l2advertisements", True),
     ("metallb.io/v1beta1", "BGPAdvertisement"): ("bgpadvertisements", True),
@@ -162,6 +166,32 @@ class Removal:
         header = f"{self.observed['kind']} {self.observed['metadata']['name']}"
         before = hide_secret_data({key: self.observed[key] for key in ("kind", "spec", "data") if key in self.observed})
         return {"before_header": header, "after_header": header, "before": before, "after": {}}
+
+
+Writes = list[tuple[Client, "Change | Removal"]]
+
+
+def write_steps(writes: Sequence[tuple[Client, Change | Removal]]) -> None:
+    for client, step in writes:
+        if isinstance(step, Change):
+            client.apply(object_path(step.desired), step.desired)
+        else:
+            client.delete(object_path(step.observed), uid=step.observed["metadata"]["uid"])
+
+
+def await_deployment(client: Client, desired: dict[str, Any], timeout: float, display: Callable[[str], None]) -> None:
+    """Until it only has new Pods, and all are ready. Raises ModuleError."""
+    name = "{namespace}/{name}".format(**desired["metadata"])
+
+    def find_missing() -> list[str]:
+        body = client.get(object_path(desired), missing_ok=False)
+        counts = {body["status"].get(key) for key in ("replicas", "updatedReplicas", "readyReplicas")}
+        is_seen = body["status"].get("observedGeneration") == body["metadata"]["generation"]
+        is_ready = is_seen and counts == {body["spec"]["replicas"]}
+        return [] if is_ready else [f"{client.context}: Deployment {name} is not ready"]
+
+    if missing := wait_until(find_missing, timeout, display):
+        raise ModuleError(f"{missing[0]} after {timeout} s. Check its Pods, then run again.")
 
 
 def summarize_steps(steps: Sequence[Change | Removal]) -> dict[str, Any]:

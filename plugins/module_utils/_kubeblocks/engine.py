@@ -42,11 +42,13 @@ class BackupSource:
 
 
 class Inspection(NamedTuple):
-    """Lines for status. With ``failures`` it fails. ``notes`` come last, because they may be true for years."""
+    """Lines for status. With ``failures`` it fails. ``notes`` come last, because they may be true for years.
+    ``backups``: their ages, if it takes them itself."""
 
     failures: Sequence[str] = ()
     advice: Sequence[str] = ()
     notes: Sequence[str] = ()
+    backups: str = ""
 
 
 @dataclass(frozen=True)
@@ -116,7 +118,8 @@ class Parts:
     ``read_member``, so that one command also finds out what ``inspect`` needs. ``list_tls_copies``: the Secrets with
     certificates that the Pods of this Cluster mount, its own first. Empty if it has no TLS. ``read_links``: of all its
     databases by their keys, from the control plane and the namespace of the operator. ``update_returned``: gives
-    marked clusters the Secrets that they have missed, and returns whether there were any.
+    marked clusters the Secrets that they have missed, and returns whether there were any. ``list_exporters``: the
+    Deployments for a Cluster in one context, with this image.
     """
 
     backup: Callable[[Module, Database, Collection[str], Mapping[str, str]], BackupSource] | None = None
@@ -135,6 +138,7 @@ class Parts:
     list_tls_copies: Callable[[Body], list[Copy]] | None = None
     read_links: Callable[[Client, str], Mapping[str, Sequence[Link]]] | None = None
     update_returned: Callable[[Module, Sequence[Client]], bool] | None = None
+    list_exporters: Callable[[Body, str, str], list[dict[str, Any]]] | None = None
     inspect_member: Callable[[Client, str, str, float], MemberState | None] | None = None
     inspect: Callable[[Clients, Database, Sequence[MemberSample]], Inspection] | None = None
 

@@ -12,9 +12,8 @@ from typing import Any
 from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError
-from .._kube.objects import Change, object_path, plan_changes, summarize_steps
+from .._kube.objects import Change, await_deployment, object_path, plan_changes, summarize_steps, write_steps
 from .._kube.ownership import describe_foreign_object, is_own_object
-from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import require_unused_name
 from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.definitions import wait_for_definition
@@ -152,7 +151,7 @@ def create(module: Module, rendering: Rendering, settings: str, open_store: Open
     database, control = parse_database(rendering.cluster, POSTGRESQL), module.client()
     record = extend_record(control, module.params["operator_namespace"], database, get_setup(rendering.cluster))
     if not module.check_mode:  # first, so that a run that ends here leaves no load balancer behind for ever
-        apply_objects(plan_objects(control, [record]))
+        write_steps(plan_objects(control, [record]))
     connected = connect_members(module, clients, rendering.cluster)
     renewal = make_renewal(module, clients, rendering.cluster, bool)
     signed = renewal.create()
@@ -177,20 +176,11 @@ def _replace_proxies(
 
 def update_proxy(module: Module, client: Client, database: Database, setup: Setup, files: Files) -> dict[str, Any]:
     """Of one data plane, and wait for it. Raises ModuleError."""
-    timeout, objects = module.params["wait_timeout"], make_proxy(database, setup, client.context, files[TRUSTED])
+    objects = make_proxy(database, setup, client.context, files[TRUSTED])
     steps = plan_objects(client, objects)
-
-    def find_missing() -> list[str]:
-        body = client.get(object_path(objects[-1]), missing_ok=False)
-        counts = {body["status"].get(key) for key in ("replicas", "updatedReplicas", "readyReplicas")}
-        is_seen = body["status"].get("observedGeneration") == body["metadata"]["generation"]
-        line = f"{client.context}: Deployment {database.namespace}/{body['metadata']['name']} is not ready"
-        return [] if is_seen and counts == {body["spec"]["replicas"]} else [line]
-
     if not module.check_mode:
-        apply_objects(steps)
-        if missing := wait_until(find_missing, timeout, module.display):
-            raise ModuleError(f"{missing[0]} after {timeout} s. Check its Pods, then run again.")
+        write_steps(steps)
+        await_deployment(client, objects[-1], module.params["wait_timeout"], module.display)
     return summarize_steps([step for _client, step in steps])
 
 
@@ -235,7 +225,7 @@ def write_objects(
         steps += [step for step in plan_objects(client, proxy) if not step[1].observed]
     last, has_user = plan_changes([observed], [rendering.cluster]), store.has_user(user)
     if not module.check_mode:
-        apply_objects(steps)
+        write_steps(steps)
         if not has_user:
             store.add_user(read_credentials(params["credentials_secret"]), user, setup.prefix)
         if last:
@@ -257,11 +247,6 @@ def plan_objects(client: Client, desired: Sequence[dict[str, Any]]) -> Steps:
     return [(client, change) for change in plan_changes(observed, desired)]
 
 
-def apply_objects(steps: Steps) -> None:
-    for client, step in steps:
-        client.apply(object_path(step.desired), step.desired)
-
-
 def prepare_takeover(
     control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any], operator_namespace: str
 ) -> dict[str, Any]:
@@ -269,9 +254,9 @@ def prepare_takeover(
     database = parse_database(cluster, POSTGRESQL)
     rendering = render(database, get_setup(cluster), cluster["spec"]["terminationPolicy"])
     record = extend_record(control, operator_namespace, database, get_setup(cluster))
-    apply_objects(plan_objects(control, [record, *list_missing(control, [rendering.definition])]))
+    write_steps(plan_objects(control, [record, *list_missing(control, [rendering.definition])]))
     for context in database.placement:
-        apply_objects(plan_objects(clients[context], rendering.config_maps))
+        write_steps(plan_objects(clients[context], rendering.config_maps))
     return {**cluster, "spec": rendering.cluster["spec"]}
 
 

@@ -14,6 +14,7 @@ from .._kubeblocks.engine import Dependence, Engine, Home, Inspection, Parts, Ta
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView, parse_expiry
+from .._kubeblocks.rules.prometheus import Source
 from .._kubeblocks.rules.quorum import quorum
 from .._report import Finding
 from .addresses import find_closed_addresses
@@ -33,6 +34,7 @@ from .rotation import update_returned
 from .rules.accounts import parse_roles
 from .rules.backups import Archiving, check_backups, parse_archiving
 from .rules.checks import check_domains, check_etcd_version, check_tls
+from .rules.exporter import EXPORTER_LABEL, list_exporters
 from .rules.members import (
     find_dangers,
     find_foreign_settings,
@@ -46,7 +48,7 @@ from .rules.members import (
     parse_closed_ports,
     parse_view,
 )
-from .rules.objects import CONTAINER_PORTS, CONTAINER_SECURITY, POD_SECURITY
+from .rules.objects import CONTAINER_PORTS, CONTAINER_SECURITY, LABEL, POD_SECURITY
 from .rules.proxy import PROXIES, render_urls
 from .rules.settings import POSTGRESQL
 from .rules.setup import DEFINITION, get_setup
@@ -72,8 +74,9 @@ def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequenc
     failures += find_foreign_settings(samples)
     archiving = {each["pod"]: each["details"]["archiving"] for each in samples if each["linearizable"]}
     of_backups, lines = check_backups({pod: Archiving(**each) for pod, each in archiving.items() if each})
-    advice = [*(line for each in details.values() for line in each["advice"]), *lines, *find_missing_slots(samples)]
-    return Inspection(failures + of_backups, advice, find_foreign_slots(samples))
+    ages, *problems = lines or ["it has no backups. See postgresql_backup_key_file"]
+    advice = [*(line for each in details.values() for line in each["advice"]), *problems, *find_missing_slots(samples)]
+    return Inspection(failures + of_backups, advice, find_foreign_slots(samples), ages)
 
 
 def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
@@ -94,6 +97,11 @@ class PostgreSQL(Engine):
     formats = MappingProxyType({"env": render_urls})
     shown_format, protocol = "env", "tls"
     fills_empty_volumes = shows_commit_times = True
+    metrics = (
+        *(Source(port, port, POSTGRESQL, has_tls=True) for port in ("guard", "patroni")),
+        Source("exporter", "metrics", label=EXPORTER_LABEL),
+        Source("haproxy", "metrics", label=LABEL),
+    )
     parts = Parts(
         back_up_itself=back_up,
         repair=repair,
@@ -111,6 +119,7 @@ class PostgreSQL(Engine):
         time_addresses=time_addresses,
         read_links=read_links,
         update_returned=update_returned,
+        list_exporters=list_exporters,
         inspect_member=_inspect_member,
         inspect=_inspect,
     )

@@ -9,7 +9,7 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ModuleError
-from .._kube.objects import Change, Removal, decode_secret, object_path, plan_changes
+from .._kube.objects import Change, Removal, Writes, decode_secret, object_path, plan_changes
 from .._kube.ownership import describe_foreign_object
 from .._kube.parallel import query_all
 from .._kubeblocks.credentials import list_logins
@@ -22,7 +22,6 @@ from .pod.election import MEMBERS
 from .rules.logins import Login, Logins, make_record, make_secrets, parse_record
 
 _SECONDS = 30.0
-Writes = list[tuple[Client, Change | Removal]]
 
 
 def read_logins(control: Client, clients: Mapping[str, Client], database: Database) -> dict[str, Login] | None:
@@ -77,11 +76,3 @@ def _plan(client: Client, body: dict[str, Any]) -> list[Change]:
     if observed and not labels.items() <= (observed["metadata"].get("labels") or {}).items():
         raise ModuleError(describe_foreign_object(client.context, observed, labels))
     return plan_changes([observed], [body])
-
-
-def write(writes: Writes) -> None:
-    for client, step in writes:
-        if isinstance(step, Change):
-            client.apply(object_path(step.desired), step.desired)
-        else:
-            client.delete(object_path(step.observed), uid=step.observed["metadata"]["uid"])

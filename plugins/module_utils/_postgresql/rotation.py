@@ -11,7 +11,7 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ModuleError
-from .._kube.objects import decode_secret, object_path
+from .._kube.objects import Writes, decode_secret, object_path, write_steps
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.rules.cluster_object import parse_database
@@ -21,7 +21,7 @@ from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import await_files
 from .._module import Module
 from . import logins
-from .cluster import apply_objects, plan_objects
+from .cluster import plan_objects
 from .passwords import make_password, read_passwords, set_passwords
 from .pod import commands, places
 from .pod.places import OTHER, POOLER
@@ -85,7 +85,7 @@ def _finish(roll: MemberRoll, passwords: Mapping[str, str], open_store: OpenStor
 def _write(control: Client, clients: Mapping[str, Client], database: Database, passwords: Mapping[str, str]) -> None:
     holders = [control, *(client for name, client in clients.items() if database.members_in(name))]
     steps = [step for client in holders for step in plan_objects(client, [make_secret(database, passwords)])]
-    apply_objects(steps)
+    write_steps(steps)
 
 
 def _change_servers(roll: MemberRoll, new: Mapping[str, str], open_store: OpenStore) -> None:
@@ -117,7 +117,7 @@ def _update_database(module: Module, clients: Mapping[str, Client], cluster: Map
     passwords = decode_secret(control.get(object_path(make_secret(database, {}))))
     holders = [client for name, client in clients.items() if passwords and database.members_in(name)]
     steps = [step for client in holders for step in plan_objects(client, [make_secret(database, passwords)])]
-    writes: logins.Writes = [*steps]
+    writes: Writes = [*steps]
     if (known := logins.read_logins(control, {}, database)) is not None:
         writes += logins.plan_record(control, clients, database, known)
         writes += logins.plan_secrets(control, clients, database, known)
@@ -125,6 +125,6 @@ def _update_database(module: Module, clients: Mapping[str, Client], cluster: Map
         *dict.fromkeys(f"{client.context}: gets the passwords of {database.key}" for client, _step in writes)
     )
     if not module.check_mode:
-        logins.write(writes)
+        write_steps(writes)
         await_files(module, clients, _list_copies(database) if steps else [], passwords, "passwords")
     return bool(writes)

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .._kube.errors import ApiError, ModuleError
-from .._kube.objects import summarize_steps
+from .._kube.objects import Writes, summarize_steps, write_steps
 from .._kube.wait import wait_until
 from .._module import join_results
 from .._report import FatalFinding
@@ -47,7 +47,7 @@ class Users:
         roll, catalog = self.roll, self.read_catalog()
         recorded = logins.read_logins(roll.control, roll.clients, roll.database)
         chosen = self._choose_logins(recorded or {}, catalog)
-        writes = secrets = logins.Writes()
+        writes = secrets = Writes()
         if recorded is not None or chosen:
             writes = logins.plan_record(roll.control, roll.clients, roll.database, chosen)
             secrets = logins.plan_secrets(roll.control, roll.clients, roll.database, chosen)
@@ -55,7 +55,7 @@ class Users:
             roll.lock()
             if logins.read_logins(roll.control, roll.clients, roll.database) != recorded:
                 raise ModuleError(f"{roll.database.key}: another run has just changed its users. Run again.")
-            logins.write(writes)
+            write_steps(writes)
         self.change_server(catalog, {name: each.password for name, each in chosen.items()}, secrets)
         diff = {"prepared": "\n".join(f"{roll.database.key}: {line}" for line in self.lines)}
         written = summarize_steps([step for _client, step in [*writes, *secrets]])
@@ -64,12 +64,12 @@ class Users:
             {"changed": bool(self.lines), "diff": diff},
         )
 
-    def change_server(self, catalog: Catalog, passwords: Mapping[str, str], secrets: logins.Writes) -> None:
+    def change_server(self, catalog: Catalog, passwords: Mapping[str, str], secrets: Writes) -> None:
         """``secrets``: are written as soon as their passwords work, whatever fails afterwards."""
         users, databases, key = self.users, self.databases, self.roll.database
         verifiers = {name: make_role_verifier(key, name, password) for name, password in passwords.items()}
         self._run(roles.plan_users(users, passwords, verifiers, catalog))
-        logins.write([] if self.roll.module.check_mode else secrets)
+        write_steps([] if self.roll.module.check_mode else secrets)
         self._run(roles.plan_databases(databases, catalog))
         catalog = self.read_catalog() if self.lines else catalog
         self._run(roles.plan_rights(users, databases, catalog))

@@ -58,8 +58,11 @@ def read_member_pods(
     engine = next(each for each in ENGINES if each.name == database["engine"])
     namespace, labels = database["namespace"], Database(database["namespace"], database["name"], engine.name).labels
     spec: dict[str, Any] = {**engine.make_pod_spec(image, database["resources"]), **settings}
+    proxies = engine.make_proxy_specs(image, database.get("proxy_resources", {}))
+    # An exporter is like one container of a proxy.
+    exporters = [{**each, "containers": each["containers"][:1]} for each in proxies[:1] if database.get("metrics")]
     others = {
-        PROXIES: [{**each, **settings} for each in engine.make_proxy_specs(image, database.get("proxy_resources", {}))],
+        PROXIES: [{**each, **settings} for each in (*proxies, *exporters)],
         TEMPORARY: [make_probe_spec(ProbePod(namespace, image, [], {}, settings))],
     }
     return {

@@ -10,3 +10,11 @@ argument_specs:
         description: Where C(site) writes the page for the person on call. By default C(on-call.md) in the inventory. Empty for none.
         type: str
         default: INVENTORY_DIR/on-call.md
+      report_html:
+        description: A file for the status as a page, with a map of the clusters.
+        type: str
+        default: ""
+      report_json:
+        description: A file for the same as JSON.
+        type: str
+        default: ""

@@ -43,6 +43,21 @@
   when: __report_page is not skipped
   tags: [report]
 
+# Also in check mode, because they change no cluster.
+- name: Write the status as a page and as JSON
+  ansible.builtin.template:
+    src: "{{ item.key }}.j2"
+    dest: "{{ item.value | expanduser | realpath }}"
+    mode: "0644"
+  loop: "{{ {'status.html': report_html, 'status.json': report_json} | dict2items | selectattr('value') }}"
+  loop_control:
+    label: "{{ item.value }}"
+  check_mode: false
+  diff: false
+  changed_when: false
+  run_once: true
+  tags: [report]
+
 # site has checked its databases itself, unless --check or --tags left them out.
 - name: End with an error if somebody has to act
   ansible.builtin.fail:

@@ -64,7 +64,7 @@ def test_databases_are_taken_over(lab: Lab, lost: str) -> None:
         kill_run(lab, task, seconds, "-e", f"control_plane_lost={lost}", playbook=REPLACE)
     replaced = run_playbook(lab, REPLACE, "-e", f"control_plane_lost={lost}")
     assert replaced.code == 0, replaced.output
-    assert "control ready - Cluster Running" in replaced.joined_output
+    assert "control ready etcd/etcd Cluster Running" in replaced.joined_output
     assert list_containers(lab) == containers
     check_write_and_read(lab)
     kinds = "pods,configmaps,clusters.apps.kubeblocks.io"

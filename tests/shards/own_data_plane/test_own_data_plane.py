@@ -70,7 +70,9 @@ def test_members_form_one_etcd(lab: Lab, inventory: Path) -> None:
 
     def is_one_etcd(report: str) -> bool:
         own_lines = "".join(line for line in report.splitlines() if line.strip().startswith("own "))
-        is_complete = "control ready - Cluster Running" in " ".join(report.split()) and report.count("in use") == 3
+        is_complete = (
+            "control ready etcd/etcd Cluster Running" in " ".join(report.split()) and report.count("in use") == 3
+        )
         return is_complete and "etcd-etcd-2 " in own_lines and "3 of 3 members vote" in report
 
     check_status_report(lab, site, is_one_etcd, *ENABLED, inventory=inventory)

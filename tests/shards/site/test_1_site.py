@@ -27,7 +27,7 @@ def is_one_etcd(report: str) -> bool:
         [(context, pod) for context, pod, _ in rows] == expected
         and [role for _, _, role in rows].count("leader") == 1
         and "etcd/etcd: 3 of 3 members vote: any one more cluster may fail\nCONTEXT" in report
-        and "control ready - Cluster Running" in " ".join(report.split())
+        and "control ready etcd/etcd Cluster Running" in " ".join(report.split())
     )
 
 

@@ -18,6 +18,7 @@ from .settings import choose_quota
 TLS_FOLDER = "/etc/pki/tls"  # of the addon
 # With TLS. Only programs in the Pod reach them. They need no certificate, so they also work when that has expired.
 LOCAL_CLIENT_PORT, LOCAL_PEER_PORT = 2381, 2382
+METRICS_PORT = 2383  # it has no keys, and so needs no certificate
 
 # The addon's start script replaces lines that begin with an unquoted key. It ignores quoted keys, which etcd reads all
 # the same. The operator replaces the text in braces. The other values are the addon's, except strict-reconfig-check:
@@ -26,6 +27,7 @@ _TEMPLATE = """\
 name: etcd
 data-dir: {{ .DATA_DIR }}
 LISTENERS
+"listen-metrics-urls": http://0.0.0.0:METRICS
 initial-advertise-peer-urls: http://127.0.0.1:2380
 advertise-client-urls: http://127.0.0.1:2379
 initial-cluster: etcd=http://127.0.0.1:2380
@@ -76,7 +78,7 @@ def make_reference(cluster: str) -> dict[str, Any]:
 
 def make_config_map(namespace: str, cluster: str, token: str, volume: str = "", *, has_tls: bool) -> dict[str, Any]:
     """``volume``: the size of each member's volume."""
-    text = _TEMPLATE.replace("LISTENERS", _WITH_TLS if has_tls else _PLAIN)
+    text = _TEMPLATE.replace("LISTENERS", _WITH_TLS if has_tls else _PLAIN).replace("METRICS", str(METRICS_PORT))
     return {
         "apiVersion": "v1",
         "kind": "ConfigMap",

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""What status says: first what is wrong and the command for it, then a table. Pure functions."""
+"""What status says: what is wrong, and the command for it. Pure functions."""
 
 from __future__ import annotations
 
@@ -14,10 +14,8 @@ from ..._kubeblocks.rules.engine import EngineRules
 from ..._kubeblocks.rules.members import MemberSample, list_voters
 from ..._kubeblocks.rules.quorum import LOST, QuorumState, add_coordinator, calculate_quorum
 from ..._kubeblocks.rules.tls import WARNING_DAYS
-from ..._report import DAY, format_size, format_table, shorten
+from ..._report import DAY, shorten
 
-_HEADER = ("CONTEXT", "OPERATOR", "MEMBER", "STATE", "SIZE", "FREE")
-_COLUMNS = 100
 _FULL = 2**26  # bytes; with less, no database can begin the next file of its log
 _FILLING = 0.8
 States = Mapping[str, Mapping[str, Any]]  # by context, as in the result of status_info
@@ -28,7 +26,7 @@ class DatabaseStatus:
     """``phase``: of its Cluster, empty if the control plane does not respond. ``samples``: also in ``marked`` contexts.
     ``coordinator``: its key, if it has one. ``failures``: what is badly wrong although it can write. ``advice``:
     what else a person should do. ``notes``: risks that somebody may have accepted. ``expires``: when its certificates
-    do by the control plane, in seconds since the epoch, or 0."""
+    do by the control plane, in seconds since the epoch, or 0. ``backups``: a line, if it takes them itself."""
 
     database: Database
     engine: EngineRules
@@ -40,6 +38,7 @@ class DatabaseStatus:
     advice: Sequence[str] = ()
     notes: Sequence[str] = ()
     expires: float = 0
+    backups: str = ""
 
     @property
     def name(self) -> str:
@@ -57,7 +56,12 @@ class DatabaseStatus:
     @property
     def leader(self) -> str:
         """Its context. Empty if there is none."""
-        return next((each["context"] for each in self.counted if _is_leader(each)), "")
+        return next((each["context"] for each in self.counted if is_leader(each)), "")
+
+    @property
+    def first_expiry(self) -> float:
+        """Of its certificates, in seconds since the epoch. 0 if none is known."""
+        return min(filter(None, [self.expires, *(each.get("expires", 0) for each in self.counted)]), default=0)
 
     def find_problems(self, replicas: int) -> list[str]:
         """``replicas``: expected if the Cluster is unknown."""
@@ -81,11 +85,11 @@ def find_failures(statuses: Sequence[DatabaseStatus], states: States) -> list[st
     return [f"{name} does not exist" for name in absent] + [f"{name} cannot write" for name in stopped] + others
 
 
-def summarize(statuses: Sequence[DatabaseStatus], states: States, domains: Mapping[str, str]) -> list[str]:
-    """What to do, the most important first. Then what each database would survive."""
+def list_actions(statuses: Sequence[DatabaseStatus], states: States) -> list[str]:
+    """What is wrong and what to do, the most important first."""
     if all(state["error"] for state in states.values()):
         return ["no cluster responds. Check the network of this host and your login: kubectl get nodes"]
-    control = _get_control_plane(states)
+    control = get_control_plane(states)
     marked = control.get("marked_contexts", [])
     unreachable = [name for name, state in states.items() if state["error"] and name not in marked]
     cures = {"data": "Run failover", "control": "Repair it. If it is gone for good, run replace_control_plane"}
@@ -100,12 +104,7 @@ def summarize(statuses: Sequence[DatabaseStatus], states: States, domains: Mappi
     lines += [f"{each.name}: {line}" for each in ordered for line in each.advice]
     if control.get("operator_ready") is False:
         lines.append("the operator is not ready. Run failover if a cluster is dead, or else site")
-    by_key = {each.database.key: each for each in statuses}
-    return lines + [
-        f"{each.name}: {_describe_quorum(each, by_key.get(each.coordinator), domains)}"
-        for each in ordered
-        if each.samples or each.database.replicas
-    ]
+    return lines
 
 
 def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]:
@@ -141,17 +140,20 @@ def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> str:
     if sample["phase"] in ("Pending", "Terminating"):
         return f"{sample['phase']}. After a drain, uncordon its node. If its node or disk is lost, {for_volume}"
     is_broken = sample["error"] or (status.can_write and not sample["linearizable"])
-    return f"{shorten(_describe_member(sample))}: {for_others}" if is_broken else ""
+    return f"{shorten(describe_member(sample))}: {for_others}" if is_broken else ""
 
 
-def _describe_quorum(status: DatabaseStatus, coordinator: DatabaseStatus | None, domains: Mapping[str, str]) -> str:
+def describe_quorum(
+    status: DatabaseStatus, coordinator: DatabaseStatus | None, domains: Mapping[str, str]
+) -> tuple[str, bool]:
+    """What it would survive, and whether that is the loss of any cluster."""
     state = status.predict(domains)
     if coordinator:
         state = add_coordinator(state, coordinator.name, coordinator.predict(domains))
     if (state.verdict == LOST) == status.can_write:  # members may work although nobody can ask them
         ending = "writes work, but no further cluster may fail" if status.can_write else "no writes are possible"
-        return f"{state.message.rpartition(': ')[0]}: {ending}"
-    return state.message
+        return f"{state.message.rpartition(': ')[0]}: {ending}", False
+    return state.message, min([state.spare, *state.spare_after_next.values()]) >= 0
 
 
 def find_filling_volumes(statuses: Sequence[DatabaseStatus]) -> list[str]:
@@ -170,11 +172,10 @@ def find_expiring(statuses: Sequence[DatabaseStatus], now: float) -> tuple[list[
     since the epoch."""
     expired, soon = [], []
     for status in statuses:
-        ends = [each["expires"] for each in status.counted if "expires" in each]
-        ends += [status.expires] if status.expires else []
-        if ends and min(ends) <= now:
+        end = status.first_expiry
+        if end and end <= now:
             expired.append(f"{status.name}: a certificate has expired. Run site, which renews it")
-        elif ends and (days := (min(ends) - now) / DAY) < WARNING_DAYS:
+        elif end and (days := (end - now) / DAY) < WARNING_DAYS:
             soon.append(f"{status.name}: a certificate expires in {days:.1f} days. Run site, which renews it")
     return expired, soon
 
@@ -188,46 +189,18 @@ def find_shared_leaders(statuses: Sequence[DatabaseStatus]) -> list[str]:
     ]
 
 
-def format_status(states: States) -> list[str]:
-    """A table with a row for each context and member."""
-    rows: list[tuple[str, ...]] = [_HEADER]
-    for context, state in states.items():
-        first = (context, _describe_operator(context, state, _get_control_plane(states)))
-        for member in state["members"]:
-            sizes = [format_size(member[key]) if key in member else "-" for key in ("size", "free")]
-            rows.append((*first, member["pod"], shorten(_describe_member(member)), *sizes))
-        if not state["members"]:
-            phase = f"Cluster {state['cluster_phase']}" if "cluster_phase" in state else "-"
-            rows.append((*first, "-", "does not respond" if state["error"] else phase, "-", "-"))
-    return format_table(rows, _COLUMNS)
-
-
-def _get_control_plane(states: States) -> Mapping[str, Any]:
+def get_control_plane(states: States) -> Mapping[str, Any]:
     """Empty if it does not respond."""
     return next((state for state in states.values() if state["plane"] == "control" and not state["error"]), {})
 
 
-def _is_leader(sample: MemberSample) -> bool:
+def is_leader(sample: MemberSample) -> bool:
     return sample["linearizable"] and sample["member_id"] == sample["leader_id"]
 
 
-def _describe_member(sample: MemberSample) -> str:
+def describe_member(sample: MemberSample) -> str:
     if sample["error"]:
         return sample["phase"]
     return sample.get("role") or (
-        "leader" if _is_leader(sample) else "follower" if sample["linearizable"] else "no quorum"
-    )
-
-
-def _describe_operator(context: str, state: Mapping[str, Any], control: Mapping[str, Any]) -> str:
-    if not control:
-        return "unknown"
-    if state["plane"] == "control":
-        return "ready" if state["operator_ready"] else "not ready"
-    return (
-        "marked"
-        if context in control["marked_contexts"]
-        else "in use"
-        if context in control["operator_contexts"]
-        else "not in use"
+        "leader" if is_leader(sample) else "follower" if sample["linearizable"] else "no quorum"
     )

@@ -12,6 +12,7 @@ from typing import Any
 
 from ..._report import Finding
 from .members import MemberSample, MemberView
+from .prometheus import Source
 from .tls import get_client_file_name
 
 Target = Mapping[str, Any]  # an address with host, port and scheme
@@ -52,6 +53,7 @@ class EngineRules(ABC):
     protocol = ""  # that endpoints shows, if it is always the same and cannot be detected like that of HTTP
     is_addon = False  # whether its ComponentDefinition comes from a chart, in which users can rename it
     fills_empty_volumes = False  # whether a member without data copies that of the others by itself
+    metrics: Sequence[Source] = ()
 
     @abstractmethod
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:

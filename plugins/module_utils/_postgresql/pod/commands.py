@@ -27,6 +27,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from . import places, tls
+from .metrics import describe_archiving
 from .passwords import list_passwords
 from .patroni_api import make_authorization, reload
 from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, STOP, VOLUME
@@ -185,31 +186,13 @@ def try_ports(seconds: str) -> None:
     _say("open", *(port for port, answer in _ask_all(questions, float(seconds)).items() if answer))
 
 
-def _describe_archiving() -> dict[str, Any]:
-    """``ages``: seconds by the clock of this Pod."""
-    times, notes = dict[str, float](), dict[str, Any]()
-    with suppress(OSError):
-        survey = json.loads(places.SURVEY.read_text())
-        times = {name: seconds for name, seconds in survey["times"].items() if seconds}
-        times["survey"], notes["has_hole"] = places.SURVEY.stat().st_mtime, survey["has_hole"]
-    with suppress(OSError):
-        times["wal"] = max(times.get("wal", 0), places.ARCHIVED.stat().st_mtime)
-    for path in places.ARCHIVE_STATUS.glob("*.ready"):
-        with suppress(OSError):  # it has just been archived
-            times["waiting"] = min(times.get("waiting", time.time()), path.stat().st_mtime)
-    for path in (places.ARCHIVE_ERROR, places.BACKUP_ERROR, places.DROPPED):
-        with suppress(OSError):
-            notes[path.name] = path.read_text()
-    return {**notes, "ages": {name: time.time() - seconds for name, seconds in times.items()}}
-
-
 def _say_certificates() -> None:
     """Those that its servers show, and those that are read for each connection."""
-    found = [each for path in (places.CA, places.ETCD_CA, places.ETCD_CLIENT) for each in tls.read_certificates(path)]
+    found = tls.read_all_certificates()
     for port in (places.PORT, API_PORT):
         with suppress(OSError):
             found.append(tls.read_shown(port))
-    _say("certificates", *" ".join([*found, *tls.read_certificates(places.CERTIFICATE)]).split())
+    _say("certificates", *" ".join(found).split())
 
 
 def inspect(seconds: str, *queries: str) -> None:
@@ -218,7 +201,7 @@ def inspect(seconds: str, *queries: str) -> None:
     try_ports(str(_REACH_SECONDS))
     _say_certificates()
     if places.MEMBER_VARIABLE in os.environ:
-        _say("archiving", json.dumps(_describe_archiving()))
+        _say("archiving", json.dumps(describe_archiving()))
 
 
 def probe(*apis: str) -> None:

@@ -40,7 +40,8 @@ class Vote(NamedTuple):
 
 class State(NamedTuple):
     """What a guard says of its member. ``vote``: None on a volume that is new, or a copy of another one. ``forks``:
-    where each earlier timeline ends in the history of a primary. ``unreachable``: the members that it does not hear."""
+    where each earlier timeline ends in the history of a primary. ``unreachable``: the members that it does not hear.
+    ``is_serving``: as a standby it streams, and as a primary it is not read-only. That is only for metrics."""
 
     name: str
     vote: Vote | None
@@ -48,6 +49,7 @@ class State(NamedTuple):
     position: Position = Position()
     forks: tuple[Position, ...] = ()
     unreachable: tuple[str, ...] = ()
+    is_serving: bool = False
 
     @property
     def number(self) -> int:

@@ -1,7 +1,8 @@
 # Private to this collection.
 """The guard: a program beside Patroni that lets a member become the primary only with the vote of a second one.
 
-The other guards ask it on its port. Programs in its own container ask it on a Unix socket:
+The other guards ask it on its port, where anybody may also ``GET /metrics``.
+Programs in its own container ask it on a Unix socket:
 
 - ``GET /state``: what it tells the others, with the last answers of those that it reaches in ``others``.
 - ``POST /promote``: Patroni's hook ``pre_promote``. The answer comes when this member is the primary.
@@ -14,26 +15,27 @@ from __future__ import annotations
 
 import json
 import logging
+import os
 import select
 import socket
 import socketserver
 import threading
 import time
 from collections.abc import Callable, Mapping
-from functools import partial
+from functools import lru_cache, partial
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
 from io import BufferedReader, RawIOBase
 from pathlib import Path
 from typing import Any
 
-from . import election, patroni_api, tls
+from . import election, metrics, patroni_api, tls
 from .candidacy import Candidacy
 from .keys import Etcd
 from .member import Member
 from .passwords import choose_password
 from .peers import PROBE_SECONDS, SIGNATURE, Peers, format_state, is_signed, sign
-from .places import API_PORT, CERTIFICATE, GUARD_PORT, GUARD_SOCKET, GUARDED, PORT, get_name
+from .places import API_PORT, CERTIFICATE, GUARD_PORT, GUARD_SOCKET, GUARDED, MEMBER_VARIABLE, PORT, get_name
 from .server import ServerError, accepts
 
 _REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
@@ -79,10 +81,22 @@ class Guard:
             for account in GUARDED:
                 choose_password(account, partial(accepts, vote.member, account))
 
+    def list_heard(self) -> list[election.State]:
+        away = self.peers.list_unreachable(self.member.failover_seconds)
+        return [each for each in self.peers.list_known() if each.name not in away]
+
     def repeat(self, step: Callable[[], None], pause: float) -> None:
         while True:
             self.attempt(step)
             time.sleep(pause)
+
+
+@lru_cache(maxsize=1)
+def _measure(guard: Guard, _second: int) -> bytes:
+    """Once a second, however often strangers ask."""
+    of_members = metrics.measure_members(guard.member.describe(), guard.list_heard())
+    of_container = metrics.measure_container(has_backups=MEMBER_VARIABLE in os.environ)
+    return metrics.format_samples([*of_members, *of_container]).encode()
 
 
 class _LimitedReader(RawIOBase):
@@ -126,6 +140,13 @@ class PeerHandler(Handler):
         self.rfile = BufferedReader(_LimitedReader(self.connection))
         super().handle_one_request()
 
+    def do_GET(self) -> None:
+        if self.path == "/metrics":
+            body = _measure(self.guard, int(time.monotonic()))
+            self.answer(HTTPStatus.OK, body, {"Content-Type": metrics.CONTENT_TYPE})
+        else:
+            self.answer(HTTPStatus.NOT_FOUND)
+
     def do_POST(self) -> None:
         length = self.headers.get("Content-Length", "")
         request = self.rfile.read(int(length)) if length.isdecimal() else b""
@@ -146,10 +167,8 @@ class PeerHandler(Handler):
 
 class LocalHandler(Handler):
     def do_GET(self) -> None:
-        member, peers = self.guard.member, self.guard.peers
-        away = peers.list_unreachable(member.failover_seconds)
-        others = [format_state(each) for each in peers.list_known() if each.name not in away]
-        self.answer(HTTPStatus.OK, json.dumps({**format_state(member.describe()), "others": others}).encode())
+        own, others = format_state(self.guard.member.describe()), [*map(format_state, self.guard.list_heard())]
+        self.answer(HTTPStatus.OK, json.dumps({**own, "others": others}).encode())
 
     def do_POST(self) -> None:
         command, *numbers = self.path[1:].split("/")

@@ -40,7 +40,9 @@ class Member:
         """Without waiting for PostgreSQL. The vote is always the present one."""
         seen = self._observation
         role = STOPPED if time.monotonic() - self._observed > _HUNG_SECONDS else seen.role
-        return State(get_name(), self._vote, role, seen.position, seen.forks, self._list_unreachable(seen))
+        return State(
+            get_name(), self._vote, role, seen.position, seen.forks, self._list_unreachable(seen), seen.is_serving
+        )
 
     def _list_unreachable(self, seen: Observation) -> tuple[str, ...]:
         unreachable = {*self._peers.list_unreachable(self.failover_seconds)}

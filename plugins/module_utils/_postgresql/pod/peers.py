@@ -53,9 +53,8 @@ def format_state(state: State) -> dict[str, Any]:
 def parse_state(content: Mapping[str, Any]) -> State:
     vote = content["vote"] and Vote(**content["vote"])
     forks = tuple(Position(*each) for each in content["forks"])
-    return State(
-        content["name"], vote, content["role"], Position(*content["position"]), forks, tuple(content["unreachable"])
-    )
+    position, unreachable = Position(*content["position"]), tuple(content["unreachable"])
+    return State(content["name"], vote, content["role"], position, forks, unreachable, bool(content.get("is_serving")))
 
 
 class Link:

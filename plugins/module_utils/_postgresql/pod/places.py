@@ -45,7 +45,8 @@ PATRONI_FILE = TEMPORARY / "patroni.yml"
 GUARD_SOCKET = TEMPORARY / "guard.socket"
 # Passwords for the primary that this member has voted for: of the WAL receiver, and of pg_basebackup and pg_rewind.
 STREAM_PASSWORD, COPY_PASSWORD = TEMPORARY / "stream.pgpass", TEMPORARY / "copy.pgpass"
-REWINDER, POOLER = "rewinder", "pooler"  # the roles of pg_rewind and of PgBouncer
+REWINDER, POOLER, EXPORTER = "rewinder", "pooler", "exporter"  # the roles of pg_rewind, PgBouncer and the exporter
+OUTSIDERS = ("postgres", POOLER, EXPORTER)  # the roles whose passwords no member gets
 POOL_USERS, POOL_PEERS = TEMPORARY / "users.txt", TEMPORARY / "peers.ini"
 PEERS_VARIABLE = "PEERS"  # in a pooler: the name that leads to all of them in its cluster
 # How a primary that stops lets the poolers pause, and how long it waits for their transactions. See pooler.py.

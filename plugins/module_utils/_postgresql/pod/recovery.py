@@ -23,7 +23,7 @@ from typing import Any
 
 from .archive import Base, Source, describe_time
 from .files import delete_data, link_data, write_file
-from .places import FILES, POOLER, RESTORE_RESULT, RESTORE_SOURCE, read_server_status
+from .places import FILES, OUTSIDERS, RESTORE_RESULT, RESTORE_SOURCE, read_server_status
 from .store import Store, StoreError, decompress
 from .wal import PLAN, REACHED
 
@@ -176,7 +176,7 @@ def _prepare_roles(socket: Path) -> None:
     """site sets the passwords of the new Secret. And Patroni must write, also if a person has stopped all writes."""
     if _query(socket, "SELECT 1 FROM pg_db_role_setting WHERE setconfig::text LIKE '%default_transaction_read_only%'"):
         _query(socket, "ALTER ROLE postgres IN DATABASE postgres SET default_transaction_read_only = off")
-    for role in ("postgres", POOLER):
+    for role in OUTSIDERS:
         if _query(socket, f"SELECT to_regrole('{role}')"):
             _query(socket, f"ALTER ROLE {role} PASSWORD NULL")
 

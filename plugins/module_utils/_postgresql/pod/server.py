@@ -24,6 +24,7 @@ from .places import (
     PORT,
     REWINDER,
     TEMPORARY,
+    USED_RESERVE,
     get_host,
     get_name,
     make_standby_names,
@@ -66,13 +67,19 @@ class ServerError(Exception):
 
 class Observation(NamedTuple):
     """``position``: of a standby without its timeline. ``quiet``: seconds since it has heard of its primary, None
-    unless it streams. ``is_locked_out``: on this primary, postgres may not log in any more."""
+    unless it streams. ``is_locked_out``: on this primary, postgres may not log in any more.
+    ``is_read_only``: a primary, because its volume was full."""
 
     role: str
     position: Position = Position()
     forks: tuple[Position, ...] = ()
     quiet: float | None = None
     is_locked_out: bool = False
+    is_read_only: bool = False
+
+    @property
+    def is_serving(self) -> bool:
+        return not self.is_read_only if self.role == PRIMARY else self.quiet is not None
 
 
 def parse_lsn(text: str) -> int:
@@ -130,7 +137,8 @@ class Server:
         if is_standby:
             return Observation(STANDBY, Position(0, parse_lsn(lsn)), (), float(quiet) if streams else None)
         position = Position(int(timeline, 16), parse_lsn(lsn))
-        return Observation(PRIMARY, position, _read_forks(position.timeline), is_locked_out=not may_log_in)
+        forks = _read_forks(position.timeline)
+        return Observation(PRIMARY, position, forks, is_locked_out=not may_log_in, is_read_only=USED_RESERVE.exists())
 
     def read_final_position(self, seconds: float) -> Position | None:
         """Of a standby without the password for streaming: after its receiver has ended, and all is replayed.

@@ -65,6 +65,11 @@ def read_certificates(path: Path) -> list[str]:
     return _PEM.findall(path.read_text())
 
 
+def read_all_certificates() -> list[str]:
+    """Those in the files of a member."""
+    return [each for path in (CA, CERTIFICATE, ETCD_CA, ETCD_CLIENT) for each in read_certificates(path)]
+
+
 def read_shown(port: int) -> str:
     """The certificate of a server in this Pod. Empty if none listens. Raises OSError."""
     try:

@@ -11,11 +11,11 @@ import stringprep
 import unicodedata
 from collections.abc import Collection, Iterable, Mapping
 
-from ..pod.places import API_USER, GUARDED, OTHER, POOLER, REWINDER
+from ..pod.places import API_USER, EXPORTER, GUARDED, OTHER, OUTSIDERS, POOLER, REWINDER
 
-ROLES = ("postgres", "replicator", REWINDER, POOLER)
+ROLES = ("postgres", "replicator", REWINDER, POOLER, EXPORTER)
 OF_MEMBERS = (*GUARDED, "guard", API_USER, "etcd")
-ACCOUNTS = ("postgres", POOLER, *OF_MEMBERS)
+ACCOUNTS = (*OUTSIDERS, *OF_MEMBERS)
 # A key in their Secret, and its values during a change: the other passwords are the new ones, or the old ones.
 STEP, OFFERED, SWITCHED = "step", "offered", "switched"
 READ_ROLES = f"""
@@ -35,10 +35,11 @@ _OF_REWIND = (
 )
 _RIGHTS = (
     "ALTER ROLE replicator REPLICATION",
-    f"GRANT CONNECT ON DATABASE postgres TO {REWINDER}, {POOLER}",  # DBAs take it from PUBLIC
+    f"GRANT CONNECT ON DATABASE postgres TO {REWINDER}, {POOLER}, {EXPORTER}",  # DBAs take it from PUBLIC
     f"GRANT EXECUTE ON FUNCTION {_OF_REWIND} TO {REWINDER}",
     f"ALTER ROLE {REWINDER} SET default_transaction_read_only = off",  # Patroni only rewinds to a server that can write
     f"GRANT SELECT ON pg_catalog.pg_shadow TO {POOLER}",
+    f"GRANT pg_monitor TO {EXPORTER}",
 )
 _PROHIBITED = (
     *(stringprep.in_table_a1, stringprep.in_table_c21_c22, stringprep.in_table_c3, stringprep.in_table_c4),

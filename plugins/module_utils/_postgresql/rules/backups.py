@@ -180,7 +180,10 @@ def parse_archiving(output: str) -> dict[str, Any]:
 
 
 def check_backups(members: Mapping[str, Archiving]) -> tuple[list[str], list[str]]:
-    """Failures and other lines for status. ``members``: by Pod. Each of them can archive all WAL."""
+    """Failures and other lines for status, of which the first has the ages.
+
+    ``members``: by Pod. Each of them can archive all WAL.
+    """
     if not members:
         return [], []
     latest = min(members.values(), key=lambda each: each.ages.get("survey", math.inf))

@@ -21,6 +21,7 @@ from ..pod import (
     keys,
     launcher,
     member,
+    metrics,
     passwords,
     patches,
     patroni_api,
@@ -42,7 +43,7 @@ from ..pod import (
 # Ansible only takes files along that a module imports.
 _MODULES = (
     *(candidacy, election, files, guard, keys, member, passwords, patroni_api, peers, places, server, tls),
-    *(commands, launcher, patches, start_patroni, start_patronictl, volume, wrappers),
+    *(commands, launcher, metrics, patches, start_patroni, start_patronictl, volume, wrappers),
     *(archive, backup_commands, backups, recovery, store, wal),
 )
 # For Patroni's setting bin_name.

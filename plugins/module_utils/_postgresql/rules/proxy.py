@@ -34,7 +34,7 @@ from .objects import (
     make_volume,
 )
 from .programs import make_command, read_pooler
-from .proxy_files import HAPROXY_CA, PGBOUNCER, READ_PORT, START_HAPROXY, STOP_HAPROXY, configure_haproxy
+from .proxy_files import HAPROXY_CA, METRICS_PORT, PGBOUNCER, READ_PORT, START_HAPROXY, STOP_HAPROXY, configure_haproxy
 from .settings import POSTGRESQL
 from .setup import Setup
 
@@ -52,6 +52,7 @@ def make_proxy(database: Database, setup: Setup, context: str, trusted: str) -> 
     files = {"haproxy.cfg": configure_haproxy(database, context), "start": START_HAPROXY, "stop": STOP_HAPROXY}
     files[HAPROXY_CA.name], volumes = trusted, []
     haproxy = _make_container("haproxy", setup.proxy_image, [str(PROGRAMS / "start")], PORT)
+    haproxy["ports"] = [{"name": "metrics", "containerPort": METRICS_PORT}]
     containers = [haproxy | {"lifecycle": {"preStop": {"exec": {"command": [str(PROGRAMS / "stop")]}}}}]
     services = [_make_service(make_metadata(database, database.name), _make_service_spec(database, context))]
     if database.members_in(context):
@@ -113,6 +114,10 @@ def _make_pooler(image: str, peers: str) -> dict[str, Any]:
     return container | {"env": variables, "volumeMounts": [*container["volumeMounts"], TLS_MOUNT, PASSWORDS_MOUNT]}
 
 
+def make_settings_annotation(setup: Setup) -> dict[str, str]:
+    return {_SETTINGS: make_id(json.dumps([setup.pod_settings, setup.proxy_resources], sort_keys=True))}
+
+
 def _make_deployment(
     database: Database, containers: list[dict[str, Any]], volumes: list[dict[str, Any]], setup: Setup
 ) -> dict[str, Any]:
@@ -127,11 +132,11 @@ def _make_deployment(
         "volumes": volumes,
         **setup.pod_settings,
     }
-    annotations = {_SETTINGS: make_id(json.dumps([setup.pod_settings, setup.proxy_resources], sort_keys=True))}
     return {
         "apiVersion": "apps/v1",
         "kind": "Deployment",
-        "metadata": make_metadata(database, f"{database.name}-proxy") | {"annotations": annotations},
+        "metadata": make_metadata(database, f"{database.name}-proxy")
+        | {"annotations": make_settings_annotation(setup)},
         "spec": {
             "replicas": PROXIES,
             "strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}},

@@ -18,7 +18,7 @@ from ..pod.places import (
     TEMPORARY,
 )
 
-READ_PORT = 5433
+READ_PORT, METRICS_PORT = 5433, 8404
 HAPROXY_CA = PROGRAMS / "ca.pem"  # it only reads that when it starts, so another one gives it new Pods
 _HAPROXY = """\
 global
@@ -65,6 +65,13 @@ listen read
   http-check expect status 200
   default-server inter 2s fastinter 1s
 {readers}
+frontend metrics
+  bind :{metrics_port}
+  mode http
+  maxconn 20
+  timeout client 10s
+  timeout http-request 10s
+  http-request use-service prometheus-exporter
 """
 # HAProxy's resolver does not know search domains, and clusters can have any domain.
 START_HAPROXY = rf"""#!/bin/sh
@@ -116,5 +123,5 @@ def configure_haproxy(database: Database, context: str) -> str:
     end = f"{database.namespace}.${{DOMAIN}}:{PORT}"
     servers = {pod: f'  server {pod} "{pod}.{end}" verifyhost {pod}' for pod in database.pods}
     readers = [line if pod in database.members_in(context) else f"{line} backup" for pod, line in servers.items()]
-    ports = {"port": PORT, "read_port": READ_PORT, "api_port": API_PORT}
+    ports = {"port": PORT, "read_port": READ_PORT, "api_port": API_PORT, "metrics_port": METRICS_PORT}
     return _HAPROXY.format(writers="\n".join(servers.values()), readers="\n".join(readers), ca=HAPROXY_CA, **ports)

@@ -19,6 +19,7 @@ from ..pod.places import (
     DATA,
     ETCD_CA,
     ETCD_CLIENT,
+    EXPORTER,
     FAILOVER_SECONDS,
     GUARD_SOCKET,
     KEY,
@@ -41,6 +42,8 @@ _ACCESS = [
     "local all all trust",
     "local replication all trust",  # only there does a standby say its timeline
     "hostssl replication all all scram-sha-256",
+    f"hostssl postgres {EXPORTER} all scram-sha-256",
+    f"hostssl all {EXPORTER} all reject",
     "hostssl all all all scram-sha-256",
 ]
 

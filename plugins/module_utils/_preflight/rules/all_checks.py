@@ -141,6 +141,7 @@ def _check_line(facts: Mapping[str, ContextFacts], params: Mapping[str, Any]) ->
         lines.TLS: any(each["tls"] for each in params["databases"] if not each["etcd"]),
         lines.POSTGRESQL: any(each["etcd"] for each in params["databases"]),
         lines.POD_SETTINGS: is_scheduled(make_pod_settings(params)),
+        lines.METRICS: any(each.get("metrics") for each in params["databases"]),
         lines.TAKEOVER: params["take_over"],
     }
     features, installed = (

@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engine import Etcd
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules import overview
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
     DatabaseStatus,
     find_failures,
-    format_status,
-    summarize,
+    list_actions,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import ABSENT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
@@ -43,7 +43,6 @@ def make(changes: Sequence[Any], marked: Sequence[str] = ()) -> tuple[DatabaseSt
         "operator_ready": True,
         "operator_contexts": CONTEXTS,
         "marked_contexts": marked,
-        "cluster_phase": "Running",
     }
     states: dict[str, Any] = {"control": {"plane": "control", "error": "", "members": [], **operator}}
     common = {"phase": "Running", "error": "", "cluster_id": "1", "leader_id": "1", "linearizable": True, "members": []}
@@ -62,11 +61,21 @@ def make(changes: Sequence[Any], marked: Sequence[str] = ()) -> tuple[DatabaseSt
     ), states
 
 
+def summarize(statuses: list[DatabaseStatus], states: dict[str, Any]) -> list[str]:
+    return list_actions(statuses, states) + overview.summarize_databases(overview.list_databases(statuses, {}, {}, 0))
+
+
+def format_status(statuses: list[DatabaseStatus], states: dict[str, Any]) -> list[str]:
+    return overview.format_status(
+        overview.list_clusters(states, statuses), overview.list_databases(statuses, {}, {}, 0)
+    )
+
+
 @pytest.mark.parametrize("case", CASES)
 def test_first_line(case: str) -> None:
     changes, marked, first, is_error = CASES[case]
     status, states = make(changes, marked)
-    lines = summarize([status], states, {})
+    lines = summarize([status], states)
     assert lines[0].startswith(first), lines
     assert bool(find_failures([status], states)) is lines[-1].endswith("no writes are possible") is is_error
 
@@ -80,26 +89,29 @@ def test_only_a_marked_cluster_can_write() -> None:
 def test_absent_database_and_no_cluster() -> None:
     status, states = make([{}, {}, {}])
     assert find_failures([replace(status, phase=ABSENT)], states) == ["etcd/e does not exist"]
-    assert "replace_control_plane" in summarize([replace(status, phase=ABSENT)], states, {})[0]
+    assert "replace_control_plane" in summarize([replace(status, phase=ABSENT)], states)[0]
     assert find_failures([status], {name: {"error": "timeout"} for name in states}) == ["no cluster responds"]
 
 
 def test_table() -> None:
-    states = make([{}, ALONE, DEAD], ["k8s-3"])[1]
-    assert format_status(states) == [
+    status, states = make([{}, ALONE, DEAD], ["k8s-3"])
+    other = DatabaseStatus(replace(DATABASE, name="f", replicas=0), Etcd(), [], "Failed")
+    assert format_status([status, other], states) == [
         "CONTEXT  OPERATOR  MEMBER    STATE             SIZE     FREE",
-        "control  ready     -         Cluster Running   -        -",
+        "control  ready     etcd/e    Cluster Running   -        -",
+        "control  ready     etcd/f    Cluster Failed    -        -",
         "k8s-1    in use    e-etcd-0  leader            1.0 MiB  1.0 GiB",
         "k8s-2    in use    e-etcd-1  no quorum         1.0 MiB  1.0 GiB",
         "k8s-3    marked    -         does not respond  -        -",
     ]
     states["control"]["error"] = "timeout"
-    assert [line.split()[1] for line in format_status(states)[1:]] == 4 * ["unknown"]
+    assert [line.split()[1] for line in format_status([status], states)[1:]] == 4 * ["unknown"]
 
 
 def test_table_has_at_most_100_columns() -> None:
-    states = make([{"pod": 60 * "e" + "-0"}, {**CRASH, "phase": 50 * "forbidden\n"}, {}])[1]
-    lines = format_status({70 * "c" + name: state for name, state in states.items()})
+    status, states = make([{"pod": 60 * "e" + "-0"}, {**CRASH, "phase": 50 * "forbidden\n"}, {}])
+    status = replace(status, samples=[{**each, "context": 70 * "c" + each["context"]} for each in status.samples])
+    lines = format_status([status], {70 * "c" + name: state for name, state in states.items()})
     assert max(map(len, lines)) == 100 and "\n" not in "".join(lines)
     assert "k8s-1 " in lines[2] and "e-0 " in lines[2]
 
@@ -110,7 +122,43 @@ def test_member_that_has_started_alone_on_a_full_volume(number: int) -> None:
     other = {"members": [{"name": pod, "learner": False} for pod in DATABASE.pods]}
     status, states = make([alone if each == number else other for each in range(3)])
     assert status.predict({}).message.startswith("2 of 3 members vote")
-    first = summarize([replace(status, samples=discount_strays(status.samples))], states, {})[0]
+    first = summarize([replace(status, samples=discount_strays(status.samples))], states)[0]
     assert first.endswith(
         f"its volume is full: run repair -e kubeblocks_database={DATABASE.key} -e repair_new_volumes=e-etcd-{number}"
     )
+
+
+def test_unknown_stays_unknown() -> None:
+    """The first member leads. Nothing says whether the others reach each other, or what the dead cluster has."""
+    status, states = make([{}, {}, DEAD])
+    assert [each["works"] for each in overview.list_links(states, [status])] == [True, None, None]
+    (member,) = overview.list_clusters(states, [status])[-1]["members"]
+    assert (member["state"], member["is_healthy"], member["free"]) == ("unknown", None, None)
+
+
+def test_guards_say_which_link_is_cut() -> None:
+    heard = ([1], [0, 2], [1])
+    status, states = make([{"details": {"has_guard": True, "heard": [f"e-etcd-{n}" for n in each]}} for each in heard])
+    assert [each["between"] for each in overview.list_links(states, [status]) if not each["works"]] == [
+        ["k8s-1", "k8s-3"]
+    ]
+
+
+def test_line_of_several_databases_is_there_once() -> None:
+    statuses = [DatabaseStatus(replace(DATABASE, name=name), Etcd(), [], "") for name in "ab"]
+    lines = ["etcd/a: k8s-1: open", "etcd/a: full", "k8s-1: open", "etcd/b: k8s-1: open", "k8s-1: open"]
+    assert overview.join_lines(lines, statuses) == ["etcd/a, etcd/b: k8s-1: open", "etcd/a: full", "k8s-1: open"]
+
+
+@pytest.mark.parametrize(
+    ("line", "commands"),
+    [
+        ("k8s-1 does not respond. Run failover", ["failover"]),
+        ("Error: run repair -e kubeblocks_database=etcd/e", ["repair -e kubeblocks_database=etcd/e"]),
+        ("Raise it and run site, or run restore --check", ["site", "restore --check"]),
+        ("run repair -e kubeblocks_database=etcd/e -e repair_new_volumes=e-etcd-0", []),
+        ("a member says: run uninstall. Run restore. Run site -e x=y", []),
+    ],
+)
+def test_commands_of_a_line(line: str, commands: list[str]) -> None:
+    assert overview.make_advice(line)["commands"] == commands

@@ -1,0 +1,143 @@
+# Private to this collection.
+"""All that status shows, as data for its table, its page and its JSON. Pure functions.
+
+docs/reference/metrics.md describes the keys. None stands for what is unknown.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import combinations, permutations
+from typing import Any
+
+from ..._kubeblocks.rules.members import MemberSample
+from ..._report import DAY, format_size, format_table, shorten
+from .status import DatabaseStatus, States, describe_member, describe_quorum, get_control_plane, is_leader
+
+Entry = dict[str, Any]
+_HEADER = ("CONTEXT", "OPERATOR", "MEMBER", "STATE", "SIZE", "FREE")
+_COLUMNS = 100
+# A line can quote a member, so only commands that delete nothing are taken out of it.
+_COMMAND = re.compile(
+    r"\b[Rr]un ((?:site|failover|failback|repair|backup|switchover|preflight|replace_control_plane|restore --check)"
+    r"(?: -e kubeblocks_database=[a-z0-9/-]+)?)(?![\w/=-]| -)"
+)
+
+
+def make_advice(line: str) -> Entry:
+    """``commands``: the playbooks that it names, with their options."""
+    return {"text": line, "commands": [*dict.fromkeys(_COMMAND.findall(line))]}
+
+
+def join_lines(lines: Sequence[str], statuses: Sequence[DatabaseStatus]) -> list[str]:
+    """One for all databases that have the same."""
+    names, found = {each.name for each in statuses}, dict[tuple[str, bool], list[str]]()
+    for line in dict.fromkeys(lines):
+        name, _colon, rest = line.partition(": ")
+        found.setdefault((rest, True) if name in names else (line, False), []).append(name)
+    return [f"{', '.join(each)}: {text}" if is_named else text for (text, is_named), each in found.items()]
+
+
+def list_clusters(states: States, statuses: Sequence[DatabaseStatus]) -> list[Entry]:
+    control = get_control_plane(states)
+    return [
+        {
+            "name": context,
+            "plane": state["plane"],
+            "responds": not state["error"],
+            "operator": _describe_operator(context, state, control),
+            "members": [member for status in statuses for member in _list_members(status, context, state)],
+        }
+        for context, state in states.items()
+    ]
+
+
+def _describe_operator(context: str, state: Mapping[str, Any], control: Mapping[str, Any]) -> str:
+    if not control:
+        return "unknown"
+    if state["plane"] == "control":
+        return "ready" if state["operator_ready"] else "not ready"
+    if context in control["marked_contexts"]:
+        return "marked"
+    return "in use" if context in control["operator_contexts"] else "not in use"
+
+
+def _list_members(status: DatabaseStatus, context: str, state: Mapping[str, Any]) -> Iterator[Entry]:
+    """Also those without a Pod, and those that nobody can ask."""
+    samples = {each["pod"]: each for each in status.samples if each["context"] == context}
+    expected = status.database.members_in(context) if state["plane"] == "data" else []
+    for pod in dict.fromkeys([*samples, *expected]):
+        member = {"database": status.name, "name": pod, "is_leader": False, "size": None, "free": None}
+        if sample := samples.get(pod):
+            member |= {key: sample.get(key) for key in ("size", "free")}
+            known = {"is_healthy": sample["linearizable"], "is_leader": is_leader(sample)}
+            yield member | known | {"state": shorten(describe_member(sample))}
+        elif state["error"]:
+            yield member | {"is_healthy": None, "state": "unknown"}
+        else:
+            yield member | {"is_healthy": False, "state": "has no Pod"}
+
+
+def list_links(states: States, statuses: Sequence[DatabaseStatus]) -> list[Entry]:
+    """Between each two data planes that share a database. ``works``: whether any members hear each other across it."""
+    answers: dict[frozenset[str], set[bool]] = {}
+    for status in statuses:
+        contexts = {each["pod"]: each["context"] for each in status.samples}
+        contexts |= {pod: status.database.get_context(pod) for pod in status.database.pods}
+        samples = {each["pod"]: each for each in status.samples if not each["error"]}
+        for pod, other in permutations(contexts, 2):
+            known = answers.setdefault(frozenset([contexts[pod], contexts[other]]), set())
+            if pod in samples and (answer := _hears(samples[pod], other, samples.get(other))) is not None:
+                known.add(answer)
+    pairs = [pair for pair in combinations(states, 2) if frozenset(pair) in answers]
+    return [{"between": [*pair], "works": max(answers[frozenset(pair)], default=None)} for pair in pairs]
+
+
+def _hears(sample: MemberSample, pod: str, other: MemberSample | None) -> bool | None:
+    """A guard says whom it hears. Any other member can only read if it reaches its leader."""
+    details = sample.get("details", {})
+    if details.get("has_guard"):
+        return pod in details["heard"]
+    return True if sample["linearizable"] and other and is_leader(other) else None
+
+
+def list_databases(
+    statuses: Sequence[DatabaseStatus], domains: Mapping[str, str], backups: Mapping[str, str], now: float
+) -> list[Entry]:
+    """``backups``: a line for each database of which they are known. ``now``: seconds since the epoch."""
+    by_key = {each.database.key: each for each in statuses}
+    entries = []
+    for each in statuses:
+        is_known = bool(each.samples or each.database.replicas)
+        summary, has_spare = describe_quorum(each, by_key.get(each.coordinator), domains) if is_known else (None, False)
+        entry = {"name": each.name, "engine": each.engine.name, "phase": each.phase or None, "summary": summary}
+        entry |= {"can_write": each.can_write if each.samples else None, "has_spare": has_spare}
+        days = round((each.first_expiry - now) / DAY, 1) if each.first_expiry else None
+        entries.append(entry | {"backups": backups.get(each.name), "certificate_days": days})
+    return entries
+
+
+def summarize_databases(databases: Sequence[Entry]) -> list[str]:
+    """What each would survive, first those that cannot write."""
+    ordered = sorted(databases, key=lambda each: bool(each["can_write"]))
+    return [f"{each['name']}: {each['summary']}" for each in ordered if each["summary"]]
+
+
+def format_status(clusters: Sequence[Entry], databases: Sequence[Entry]) -> list[str]:
+    """A table with a row for each member, and in the control plane for each Cluster."""
+    rows: list[Sequence[str]] = [_HEADER]
+    for cluster in clusters:
+        if not cluster["responds"]:
+            cells = [("-", "does not respond", "-", "-")]
+        elif cluster["plane"] == "control":
+            cells = [(each["name"], f"Cluster {each['phase']}", "-", "-") for each in databases]
+        else:
+            cells = [*map(_format_member, cluster["members"])] or [("-", "-", "-", "-")]
+        rows += [(cluster["name"], cluster["operator"], *each) for each in cells]
+    return format_table(rows, _COLUMNS)
+
+
+def _format_member(member: Entry) -> tuple[str, str, str, str]:
+    size, free = ("-" if member[key] is None else format_size(member[key]) for key in ("size", "free"))
+    return member["name"], member["state"], size, free

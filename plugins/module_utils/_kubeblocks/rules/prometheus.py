@@ -1,0 +1,108 @@
+# Private to this collection.
+"""How Prometheus finds the metrics and the alerts: as objects of its operator, and as plain files. Pure functions."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ..._kube.ownership import OWN_LABELS
+
+API_VERSION = "monitoring.coreos.com/v1"
+_NAME = "kubeblocks-multicluster"
+_DATABASE = "kubeblocks_database"  # the label of all series, with namespace/name
+_INTERVAL = "15s"
+_INSTANCE, _COMPONENT = "app.kubernetes.io/instance", "apps.kubeblocks.io/component-name"
+Body = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Source:
+    """A program with metrics. ``port``: its name. ``component``: if it runs in a member. ``label``: of its Pods, with
+    the name of the database. ``number``: the port to scrape instead, if the Pod does not declare it."""
+
+    name: str
+    port: str
+    component: str = ""
+    label: str = _INSTANCE
+    has_tls: bool = False
+    number: int = 0
+
+    @property
+    def selected(self) -> dict[str, str]:
+        return {_COMPONENT: self.component} if self.component else {}
+
+
+def _get_meta(name: str) -> str:
+    return f"__meta_kubernetes_{re.sub(r'[^a-zA-Z0-9]', '_', name)}"
+
+
+def _list_relabelings(source: Source) -> list[Body]:
+    """With the keys of Prometheus itself."""
+    names = [_get_meta("namespace"), _get_meta(f"pod_label_{source.label}")]
+    steps: list[Body] = [{"source_labels": names, "separator": "/", "target_label": _DATABASE}]
+    if source.number:
+        address = {"source_labels": ["__address__"], "regex": "(.+):[0-9]+", "replacement": f"$1:{source.number}"}
+        steps.append(address | {"target_label": "__address__"})
+    return steps
+
+
+def make_scrape_configs(sources: Sequence[Source], namespaces: Sequence[str]) -> Body:
+    """The content of a file for ``scrape_config_files``. Nothing secret is sent, so certificates are not verified: an
+    expired one must not end its own alert."""
+    return {"scrape_configs": [_make_job(source, namespaces) for source in sources]}
+
+
+def _make_job(source: Source, namespaces: Sequence[str]) -> Body:
+    patterns = {f"pod_label_{name}": value for name, value in {source.label: ".+", **source.selected}.items()}
+    patterns |= {"pod_container_port_name": source.port, "pod_phase": "Running"}
+    steps: list[Body] = [
+        {"source_labels": [_get_meta(name)], "regex": pattern, "action": "keep"} for name, pattern in patterns.items()
+    ]
+    copied = {"namespace": "namespace", "pod": "pod_name"}
+    steps += [{"source_labels": [_get_meta(name)], "target_label": label} for label, name in copied.items()]
+    return {
+        "job_name": f"{_NAME}-{source.name}",
+        "scrape_interval": _INTERVAL,
+        **({"scheme": "https", "tls_config": {"insecure_skip_verify": True}} if source.has_tls else {}),
+        "kubernetes_sd_configs": [{"role": "pod", "namespaces": {"names": list(namespaces)}}],
+        "relabel_configs": steps + _list_relabelings(source),
+    }
+
+
+def make_rules(alerts: Sequence[Mapping[str, Any]], page: str) -> Body:
+    """The content of a file of rules. ``page``: the URL of the one that has a section for each alert."""
+    rules = [
+        {**each, "annotations": {**each["annotations"], "runbook_url": f"{page}#{each['alert'].lower()}"}}
+        for each in alerts
+    ]
+    return {"groups": [{"name": _NAME, "interval": _INTERVAL, "rules": rules}]}
+
+
+def make_objects(
+    namespace: str, sources: Sequence[Source], namespaces: Sequence[str], rules: Body, labels: Mapping[str, Any]
+) -> list[Body]:
+    """The same for the Prometheus Operator, in this namespace. ``namespaces``: of the databases."""
+
+    def make(kind: str, name: str, spec: Body) -> Body:
+        texts = {key: str(value) for key, value in labels.items()}
+        metadata = {"namespace": namespace, "name": name, "labels": {**texts, **OWN_LABELS}}
+        return {"apiVersion": API_VERSION, "kind": kind, "metadata": metadata, "spec": spec}
+
+    monitors = [make("PodMonitor", f"{_NAME}-{each.name}", _make_monitor(each, namespaces)) for each in sources]
+    return [*monitors, make("PrometheusRule", _NAME, rules)]
+
+
+def _make_monitor(source: Source, namespaces: Sequence[str]) -> Body:
+    keys = {"source_labels": "sourceLabels", "target_label": "targetLabel"}
+    steps = [{keys.get(key, key): value for key, value in each.items()} for each in _list_relabelings(source)]
+    endpoint: Body = {"port": source.port, "interval": _INTERVAL, "relabelings": steps}
+    endpoint |= {"scheme": "https", "tlsConfig": {"insecureSkipVerify": True}} if source.has_tls else {}
+    selector = {"matchLabels": source.selected, "matchExpressions": [{"key": source.label, "operator": "Exists"}]}
+    return {
+        "namespaceSelector": {"matchNames": list(namespaces)},
+        "selector": selector,
+        "podMetricsEndpoints": [endpoint],
+    }

@@ -1,0 +1,200 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Lets the Prometheus of each data plane see the databases, and gives it alerts."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: database_metrics
+short_description: Let Prometheus see the databases
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Runs an exporter beside each member of a PostgreSQL.
+  - Creates PodMonitors and a PrometheusRule in each data plane that has their CRDs, and returns the same as plain files.
+  - Data planes that are marked as unavailable are skipped. No member is restarted.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.writes
+options:
+  enabled:
+    description: If false, all of that is deleted.
+    type: bool
+    default: true
+  databases:
+    description: As namespace/name. Those that do not exist are skipped.
+    type: list
+    elements: str
+    required: true
+  namespaces:
+    description: In which Prometheus looks for databases.
+    type: list
+    elements: str
+    required: true
+  image:
+    description: Of the exporter.
+    type: str
+    required: true
+  labels:
+    description: For the objects of the Prometheus Operator.
+    type: dict
+    default: {}
+  alerts:
+    description: Alerting rules.
+    type: list
+    elements: dict
+    default: []
+  runbook_url:
+    description: The page with a section for each alert.
+    type: str
+    default: ""
+  wait_timeout:
+    description: Seconds to wait for each exporter.
+    type: int
+    default: 300
+"""
+
+EXAMPLES = r"""
+- name: Let Prometheus see a PostgreSQL and its etcd
+  kubeblocks.multicluster.database_metrics:
+    context: control
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+    databases: [etcd/etcd, postgresql/db]
+    namespaces: [etcd, postgresql]
+    image: quay.io/prometheuscommunity/postgres-exporter:v0.17.1
+"""
+
+RETURN = r"""
+results:
+  description: The objects that were written or deleted, with C(kind), C(namespace) and C(name).
+  returned: success
+  type: list
+  elements: dict
+files:
+  description: The content of a file of C(rules), and of one with C(scrape) settings.
+  returned: success
+  type: dict
+without_operator:
+  description: The data planes that lack the CRDs of the Prometheus Operator.
+  returned: success
+  type: list
+  elements: str
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import lines
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import (
+    Change,
+    Removal,
+    Writes,
+    await_deployment,
+    object_path,
+    plan_changes,
+    summarize_steps,
+    write_steps,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import (
+    FIELD_MANAGER,
+    describe_foreign_object,
+    is_own_object,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import (
+    list_clusters,
+    split_databases,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import connect_unmarked
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import prometheus
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **AUTH_OPTIONS,
+    "contexts": CONTEXTS_OPTION,
+    "enabled": {"type": "bool", "default": True},
+    "databases": {"type": "list", "elements": "str", "required": True},
+    "namespaces": {"type": "list", "elements": "str", "required": True},
+    "image": {"type": "str", "required": True},
+    "labels": {"type": "dict", "default": {}},
+    "alerts": {"type": "list", "elements": "dict", "default": []},
+    "runbook_url": {"type": "str", "default": ""},
+    "wait_timeout": {"type": "int", "default": 300},
+}
+_SOURCES = [source for engine in ENGINES for source in engine.metrics]
+Body = dict[str, Any]
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Raises ModuleError if an object is somebody else's, or an exporter does not start."""
+    params, control, clients = module.params, module.client(), connect_unmarked(module)
+    if params["enabled"]:
+        control.line.require(control.context, lines.METRICS)
+    clusters = {key: each for key, each in list_clusters(control).items() if key in params["databases"]}
+    rules = prometheus.make_rules(params["alerts"], params["runbook_url"])
+    of_operator = prometheus.make_objects(
+        params["operator_namespace"], _SOURCES, params["namespaces"], rules, params["labels"]
+    )
+    lacking = [name for name, client in clients.items() if not _has_operator(client, of_operator)]
+    exporters = {name: _list_exporters(name, clusters, params["image"]) for name in clients}
+    plan, steps = _plan_writes if params["enabled"] else _plan_removals, Writes()
+    for name, client in clients.items():
+        steps += [(client, step) for step in plan(client, exporters[name] + ([] if name in lacking else of_operator))]
+    if not module.check_mode:
+        write_steps(steps)
+        for name, bodies in exporters.items() if params["enabled"] else ():
+            for body in bodies:
+                await_deployment(clients[name], body, params["wait_timeout"], module.display)
+    files = {"rules": rules, "scrape": prometheus.make_scrape_configs(_SOURCES, params["namespaces"])}
+    return summarize_steps([step for _client, step in steps]) | {"files": files, "without_operator": lacking}
+
+
+def _has_operator(client: Client, bodies: Sequence[Body]) -> bool:
+    served = (client.get(f"/apis/{prometheus.API_VERSION}") or {}).get("resources", [])
+    return {body["kind"] for body in bodies} <= {each["kind"] for each in served}
+
+
+def _list_exporters(context: str, clusters: Mapping[str, Body], image: str) -> list[Body]:
+    return [
+        body
+        for engine in ENGINES
+        if engine.parts.list_exporters
+        for database in split_databases(clusters, (engine.definition,)).supported
+        for body in engine.parts.list_exporters(clusters[database.key], context, image)
+    ]
+
+
+def _plan_writes(client: Client, bodies: Sequence[Body]) -> Sequence[Change | Removal]:
+    observed = [client.get(object_path(body)) for body in bodies]
+    if foreign := [body for body in observed if body and not is_own_object(body)]:
+        raise ModuleError("\n".join(describe_foreign_object(client.context, body) for body in foreign))
+    return plan_changes(observed, bodies, FIELD_MANAGER)
+
+
+def _plan_removals(client: Client, bodies: Sequence[Body]) -> Sequence[Change | Removal]:
+    """Those who never use metrics need no rights for them."""
+    removals = []
+    for body in bodies:
+        try:
+            observed = client.get(object_path(body))
+        except ApiError as problem:
+            if problem.status != 403:
+                raise
+        else:
+            removals += [Removal(observed)] if observed and is_own_object(observed) else []
+    return removals
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()
