@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from .client import Client
+from .compare import contains
 from .errors import ModuleError
-from .quantities import has_quantities
 from .wait import wait_until
 
 with suppress(ImportError):  # comes with the package kubernetes; _execute.execute reports if that is missing
@@ -71,25 +71,6 @@ def collection_path(api_version: str, kind: str, namespace: str = "") -> str:
     root = f"/api/{api_version}" if "/" not in api_version else f"/apis/{api_version}"
     middle = f"/namespaces/{namespace}" if namespace else ""
     return f"{root}{middle}/{KINDS[api_version, kind][0]}"
-
-
-def contains(observed: Any, desired: Any) -> bool:
-    """Whether ``observed`` has everything in ``desired``. Dictionaries may have more keys; lists and values must be
-    equal."""
-    if isinstance(desired, dict):
-        return isinstance(observed, dict) and all(
-            contains(observed.get(key), value)
-            or (key not in observed and value in ({}, [], None))
-            or (key in ("requests", "limits") and has_quantities(observed.get(key), value))
-            for key, value in desired.items()
-        )
-    if isinstance(desired, list):
-        return (
-            isinstance(observed, list)
-            and len(observed) == len(desired)
-            and all(contains(one, other) for one, other in zip(observed, desired, strict=True))
-        )
-    return bool(observed == desired)
 
 
 def restrict_to(observed: Any, desired: Any) -> Any:

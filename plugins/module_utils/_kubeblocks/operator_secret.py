@@ -20,9 +20,10 @@ from .._kube.cluster_info import (
     read_version,
     require_cluster_uid,
 )
+from .._kube.compare import contains
 from .._kube.credentials import create_token, find_renewal_reason, parse_token_claims, service_account_path
 from .._kube.errors import ApiError, CredentialError, ModuleError
-from .._kube.objects import Change, collection_path, contains, decode_secret, object_path
+from .._kube.objects import Change, collection_path, decode_secret, object_path
 from .._kube.parallel import query_all
 from .._module import Module
 from .context_record import read_record

@@ -17,9 +17,10 @@ from typing import Any
 from .._kube import certificates
 from .._kube.certificates import join_certificates, split_certificates
 from .._kube.client import Client
+from .._kube.compare import contains
 from .._kube.errors import ApiError, ModuleError
 from .._kube.networks import is_host, is_ip
-from .._kube.objects import Change, collection_path, contains, decode_secret, object_path, summarize_steps
+from .._kube.objects import Change, collection_path, decode_secret, object_path, summarize_steps
 from .._kube.ownership import describe_foreign_object, is_own_object, make_selector
 from .._kube.parallel import query_all
 from .._kube.wait import wait_until

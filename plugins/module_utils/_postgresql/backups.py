@@ -16,8 +16,9 @@ from typing import Any
 from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.cluster_info import require_cluster_uid
+from .._kube.compare import contains
 from .._kube.errors import ModuleError
-from .._kube.objects import collection_path, contains, decode_secret, object_path
+from .._kube.objects import collection_path, decode_secret, object_path
 from .._kube.parallel import query_all
 from .._kube.probe_pod import PROBE_CONTAINER, ProbeError, ProbePod, running_pod
 from .._kubeblocks.rules.cluster_object import parse_database

@@ -9,9 +9,10 @@ from typing import Any
 
 from .._contexts import Contexts
 from .._kube.client import Client
+from .._kube.compare import contains
 from .._kube.errors import ModuleError
 from .._kube.exposure import LOAD_BALANCER
-from .._kube.objects import contains, object_path
+from .._kube.objects import object_path
 from .._kubeblocks.client_services import apply_client_services, make_exposure
 from .._kubeblocks.cluster_copies import save_copies
 from .._kubeblocks.clusters import cluster_path

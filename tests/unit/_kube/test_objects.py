@@ -20,13 +20,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rule
     make_cluster,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.compare import contains
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import ClientConfig
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import (
     HIDDEN,
     KINDS,
     Change,
-    contains,
     hide_secret_data,
     object_path,
     plan_changes,

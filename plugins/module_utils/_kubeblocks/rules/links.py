@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from ..._kube.compare import contains
 from ..._kube.networks import is_ip
-from ..._kube.objects import contains
 from ..._kube.ownership import FIELD_MANAGER, OWN_LABELS
 from .database import POD_NAME_LABEL, Database
 from .services import LINK_LABEL, get_ports, list_usable_addresses, make_ports
