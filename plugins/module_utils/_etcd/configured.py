@@ -190,7 +190,8 @@ def apply_settings(module: Module) -> dict[str, Any]:
     if etcd and ETCD_SETTINGS not in etcd.database.line.lacks and (settings := etcd.find_interrupted_update()):
         used, round_trip = etcd.read_members()
         return _apply(module, etcd, settings, used, copies_only=True) | {"round_trip": round(round_trip, 1)}
-    module.display(f"{_get_name(module)}: {obstacle or 'it has no configuration of its own'}: settings not changed")
+    if ETCD_SETTINGS not in module.client().line.lacks:
+        module.display(f"{_get_name(module)}: {obstacle or 'it has no configuration of its own'}: settings not changed")
     return {"changed": False, "settings": {}, "round_trip": 0.0, "restarted": []}
 
 

@@ -68,7 +68,6 @@ CURRENT = Line(
     {"etcd_chart_version": "1.0.2", "etcd_definition": "etcd-3", "operator_values": {}, "images": []},
     {"http": 3501, "streaming": 3502},
 )
-_MOVE = "Run backup, and restore it in other clusters with KubeBlocks 1.0"
 OLDER = Line(
     "0.9",
     {
@@ -100,7 +99,7 @@ OLDER = Line(
         ETCD_SETTINGS: "Remove etcd_version, etcd_quota, etcd_retention and the two timeouts from the inventory",
         POD_SETTINGS: "Remove kubeblocks_node_selector, kubeblocks_tolerations and kubeblocks_priority_class",
         METRICS: "Remove metrics_enabled",
-        REPAIR: _MOVE,
+        REPAIR: "See 'Without repair' in docs/explanation/kubeblocks-guide.md",
         RESTORE: "Restore a backup in other clusters with KubeBlocks 1.0",
         TAKEOVER: "The members go on without one. Copy their data to a new etcd with etcdctl",
     },

@@ -26,7 +26,8 @@ from .rules.database import get_pod_of_claim
 
 _SECONDS = 60.0
 _COPY_LABEL = {"kubeblocks.multicluster/copy-of": "cluster"}
-_LOCAL_ANNOTATIONS = ("kubectl.kubernetes.io/last-applied-configuration",)
+# KubeBlocks 0.9 writes the second again and again while a member is broken.
+_LOCAL_ANNOTATIONS = ("kubectl.kubernetes.io/last-applied-configuration", "kubeblocks.io/reconcile")
 
 
 def make_manifest(cluster: Mapping[str, Any]) -> dict[str, Any]:

@@ -38,7 +38,11 @@ MUTATIONS: Mutations = {
     ],
     (*_OBJECTS, "test_objects_of_a_database"): [
         ("if ADOPTED_LABEL.items() <= labels.items():", "if False:", None),
-        ("if KUBEBLOCKS_LABEL.items() <= labels.items():", "if True:", None),
+        (
+            "if any(each.items() <= labels.items() for each in (KUBEBLOCKS_LABEL, INSTANCE_SET_LABEL)):",
+            "if True:",
+            None,
+        ),
         ("return is_last", "return True", None),
         ("labels[_INSTANCE] == name", "True", None),
     ],

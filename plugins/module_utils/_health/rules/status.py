@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from itertools import product
 from typing import Any
 
+from ..._kube.lines import REPAIR
 from ..._kubeblocks.rules.cluster_object import ABSENT
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import EngineRules
@@ -133,13 +134,15 @@ def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]
 
 def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> str:
     """Empty if it needs nothing of its own."""
+    is_broken = sample["error"] or (status.can_write and not sample["linearizable"])
+    if cure := status.database.line.lacks.get(REPAIR):
+        return f"{shorten(describe_member(sample))}. {cure}" if is_broken else ""
     for_others = f"run repair -e kubeblocks_database={status.name}"
     for_volume = f"{for_others} -e repair_new_volumes={sample['pod']}"
     if sample.get("free", _FULL) < _FULL and not sample["linearizable"]:
         return f"its volume is full: {for_volume if status.can_write else for_others}"
     if sample["phase"] in ("Pending", "Terminating"):
         return f"{sample['phase']}. After a drain, uncordon its node. If its node or disk is lost, {for_volume}"
-    is_broken = sample["error"] or (status.can_write and not sample["linearizable"])
     return f"{shorten(describe_member(sample))}: {for_others}" if is_broken else ""
 
 

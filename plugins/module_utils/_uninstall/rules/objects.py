@@ -41,7 +41,7 @@ def is_of_database(body: Body, name: str, components: Collection[str], *, is_las
         return False
     if any(each.items() <= labels.items() for each in (KUBEBLOCKS_LABEL, INSTANCE_SET_LABEL)):
         if body["kind"] in SHARED_KINDS:
-            return is_last
+            return is_last or body["metadata"]["name"] == f"kb-{name}"  # in 0.9, each Cluster has its own
         return labels[_INSTANCE] == name if _INSTANCE in labels else labels.get(_WORKLOAD) in workloads
     is_of_engine = any(labels.get(f"kubeblocks.multicluster/{each}") == name for each in components)
     return labels.get(DATABASE_LABEL) in workloads or (is_of_engine and is_own_object(body))

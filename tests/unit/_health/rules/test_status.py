@@ -15,6 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
     find_failures,
     list_actions,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import OLDER
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import ABSENT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import discount_strays
@@ -162,3 +163,9 @@ def test_line_of_several_databases_is_there_once() -> None:
 )
 def test_commands_of_a_line(line: str, commands: list[str]) -> None:
     assert overview.make_advice(line)["commands"] == commands
+
+
+def test_repair_is_not_advised_where_it_is_refused() -> None:
+    status, states = make([{}, CRASH, {}])
+    (line,) = list_actions([replace(status, database=replace(DATABASE, line=OLDER))], states)
+    assert "CrashLoopBackOff. See 'Without repair'" in line

@@ -98,11 +98,14 @@ def test_who_has_created_an_object() -> None:
 
 
 def test_objects_of_a_database() -> None:
-    def check(kind: str, labels: Mapping[str, str], *, is_last: bool = False) -> bool:
-        return is_of_database({"kind": kind, "metadata": {"labels": labels}}, "a", ["etcd"], is_last=is_last)
+    def check(kind: str, labels: Mapping[str, str], name: str = "kb-a-etcd", *, is_last: bool = False) -> bool:
+        return is_of_database(
+            {"kind": kind, "metadata": {"name": name, "labels": labels}}, "a", ["etcd"], is_last=is_last
+        )
 
     own, other = (Database("", name, "etcd").labels for name in ("a", "a-etcd"))
     assert check(CLAIM_KIND, own) and check("ServiceAccount", other, is_last=True) and not check("ServiceAccount", own)
+    assert check("ServiceAccount", own, "kb-a")
     assert not any(
         check(CLAIM_KIND, each, is_last=True)
         for each in (other, own | ADOPTED_LABEL, {"app.kubernetes.io/instance": "a"})
