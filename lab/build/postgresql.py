@@ -1,4 +1,4 @@
-"""Stand-ins for Zalando's image Spilo and for the images of HAProxy and rclone, made from packages.
+"""Stand-ins for Zalando's image Spilo and for the images of HAProxy, rclone and the exporter, made from packages.
 
 They have the paths, users and commands of the public ones, as far as the collection uses them.
 """
@@ -10,9 +10,9 @@ import sys
 from functools import cache
 from pathlib import Path
 
-from lab.build import pgbouncer
 from lab.build.debian import BASH, PYTHON, Files, busybox, libraries, python, with_libraries
-from lab.build.oci import Image
+from lab.build.debian13 import EXPORTER, PGBOUNCER
+from lab.build.oci import NOBODY, Image
 from lab.build.packages import Packages
 from lab.build.store import Log, build_once, build_path, content_key
 from lab.system import POSTGRESQL, install_packages, run
@@ -37,7 +37,7 @@ _KEY = content_key([*_REQUIREMENTS, *_TEXTS.values(), PYTHON.resolve().name, str
 
 def install(log: Log) -> None:
     install_packages(POSTGRESQL)
-    pgbouncer.install(log)
+    PGBOUNCER.install(log)
     for server in SERVERS:
         server.install(log)
     build_once("packages", "patroni", _KEY, _install_patroni, log)
@@ -77,7 +77,7 @@ def _spilo(servers: tuple[Packages, ...] = SERVERS) -> Files:
     glibc = next(Path(path).parent for name, path in libraries(PYTHON.resolve()).items() if name.endswith("/libc.so.6"))
     files = busybox() | python() | {"bin/bash": BASH, "usr/bin/psql": f"{servers[-1].prefix}/bin/psql"}
     files |= with_libraries([Path("/usr/bin/curl"), *(glibc / name for name in _GLIBC)])
-    files |= pgbouncer.list_files()
+    files |= PGBOUNCER.list_files("usr/sbin/pgbouncer")
     files |= _list_files(_LOCALE, str(_LOCALE), "**/*") | _list_files(
         build_path("packages", "patroni", _KEY), "", "**/*"
     )
@@ -99,3 +99,10 @@ IMAGES = (Image("zalando/spilo-18:4.1-p2", _spilo), Image("library/haproxy:3.2.2
 OLDER_IMAGE = Image("zalando/spilo-18:4.1-p1", lambda: _spilo((OLDER_SERVER,)))
 # The same for tests of backups.
 RCLONE_IMAGE = Image("rclone/rclone:1.73.3", lambda: busybox() | {"usr/local/bin/rclone": RCLONE.programs / "rclone"})
+# The same for tests of metrics.
+EXPORTER_IMAGE = Image(
+    "prometheuscommunity/postgres-exporter:v0.17.1",
+    lambda: busybox() | EXPORTER.list_files("bin/postgres_exporter"),
+    NOBODY,
+    ("/bin/postgres_exporter",),
+)

@@ -1,0 +1,80 @@
+"""A real Prometheus in one cluster of a lab, with the files that site has written."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlencode
+
+from helpers.playbooks import kubectl
+from lab.build.debian import busybox
+from lab.build.debian13 import PROMETHEUS, PROMTOOL
+from lab.build.oci import NOBODY, Image, build_image
+from lab.build.programs import go
+from lab.cluster import machine
+from lab.settings import Lab
+from lab.system import run
+
+WATCHED, _NAMESPACE = "k8s-1", "monitoring"
+_IMAGE = Image("lab/prometheus:1", lambda: busybox() | PROMETHEUS.list_files("bin/prometheus"), NOBODY)
+_OPERATOR = "github.com/prometheus-operator/prometheus-operator@v0.85.0"
+# As the page on monitoring says it.
+_CONFIGURATION = {"rule_files": ["rules.yml"], "scrape_config_files": ["scrape.yml"]}
+
+
+def install_crds(lab: Lab, context: str) -> None:
+    """Those of the Prometheus Operator, which does not run."""
+    found = run([go(), "mod", "download", "-json", _OPERATOR], what="download the CRDs", cwd=Path("/"))
+    folder = Path(json.loads(found.stdout)["Dir"], "example/prometheus-operator-crd")
+    for name in ("podmonitors", "prometheusrules"):
+        kubectl(lab, context, "apply", "--server-side", "-f", str(folder / f"monitoring.coreos.com_{name}.yaml"))
+        kubectl(lab, context, "wait", f"crd/{name}.monitoring.coreos.com", "--for=condition=Established")
+
+
+def start(lab: Lab, folder: Path) -> None:
+    """It may list Pods, and has no other right and no secret."""
+    PROMETHEUS.install(print)
+    machine.import_images(next(node for node in lab.nodes if node.name == WATCHED), build_image(_IMAGE, print))
+    account, files = f"--serviceaccount={_NAMESPACE}:default", f"--from-file={folder}"
+    kubectl(lab, WATCHED, "create", "namespace", _NAMESPACE)
+    kubectl(lab, WATCHED, "create", "clusterrole", "prometheus", "--verb=list,watch", "--resource=pods")
+    kubectl(lab, WATCHED, "create", "clusterrolebinding", "prometheus", "--clusterrole=prometheus", account)
+    own = f"--from-literal=prometheus.yml={json.dumps(_CONFIGURATION)}"
+    kubectl(lab, WATCHED, "create", "configmap", "-n", _NAMESPACE, "files", files, own)
+    command = ["prometheus", "--config.file=/files/prometheus.yml", "--storage.tsdb.path=/data"]
+    mounts = [{"name": name, "mountPath": f"/{name}"} for name in ("files", "data")]
+    container = {"name": "prometheus", "image": _IMAGE.reference, "command": command, "volumeMounts": mounts}
+    container["readinessProbe"] = {"httpGet": {"path": "/-/ready", "port": 9090}, "periodSeconds": 2}
+    volumes = [{"name": "files", "configMap": {"name": "files"}}, {"name": "data", "emptyDir": {}}]
+    spec = {"containers": [container], "volumes": volumes}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "prometheus"}, "spec": spec}
+    kubectl(lab, WATCHED, "apply", "-n", _NAMESPACE, "-f", "-", stdin=json.dumps(pod))
+    kubectl(lab, WATCHED, "wait", "-n", _NAMESPACE, "pod/prometheus", "--for=condition=Ready", "--timeout=240s")
+
+
+def ask(lab: Lab, query: str) -> list[tuple[dict[str, str], float]]:
+    """The labels and the value of each series."""
+    url = f"http://127.0.0.1:9090/api/v1/query?{urlencode({'query': query})}"
+    answer = json.loads(kubectl(lab, WATCHED, "exec", "-n", _NAMESPACE, "prometheus", "--", "wget", "-qO-", url))
+    return [(each["metric"], float(each["value"][1])) for each in answer["data"]["result"]]
+
+
+def list_alerts(lab: Lab, query: str = "ALERTS") -> set[str]:
+    """By default also those that are pending."""
+    return {labels["alertname"] for labels, _value in ask(lab, query)}
+
+
+def format_series(labels: Mapping[str, str]) -> str:
+    return "{" + ", ".join(f"{name}={json.dumps(value)}" for name, value in labels.items()) + "}"
+
+
+def check_rules(folder: Path, test: Mapping[str, Any]) -> None:
+    """With promtool. ``test``: an entry of its list of tests."""
+    PROMTOOL.install(print)
+    content = json.dumps({"rule_files": [str(folder / "rules.yml")], "tests": [test]})
+    command = [*PROMTOOL.make_command(), "test", "rules", "/dev/stdin"]
+    done = subprocess.run(command, input=content, text=True, capture_output=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
