@@ -209,6 +209,7 @@ def test_change_is_killed_and_then_a_cluster_is_lost(lab: Lab) -> None:
     others = [context for context in MEMBERS if context != lost]
     with killed_after(rotation, "_change_servers"):
         apply(lab, new_passwords=[*ACCOUNTS])
+    kubectl(lab, "control", "delete", "-n", "kb-system", "lease/kubeblocks-multicluster")  # its process is this one
     report = wait_for(lambda: read_status(lab), lambda each: "a change of its passwords is not finished" in str(each))
     assert await_leader(lab) == lost and report["failures"] == []
     old, since = read_login(lab)["password"], time.time()
