@@ -77,6 +77,11 @@ def test_pages_that_messages_and_comments_name() -> None:
     assert [link for link in links if not exists(ROOT, link)] == []
 
 
+def test_each_alert_has_its_section() -> None:
+    names = re.findall(r"^- alert: (\w+)$", (ROOT / "roles/metrics/files/alerts.yml").read_text(), re.MULTILINE)
+    assert names == re.findall(r"^## (\w+)$", (ROOT / "docs/how-to/alerts.md").read_text(), re.MULTILINE) != []
+
+
 def test_readme_is_short() -> None:
     assert len((ROOT / "README.md").read_text().splitlines()) <= 120
 

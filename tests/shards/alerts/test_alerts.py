@@ -1,0 +1,94 @@
+"""Each alert by its real fault, in a Prometheus that only sees one cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack
+from pathlib import Path
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import VOLUME
+from helpers.certificates import apply_both, shorten_certificates
+from helpers.lab_backups import make_store
+from helpers.postgresql import (
+    MEMBERS,
+    await_leader,
+    await_writes,
+    check_rows,
+    move_leader,
+    query,
+    run_in_postgresql,
+)
+from helpers.prometheus import WATCHED, ask, list_alerts
+from helpers.s3_store import S3Store
+from helpers.waiting import wait_for
+from helpers.watched_lab import FIRING, await_alerts, await_calm, between, dead, show_page, watched
+from lab.settings import Lab
+
+FILLER = f"{VOLUME}/filler"
+pytestmark = pytest.mark.timeout(1800)
+
+
+@pytest.fixture
+def store(empty_lab: Lab, tmp_path: Path) -> S3Store:
+    return make_store(empty_lab, tmp_path / "store")
+
+
+@pytest.fixture
+def lab(empty_lab: Lab, store: S3Store, tmp_path: Path) -> Iterator[Lab]:
+    with watched(empty_lab, store, tmp_path / "files") as made:
+        yield made
+
+
+def list_faults(lab: Lab, store: S3Store) -> list[tuple[set[str], AbstractContextManager[None]]]:
+    """Each with the alerts that it adds to those before it. The primary is in k8s-2."""
+
+    def ask_primary(statement: str) -> None:
+        query(lab, await_leader(lab), statement)
+
+    def run_here(*command: str) -> Callable[[], object]:
+        return lambda: run_in_postgresql(lab, WATCHED, *command)
+
+    def pause_replay() -> None:
+        query(lab, WATCHED, "SELECT pg_wal_replay_pause()")
+        query(lab, "k8s-2", "SELECT pg_logical_emit_message(true, '', repeat('x', 20000000))")
+
+    def lock_out() -> None:
+        ask_primary("ALTER ROLE exporter NOLOGIN")
+
+    def fill() -> None:
+        size, free = (ask(lab, f"kubeblocks_postgresql_volume_{name}_bytes")[0][1] for name in ("size", "free"))
+        run_in_postgresql(lab, WATCHED, "fallocate", "-l", f"{free - size / 7:.0f}", FILLER)
+
+    return [
+        ({"DatabaseCertificateExpires"}, between(lambda: shorten_certificates(lab, 20), lambda: apply_both(lab))),
+        ({"DatabaseMetricsAreMissing"}, between(lock_out, lambda: ask_primary("ALTER ROLE exporter LOGIN"))),
+        ({"PatroniIsPaused"}, between(run_here("patronictl", "pause"), run_here("patronictl", "resume"))),
+        ({"PostgreSQLReplicaLags"}, between(pause_replay, run_here("psql", "-c", "SELECT pg_wal_replay_resume()"))),
+        ({"PostgreSQLArchivingFails"}, store.hanging()),
+        ({"DatabaseVolumeIsFilling"}, between(fill, run_here("rm", FILLER))),
+        ({"PostgreSQLHasNoSpareMember", "EtcdLacksMember"}, dead(lab, "k8s-3")),
+        ({"PostgreSQLCannotWrite", "EtcdHasNoQuorum"}, dead(lab, "k8s-2")),
+    ]
+
+
+def test_each_alert_fires_by_its_fault_and_ends_with_it(lab: Lab, store: S3Store, tmp_path: Path) -> None:
+    move_leader(lab, "k8s-2")
+    await_calm(lab)
+    *warnings, (critical, last) = list_faults(lab, store)
+    active = set[str]()
+    with ExitStack() as stack:
+        for names, fault in warnings:
+            stack.callback(await_alerts, lab, active)
+            stack.enter_context(fault)
+            active = active | names
+            await_alerts(lab, active)
+        wait_for(lambda: list_alerts(lab, FIRING), lambda found: found == active, timeout=420, pause=10)
+        with last:
+            wait_for(lambda: list_alerts(lab, FIRING), lambda found: found >= critical, pause=5)
+            text = show_page(lab, "wrong", tmp_path)[0]
+            assert "Somebody has to act now" in text and "it cannot write" in text, text
+        await_alerts(lab, active)
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
