@@ -45,11 +45,13 @@
 
 # Also in check mode, because they change no cluster.
 - name: Write the status as a page and as JSON
-  ansible.builtin.template:
-    src: "{{ item.key }}.j2"
+  ansible.builtin.copy:
+    content: >
+      {{ report_result.overview | kubeblocks.multicluster.status_page(__common_inventories) if item.key == 'html'
+         else report_result.overview | to_nice_json(indent=2, sort_keys=false) }}
     dest: "{{ item.value | expanduser | realpath }}"
     mode: "0644"
-  loop: "{{ {'status.html': report_html, 'status.json': report_json} | dict2items | selectattr('value') }}"
+  loop: "{{ {'html': report_html, 'json': report_json} | dict2items | selectattr('value') }}"
   loop_control:
     label: "{{ item.value }}"
   check_mode: false

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import socket
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -50,7 +51,7 @@ def test_clients_write_in_each_cluster(lab: Lab) -> None:
     start_writers(lab)
 
 
-def test_cluster_of_the_primary_is_lost_and_returns(lab: Lab) -> None:
+def test_cluster_of_the_primary_is_lost_and_returns(lab: Lab, tmp_path: Path) -> None:
     lost = await_leader(lab)
     others = sorted(MEMBERS.keys() - {lost})
     with inject_faults(lab, faults.Fault(lost, "partition"), faults.Fault("control", "partition")):
@@ -65,9 +66,10 @@ def test_cluster_of_the_primary_is_lost_and_returns(lab: Lab) -> None:
             f"2 of 3 members are healthy, and 2 of 3 of etcd/etcd: if {' or '.join(others)} fails too, writes stop"
         )
         assert sentence in marked.output
-        status = run(lab, STATUS)
+        status = run(lab, STATUS, report_html=str(tmp_path / "status.html"))
         assert status.code == 0 and f" on {socket.gethostname()} for failure (fire)" in status.output, status.output
         assert get_marks(lab)[lost]["run"] not in status.output
+        assert "for failure (fire)" in (tmp_path / "status.html").read_text()
     await_writes(lab, MEMBERS)
     wait_until(lambda: "streaming" in run_in_postgresql(lab, lost, "curl", "-sk", "https://localhost:8008/patroni"))
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))

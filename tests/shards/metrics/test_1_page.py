@@ -1,48 +1,19 @@
-"""The page of the status in a real browser, with hostile text wherever a cluster or an inventory can put some."""
+"""The page of the status in a real browser."""
 
 from __future__ import annotations
 
-import json
-import subprocess
 from pathlib import Path
-from typing import Any
 
 from selenium.webdriver.common.by import By
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules import overview
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import DatabaseStatus
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.filter.status_page import status_page
 from helpers.browser import opened, take_pictures
-from helpers.playbooks import ROOT, make_environment
-
-HOSTILE = "\"'></text></title><img src=x onerror=alert(1)><script>alert(2)</script>{{ 7 * 191 }}" + 60 * "w"
-
-
-def make_overview() -> dict[str, Any]:
-    contexts = [f"{HOSTILE}{end}" for end in ("<img src=x>", "b", "c", "d", "e")]
-    state = {"cluster_id": "1", "member_id": "1", "leader_id": "1", "linearizable": True, "members": [], "error": ""}
-    sample: Any = {**state, "context": contexts[0], "pod": HOSTILE, "role": HOSTILE, "free": 1}
-    statuses = [DatabaseStatus(Database(HOSTILE, HOSTILE, "etcd", contexts, 5), ENGINES[0], [sample], HOSTILE)]
-    control = {"error": "", "operator_ready": True, "marked_contexts": contexts[1:2], "operator_contexts": contexts}
-    states: dict[str, Any] = {"control": {"plane": "control", **control}}
-    states |= {name: {"plane": "data", "error": HOSTILE * (name != contexts[0])} for name in contexts}
-    return {
-        **{"time": "2020-01-01T00:00:00Z", "verdict": "failure", "notes": [HOSTILE]},
-        **{key: [overview.make_advice(f"{HOSTILE}. Run site")] for key in ("actions", "warnings")},
-        "clusters": overview.list_clusters(states, statuses),
-        "links": overview.list_links(states, statuses),
-        "databases": overview.list_databases(statuses, {}, {statuses[0].name: HOSTILE}, 0),
-    }
+from helpers.hostile_status import HOSTILE, make_overview
 
 
 def test_hostile_text_stays_text(tmp_path: Path) -> None:
-    page, data = tmp_path / "status.html", tmp_path / "overview.json"
-    data.write_text(json.dumps({"overview": make_overview()}))
-    variables = {"report_result": f"{{{{ lookup('file', '{data}') | from_json }}}}", "__common_inventories": "-i x"}
-    task = f"src={ROOT}/roles/report/templates/status.html.j2 dest={page}"
-    command = ["ansible", "localhost", "-m", "template", "-a", task, "-e", json.dumps(variables)]
-    subprocess.run(command, env=make_environment(), stdin=subprocess.DEVNULL, check=True)
+    page = tmp_path / "status.html"
+    page.write_text(status_page(make_overview(), HOSTILE))
     with opened(page) as browser:
         text = browser.find_element(By.TAG_NAME, "body").text
         assert text.count(HOSTILE) > 15 and "1337" not in text

@@ -1,0 +1,33 @@
+"""Filter that makes the page of the status. Ansible's own templates ignore Jinja's autoescape."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from jinja2 import Environment, FileSystemLoader, StrictUndefined
+
+_TEMPLATES = Path(__file__).parents[2] / "roles" / "report" / "templates"
+
+
+def status_page(overview: Mapping[str, Any], inventories: str) -> str:
+    """See status_page.yml."""
+    loader = FileSystemLoader(_TEMPLATES)
+    environment = Environment(loader=loader, autoescape=True, trim_blocks=True, undefined=StrictUndefined)
+    places = _place_on_circle([each["name"] for each in overview["clusters"] if each["plane"] == "data"])
+    return environment.get_template("status.html.j2").render(status=overview, places=places, inventories=inventories)
+
+
+def _place_on_circle(names: Sequence[str]) -> dict[str, dict[str, float]]:
+    """With the radius 1, clockwise from the top."""
+    angles = {name: 2 * math.pi * number / len(names) for number, name in enumerate(names)}
+    return {name: {"x": round(math.sin(angle), 3), "y": round(-math.cos(angle), 3)} for name, angle in angles.items()}
+
+
+class FilterModule:
+    """Registers the filter."""
+
+    def filters(self) -> dict[str, Callable[..., Any]]:
+        return {"status_page": status_page}
