@@ -6,7 +6,7 @@ import ipaddress
 import json
 import os
 import re
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, fields
 from functools import cached_property
 from pathlib import Path
 
@@ -243,9 +243,11 @@ def host_network(number: int) -> ipaddress.IPv4Network:
 def load(name: str) -> Lab | None:
     """The saved settings of this lab, or None if it does not exist."""
     try:
-        return Lab(**json.loads((STATE_ROOT / name / "lab.json").read_text()))
+        saved = json.loads((STATE_ROOT / name / "lab.json").read_text())
     except FileNotFoundError:
         return None
+    # All checkouts on a machine share this folder, and a newer one can have more settings.
+    return Lab(**{each.name: saved[each.name] for each in fields(Lab) if each.name in saved})
 
 
 def all_labs() -> list[Lab]:
