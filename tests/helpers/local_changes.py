@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 from typing import Any
 
@@ -70,7 +71,7 @@ def repair(
 def complete_entries(**entries: Any) -> dict[str, Any]:
     """The options of the module for users, databases and slots, with their defaults."""
     spec = {name: ARGUMENT_SPEC[name] for name in ("users", "databases", "slots", "new_passwords")}
-    result = ArgumentSpecValidator(spec).validate(entries)
+    result = ArgumentSpecValidator(spec).validate(json.loads(json.dumps(entries)))  # it changes what it gets
     assert not result.error_messages, result.error_messages
     return dict(result.validated_parameters)
 
@@ -82,6 +83,6 @@ def declare(database: LocalPostgreSQL, passwords: dict[str, str], **entries: Any
         users = Users(MemberRoll(module, database.clients, database.cluster, bool))
         users.roll.read()
         users.change_server(users.read_catalog(), passwords, [])
-        return users.lines
+        return [*users.lines, *users.failures]
 
     return database.call(run, wait_timeout=TIMEOUT, **complete_entries(**entries))

@@ -56,6 +56,34 @@ def test_users_only_reach_their_own_databases(database: LocalPostgreSQL) -> None
     ]
 
 
+def test_owner_of_a_database_holds_nobody_up(database: LocalPostgreSQL) -> None:
+    """With its settings, its schema and the rights that it passes on."""
+    primary, passwords = database.await_healthy()[0], {name: f"of-{name}" for name in ("owner", "friend", "guest")}
+    users: list[dict[str, Any]] = [{"name": name, "databases": ["own"]} for name in passwords]
+    own, other = {"name": "own", "owner": "owner"}, {"name": "other", "extensions": ["pg_trgm"]}
+    declare(database, passwords, users=users, databases=[own])
+    assert log_in(primary, "guest", "of-guest", "own", 6432) == "guest"
+    for statement in (
+        "DROP SCHEMA public CASCADE",
+        "GRANT CONNECT ON DATABASE own TO friend WITH GRANT OPTION",
+        "SET ROLE friend; GRANT CONNECT ON DATABASE own TO guest",
+        *(f"ALTER DATABASE own SET {each}" for each in ("role = owner", "local_preload_libraries = missing")),
+    ):
+        words = ["psql", "-XU", "postgres", "own", "-c", f"SET ROLE owner; {statement}"]
+        assert primary.execute(NAMESPACE, primary.member.name, "postgresql", words, 60)[0] == 0
+    assert primary.execute(NAMESPACE, primary.member.name, "postgresql", [*words[:4], "-Atc", "SELECT user"], 60) == (
+        0,
+        "postgres\n",
+    )
+    users[2]["databases"] = []
+    lines = declare(database, passwords, users=users, databases=[own | {"extensions": ["citext"]}, other])
+    assert "create extension pg_trgm in other" in lines and 'schema "public" does not exist' in lines[-1]
+    assert "permission denied for database" in log_in(primary, "guest", "of-guest", "own", 6432)
+    assert declare(database, passwords, users=users, databases=[own, other]) == []
+    absent = [{"name": name, "state": "absent"} for name in (*passwords, "own", "other")]
+    declare(database, {}, users=absent, databases=absent)
+
+
 def test_reader_of_a_slot_gets_each_row(tmp_path: Path) -> None:
     """After a restart of the primary, and after it was cut off while the reader was behind."""
 

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -55,24 +55,31 @@ def plan_record(control: Client, clients: Mapping[str, Client], database: Databa
     return [(client, change) for client in places for change in _plan(client, make_record(database, logins))]
 
 
-def plan_secrets(control: Client, clients: Mapping[str, Client], database: Database, logins: Logins) -> Writes:
-    """Also the namespaces that are missing. Raises ApiError and ModuleError."""
+def plan_secrets(
+    control: Client, clients: Mapping[str, Client], database: Database, logins: Logins, failures: set[str]
+) -> Writes:
+    """Also the namespaces that are missing. Others can write there, so a Secret that is not ours is only added to
+    ``failures``. Raises ApiError and ModuleError."""
     desired, writes = make_secrets(database, logins, read_files(control, database)[PUBLISHED]), Writes()
     names = sorted({body["metadata"]["namespace"] for body in desired})
     namespaces = [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}} for name in names]
     for client in clients.values():
         writes += [(client, Change(None, body)) for body in namespaces if not client.get(object_path(body))]
-        writes += [(client, change) for body in desired for change in _plan(client, body)]
-        others = [
-            body for body in list_logins(client, database.key) if object_path(body) not in map(object_path, desired)
-        ]
-        writes += [(client, Removal(body)) for body in others]
+        for body in desired:
+            try:
+                writes += [(client, step) for step in _plan(client, body)]
+            except ModuleError as problem:
+                failures.add(str(problem))
+        for body in list_logins(client, database.key):
+            if object_path(body) not in map(object_path, desired) and "deletionTimestamp" not in body["metadata"]:
+                writes.append((client, Removal(body)))
     return writes
 
 
-def _plan(client: Client, body: dict[str, Any]) -> list[Change]:
+def _plan(client: Client, body: dict[str, Any]) -> Sequence[Change | Removal]:
     """A PostgreSQL of the same name in another namespace has other labels."""
     observed, labels = client.get(object_path(body)), body["metadata"]["labels"]
     if observed and not labels.items() <= (observed["metadata"].get("labels") or {}).items():
         raise ModuleError(describe_foreign_object(client.context, observed, labels))
-    return plan_changes([observed], [body])
+    changes = plan_changes([observed], [body])
+    return [Removal(observed), Change(None, body)] if changes and observed and observed.get("immutable") else changes

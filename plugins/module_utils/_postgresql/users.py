@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -29,10 +29,12 @@ _SESSION = [*QUIET, "SET statement_timeout = '50s'", "SET default_transaction_re
 
 @dataclass
 class Users:
-    """``roll``: whose members all work. All methods raise ApiError and ModuleError."""
+    """``roll``: whose members all work. ``failures``: what one team can cause is reported at the end, so that it does
+    not hold up the others. All methods raise ApiError and ModuleError."""
 
     roll: MemberRoll
     lines: list[str] = field(default_factory=list)
+    failures: set[str] = field(default_factory=set)
 
     @property
     def users(self) -> list[Entry]:
@@ -43,22 +45,22 @@ class Users:
         return list(self.roll.module.params["databases"])
 
     def update(self) -> dict[str, Any]:
-        """A password is recorded before the server gets it, and is in the Secrets only afterwards."""
+        """A password is recorded before the server gets it, is in the Secrets only afterwards, and stays in both until
+        its user has been dropped."""
         roll, catalog = self.roll, self.read_catalog()
         recorded = logins.read_logins(roll.control, roll.clients, roll.database)
         chosen = self._choose_logins(recorded or {}, catalog)
-        writes = secrets = Writes()
-        if recorded is not None or chosen:
-            writes = logins.plan_record(roll.control, roll.clients, roll.database, chosen)
-            secrets = logins.plan_secrets(roll.control, roll.clients, roll.database, chosen)
-        if (writes or secrets) and not roll.module.check_mode:
+        record, secrets = self._plan_logins(chosen) if recorded is not None or chosen else ([], [])
+        if (record or secrets) and not roll.module.check_mode:
             roll.lock()
             if logins.read_logins(roll.control, roll.clients, roll.database) != recorded:
                 raise ModuleError(f"{roll.database.key}: another run has just changed its users. Run again.")
-            write_steps(writes)
+            write_steps(record)
         self.change_server(catalog, {name: each.password for name, each in chosen.items()}, secrets)
+        writes = [*record, *secrets, *self._forget_dropped(chosen)]
+        self._raise_failures()
         diff = {"prepared": "\n".join(f"{roll.database.key}: {line}" for line in self.lines)}
-        written = summarize_steps([step for _client, step in [*writes, *secrets]])
+        written = summarize_steps([step for _client, step in writes])
         return join_results(
             {"changed": written["changed"], "diff": written.get("diff", [])},
             {"changed": bool(self.lines), "diff": diff},
@@ -69,23 +71,49 @@ class Users:
         users, databases, key = self.users, self.databases, self.roll.database
         verifiers = {name: make_role_verifier(key, name, password) for name, password in passwords.items()}
         self._run(roles.plan_users(users, passwords, verifiers, catalog))
-        write_steps([] if self.roll.module.check_mode else secrets)
+        self._write(secrets)
         self._run(roles.plan_databases(databases, catalog))
         catalog = self.read_catalog() if self.lines else catalog
-        self._run(roles.plan_rights(users, databases, catalog))
+        self._run([*roles.plan_pins(catalog), *roles.plan_rights(users, databases, catalog)])
         requested: dict[str, list[Entry]] = {"postgres": []}
         requested |= {name: roles.list_extensions(each) for name, each in select(databases).items()}
         for name, extensions in requested.items():
-            is_open = catalog.databases.get(name, {}).get("datallowconn")  # check mode has not made it
-            self._run(
-                roles.plan_extensions(name, extensions, self._ask(roles.READ_EXTENSIONS, name) if is_open else [])
-            )
+            self._update_extensions(name, extensions, catalog)
         self._update_slots()
         self._run(roles.plan_drops(users, databases, catalog))
 
+    def _plan_logins(self, chosen: Mapping[str, Login]) -> tuple[Writes, Writes]:
+        """Their record, and their Secrets."""
+        places = self.roll.control, self.roll.clients, self.roll.database
+        return logins.plan_record(*places, chosen), logins.plan_secrets(*places, chosen, self.failures)
+
+    def _forget_dropped(self, chosen: Mapping[str, Login]) -> Writes:
+        kept = {name: each for name, each in chosen.items() if name not in select(self.users, ABSENT)}
+        writes = [each for part in self._plan_logins(kept) for each in part] if kept != chosen else []
+        self._write(writes)
+        return writes
+
+    def _write(self, writes: Writes) -> None:
+        for write in [] if self.roll.module.check_mode else writes:
+            self.roll.lock()
+            try:
+                write_steps([write])
+            except ApiError as problem:
+                self.failures.add(str(problem))
+
+    def _update_extensions(self, name: str, requested: Sequence[Entry], catalog: Catalog) -> None:
+        is_open = catalog.databases.get(name, {}).get("datallowconn")  # check mode has not made it
+        try:
+            found = self._ask(roles.READ_EXTENSIONS, name) if is_open else roles.NEW_DATABASE
+        except ApiError as problem:
+            self._add_failure(f"read the extensions of {roles.show(name)}", problem)
+        else:
+            for step in roles.plan_extensions(name, requested, found):
+                self._try(step)
+
     def _choose_logins(self, recorded: Mapping[str, Login], catalog: Catalog) -> dict[str, Login]:
         """A user that was made with SQL keeps its password, unless a Secret needs a known one."""
-        chosen = {name: each for name, each in recorded.items() if name not in select(self.users, ABSENT)}
+        chosen = dict(recorded)
         for name, user in select(self.users).items():
             is_renewed = name in self.roll.module.params["new_passwords"]
             known = user["password"] or (recorded[name].password if name in recorded and not is_renewed else "")
@@ -154,17 +182,28 @@ class Users:
             self.lines.append(line)
 
     def _run(self, steps: Iterable[Step]) -> None:
-        client, database = self.roll.get_client(self._primary), self.roll.database
         for step in steps:
-            self._announce([step.line])
-            try:
-                if not self.roll.module.check_mode:
-                    run_sql(client, database.namespace, self._primary, [*_SESSION, *step.statements], step.database)
-            except ApiError as problem:
-                message = (
-                    f"{database.key}: cannot {step.line}: {problem.reason.rstrip('.')}. Correct that, and run again."
-                )
-                raise ModuleError(message, changed=len(self.lines) > 1) from problem
+            if not self._try(step):
+                self._raise_failures()
+
+    def _try(self, step: Step) -> bool:
+        client, namespace = self.roll.get_client(self._primary), self.roll.database.namespace
+        self._announce([step.line])
+        try:
+            if not self.roll.module.check_mode:
+                run_sql(client, namespace, self._primary, [*_SESSION, *step.statements], step.database)
+        except ApiError as problem:
+            self._add_failure(step.line, problem)
+            return False
+        return True
+
+    def _add_failure(self, action: str, problem: ApiError) -> None:
+        reason = problem.reason.rstrip(".")
+        self.failures.add(f"{self.roll.database.key}: cannot {action}: {reason}. Correct that, and run again.")
+
+    def _raise_failures(self) -> None:
+        if self.failures:
+            raise ModuleError("\n".join(sorted(self.failures)), changed=len(self.lines) > len(self.failures))
 
     def _refuse(self, problems: Iterable[Problem]) -> None:
         key = self.roll.database.key

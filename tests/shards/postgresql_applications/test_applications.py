@@ -50,6 +50,7 @@ USERS: list[dict[str, Any]] = [
 ]
 DATABASES = [{"name": SHOP, "owner": SHOP, "extensions": ["pg_trgm"]}, {"name": "other", "owner": "Other Team"}]
 ROOT: dict[str, Any] = {"kubeblocks_credentials_secret": "root"}
+LIST_OTHER = ["get", "secrets", "-n", "other", "-o", "name"]
 PORTS, ROUNDS = [5432, 6432], 8  # each request to cancel reaches one of two Pods
 pytestmark = pytest.mark.timeout(900)
 
@@ -65,9 +66,13 @@ def lab(start_lab: StartLab) -> Lab:
     return new_lab
 
 
-def apply(lab: Lab, **changed: Any) -> dict[str, Any]:
+def try_to_apply(lab: Lab, **changed: Any) -> dict[str, Any]:
     root = {"kubeconfig": str(lab.kubeconfig), "context": "control", "namespace": "etcd", "name": "root"}
-    result = apply_postgresql(lab, users=USERS, databases=DATABASES, credentials_secret=root, **changed)
+    return apply_postgresql(lab, credentials_secret=root, **{"users": USERS, "databases": DATABASES} | changed)
+
+
+def apply(lab: Lab, **changed: Any) -> dict[str, Any]:
+    result = try_to_apply(lab, **changed)
     assert not result.get("failed"), result
     return result
 
@@ -191,6 +196,25 @@ def test_a_thousand_clients_in_one_pod(lab: Lab, outside: dict[str, Any]) -> Non
     wait_until(lambda: kubectl(lab, "k8s-1", "get", "pods", "-n", NAMESPACE, "-o", "name").count("db-proxy") == 1)
     assert sum(asyncio.run(use_all())) == 1000
     apply(lab)
+
+
+def test_one_team_does_not_hold_up_the_others(lab: Lab) -> None:
+    """With its Secrets. And a user that cannot be dropped keeps them."""
+    patches = {"k8s-1": {"metadata": {"labels": None}}, "k8s-2": {"immutable": True}}
+    before = read_login(lab)["password"]
+    for context, patch in patches.items():
+        kubectl(lab, context, "patch", "-n", SHOP, "secret/db-login-shop", "--type=merge", "-p", json.dumps(patch))
+    result = try_to_apply(lab, new_passwords=[SHOP])
+    assert result["failed"] and result["msg"].startswith("k8s-1: ") and "\n" not in result["msg"], result
+    assert before != read_login(lab, "k8s-2")["password"] == read_login(lab, "k8s-3")["password"]
+    kubectl(lab, "k8s-1", "delete", "-n", SHOP, "secret/db-login-shop")
+    absent = {"name": "Other Team", "state": "absent"}
+    result = try_to_apply(lab, users=[USERS[0], absent], databases=DATABASES[:1])
+    assert "some objects depend on it" in result["msg"] and "db-login" in kubectl(lab, "k8s-3", *LIST_OTHER)
+    apply(lab, users=[USERS[0], absent], databases=[DATABASES[0], {"name": "other", "state": "absent"}])
+    assert "db-login" not in kubectl(lab, "k8s-3", *LIST_OTHER)
+    apply(lab)
+    await_writes(lab)
 
 
 def test_own_accounts_get_new_passwords(lab: Lab) -> None:

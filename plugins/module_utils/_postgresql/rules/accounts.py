@@ -26,7 +26,8 @@ SELECT concat('role ', rolname, ' ', CASE
 """  # noqa: S608 - constants
 # A verifier must not get into the log, or into pg_stat_statements.
 _OFF = {"log_statement": "none", "log_min_error_statement": "panic", "log_min_duration_statement": -1}
-QUIET = [f"SET {name} = {value}" for name, value in (_OFF | {"pg_stat_statements.track": "none"}).items()]
+_OFF |= {"log_min_duration_sample": -1, "log_transaction_sample_rate": 0, "pg_stat_statements.track": "none"}
+QUIET = [f"SET {name} = {value}" for name, value in _OFF.items()]
 _ITERATIONS = 4096  # as in PostgreSQL
 _VERIFIER = re.compile(r"SCRAM-SHA-256\$(\d{1,6}):((?:[A-Za-z0-9+/]{4})+(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?)\$.*")
 _OF_REWIND = (

@@ -18,6 +18,7 @@ PRESENT, ABSENT = STATES = ("present", "absent")
 _OWN_DATABASES = ("postgres", "template0", "template1")
 _MAX_NAME = 63  # bytes. PostgreSQL would cut a longer one without an error
 _NAMESPACE = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
+_HASH = re.compile(r"md5[0-9a-f]{32}|SCRAM-SHA-256\$\d+:.*")
 # Keyword → its column in pg_authid.
 _FLAGS = {name.upper(): f"rol{name}" for name in ("createdb", "createrole", "inherit", "replication", "bypassrls")}
 _FLAGS |= {"SUPERUSER": "rolsuper", "LOGIN": "rolcanlogin"}
@@ -29,11 +30,31 @@ SELECT jsonb_build_object(
   'databases', (SELECT jsonb_object_agg(datname, to_jsonb(d) || jsonb_build_object(
     'owner', pg_get_userbyid(datdba), 'encoding_name', pg_encoding_to_char(encoding),
     'locale', coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale'),
-    'connecting', ARRAY(SELECT CASE WHEN grantee <> 0 THEN pg_get_userbyid(grantee) ELSE 'public' END
+    'pinned', ARRAY(SELECT split_part(unnest(setconfig), '=', 1) FROM pg_db_role_setting
+      WHERE setdatabase = d.oid AND setrole = 'postgres'::regrole),
+    'grants', ARRAY(SELECT jsonb_build_array(
+        CASE WHEN grantee <> 0 THEN pg_get_userbyid(grantee) ELSE 'public' END, pg_get_userbyid(grantor))
       FROM aclexplode(coalesce(datacl, acldefault('d', datdba))) WHERE privilege_type = 'CONNECT')))
-    FROM pg_database d WHERE datname <> 'template0'))::text
+    FROM pg_database d WHERE datname <> 'template0'),
+  'settings', ARRAY(SELECT name FROM pg_settings UNION SELECT 'role'))::text
 """
-READ_EXTENSIONS = "SELECT jsonb_agg(extname)::text FROM pg_extension"
+READ_EXTENSIONS = """
+SELECT jsonb_build_object(
+  'names', (SELECT jsonb_agg(extname) FROM pg_extension), 'has_public', to_regnamespace('public') IS NOT NULL)::text
+"""
+NEW_DATABASE: Entry = {"names": [], "has_public": True}  # what READ_EXTENSIONS would say there
+# The owner of a database can set these for all who connect to it, and Patroni does so for a logical slot.
+_PINNED = {
+    "role": "none",
+    "local_preload_libraries": "",
+    "default_transaction_isolation": "read committed",
+    **dict.fromkeys(["lock_timeout", "transaction_timeout", "idle_session_timeout"], "0"),
+}
+# PgBouncer would let new clients use the connections that it has.
+_END_SESSIONS = """
+SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE backend_type = 'client backend'
+  AND (usename IS NULL OR NOT has_database_privilege(usesysid, datid, 'CONNECT')) AND usesysid IS NOT NULL
+"""
 
 
 @dataclass(frozen=True)
@@ -42,6 +63,7 @@ class Catalog:
 
     roles: Mapping[str, Entry]
     databases: Mapping[str, Entry]
+    settings: Sequence[str]
 
 
 @dataclass(frozen=True)
@@ -121,6 +143,8 @@ def _find_user_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str
     name, password = user["name"], user["password"]
     if password is not None and (not password or "\0" in password):
         yield "its password is empty, or has a zero byte"
+    if password and _HASH.fullmatch(password):
+        yield "its password is a hash, but its Secrets and PgBouncer need the password itself"
     if name in ACCOUNTS:
         has_more = any(user[key] for key in ("role_attr_flags", "databases", "secret_namespaces"))
         if has_more or user["conn_limit"] is not None or user["state"] == ABSENT:
@@ -224,24 +248,48 @@ def plan_rights(users: Sequence[Entry], databases: Sequence[Entry], catalog: Cat
     declared = {each["name"] for each in users} | {*ROLES}
     others = {name for name, each in catalog.roles.items() if each["rolcanlogin"] and not each["rolsuper"]} - declared
     for name, existing in catalog.databases.items():
-        connecting = {*existing["connecting"]}
+        connecting = {user for user, _grantor in existing["grants"]}
+        lasting = {user for user, grantor in existing["grants"] if grantor == existing["owner"]}
         meant = {user for user, each in select(users).items() if name in list_databases_of(each, databases)}
         is_closed_now = "public" in connecting and (select(users) or name in select(databases).keys() - {"postgres"})
-        granted = sorted((meant | (others if is_closed_now else set())) - connecting)
+        granted = sorted((meant | (others if is_closed_now else set())) - lasting)
         revoked = sorted((connecting & select(users).keys()) - meant - {existing["owner"]})
         revoked += ["public"] if is_closed_now else []
-        right = f"CONNECT ON DATABASE {quote_name(name)}"
         for user in granted:
-            yield Step(f"let {show(user)} connect to {show(name)}", [f"GRANT {right} TO {quote_name(user)}"])
-        for user in revoked:
-            line = f"do not let {'everybody' if user == 'public' else show(user)} connect to {show(name)}"
-            yield Step(line, [f"REVOKE {right} FROM {quote_name(user)} CASCADE"])
+            grant = f"GRANT CONNECT ON DATABASE {quote_name(name)} TO {quote_name(user)}"
+            yield Step(f"let {show(user)} connect to {show(name)}", [grant])
+        if revoked:
+            who = ", ".join("everybody" if user == "public" else show(user) for user in revoked)
+            yield Step(f"do not let {who} connect to {show(name)}", [*_revoke(name, existing, revoked), _END_SESSIONS])
 
 
-def plan_extensions(name: str, requested: Sequence[Entry], existing: Sequence[str]) -> Iterator[Step]:
-    """In one database. With CASCADE, an extension that has a schema of its own ignores ours."""
+def _revoke(name: str, database: Entry, users: Sequence[str]) -> Iterator[str]:
+    """Only its grantor can take a right back. The newest goes first, since it can depend on an older one."""
+    for user, grantor in reversed(database["grants"]):
+        if user in users:
+            yield f"SET ROLE {quote_name(grantor)}"
+            yield f"REVOKE CONNECT ON DATABASE {quote_name(name)} FROM {quote_name(user)} CASCADE"
+            yield "RESET ROLE"
+
+
+def plan_pins(catalog: Catalog) -> Iterator[Step]:
+    """What is set for a user in a database outranks what is set for the database."""
+    for name, existing in catalog.databases.items():
+        missing = [each for each in _PINNED if each in catalog.settings and each not in existing["pinned"]]
+        if missing and not catalog.roles[existing["owner"]]["rolsuper"]:
+            # An empty list cannot be written in SET.
+            statements = [f"SELECT set_config('{each}', '{_PINNED[each]}', false)" for each in missing]
+            start = f"ALTER ROLE postgres IN DATABASE {quote_name(name)}"
+            statements += [f"{start} SET {quote_name(each)} FROM CURRENT" for each in missing]
+            yield Step(f"keep the settings of {show(name)} from stopping Patroni", statements)
+
+
+def plan_extensions(name: str, requested: Sequence[Entry], found: Entry) -> Iterator[Step]:
+    """In one database, whose answer to READ_EXTENSIONS is ``found``. With CASCADE, an extension that has a schema of
+    its own ignores ours."""
     present, absent = ([*select(requested, state)] for state in STATES)
-    for each in dict.fromkeys([STATISTICS, *present]):
+    existing, always = found["names"], [STATISTICS] if found["has_public"] else []
+    for each in dict.fromkeys([*always, *present]):
         if each not in (*existing, *absent):
             statement = f"CREATE EXTENSION IF NOT EXISTS {quote_name(each)} SCHEMA public CASCADE"
             yield Step(f"create extension {show(each)} in {show(name)}", [statement], name)
@@ -256,6 +304,7 @@ def plan_drops(users: Sequence[Entry], databases: Sequence[Entry], catalog: Cata
     for name in dropped:
         yield Step(f"drop database {show(name)}", [f"DROP DATABASE {quote_name(name)} WITH (FORCE)"])
     for name in sorted(select(users, ABSENT).keys() & catalog.roles.keys()):
-        granting = [key for key, each in catalog.databases.items() if name in each["connecting"] and key not in dropped]
-        revoked = [f"REVOKE CONNECT ON DATABASE {quote_name(each)} FROM {quote_name(name)}" for each in granting]
-        yield Step(f"drop user {show(name)}", ["BEGIN", *revoked, f"DROP ROLE {quote_name(name)}", "COMMIT"])
+        kept = [(key, each) for key, each in catalog.databases.items() if key not in dropped]
+        revoked = [statement for key, each in kept for statement in _revoke(key, each, [name])]
+        statements = ["BEGIN", *revoked, f"DROP ROLE {quote_name(name)}", "COMMIT", _END_SESSIONS]
+        yield Step(f"drop user {show(name)}", statements)

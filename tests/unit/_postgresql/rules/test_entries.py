@@ -20,6 +20,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"users": [{"name": 32 * "é"}]}, "1 to 63 bytes"),
     ({"users": [{"name": "pg_own"}]}, "reserves this name"),
     ({"users": [{"name": "a", "password": ""}]}, "its password is empty"),
+    ({"users": [{"name": "a", "password": "md5" + 32 * "0"}]}, "its password is a hash"),
     ({"users": [{"name": "replicator", "state": "absent"}]}, "only its password can be set"),
     ({"users": [{"name": "postgres", "password": "a\nb"}]}, "printable characters"),
     ({"users": [{"name": "a", "role_attr_flags": "LOGIN; DROP"}]}, "in role_attr_flags is none of"),
