@@ -120,7 +120,10 @@ def _update_database(module: Module, clients: Mapping[str, Client], cluster: Map
     writes: Writes = [*steps]
     if (known := logins.read_logins(control, {}, database)) is not None:
         writes += logins.plan_record(control, clients, database, known)
-        writes += logins.plan_secrets(control, clients, database, known)
+        foreign = set[str]()
+        writes += logins.plan_secrets(control, clients, database, known, foreign)
+        for text in sorted(foreign):  # no team can keep a cluster away
+            module.warn(text)
     module.display(
         *dict.fromkeys(f"{client.context}: gets the passwords of {database.key}" for client, _step in writes)
     )
