@@ -68,7 +68,9 @@ def describe_end(seconds_left: float) -> str:
 def describe_duration(seconds: float) -> str:
     if seconds >= DAY:
         return f"{seconds / DAY:.1f} days"
-    return f"{seconds / 3600:.1f} hours" if seconds >= 3600 else f"{seconds / 60:.0f} minutes"
+    if seconds >= 3600:
+        return f"{seconds / 3600:.1f} hours"
+    return "1 minute" if round(seconds / 60) == 1 else f"{seconds / 60:.0f} minutes"
 
 
 def format_table(rows: Sequence[Sequence[str]], columns: int = 0) -> list[str]:

@@ -47,9 +47,9 @@ def start(lab: Lab, folder: Path) -> None:
     command = ["prometheus", "--config.file=/files/prometheus.yml", "--storage.tsdb.path=/data"]
     mounts = [{"name": name, "mountPath": f"/{name}"} for name in ("files", "data")]
     container = {"name": "prometheus", "image": _IMAGE.reference, "command": command, "volumeMounts": mounts}
-    container["readinessProbe"] = {"httpGet": {"path": "/-/ready", "port": 9090}, "periodSeconds": 2}
+    probe = {"readinessProbe": {"httpGet": {"path": "/-/ready", "port": 9090}, "periodSeconds": 2}}
     volumes = [{"name": "files", "configMap": {"name": "files"}}, {"name": "data", "emptyDir": {}}]
-    spec = {"containers": [container], "volumes": volumes}
+    spec = {"containers": [{**container, **probe}], "volumes": volumes}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "prometheus"}, "spec": spec}
     kubectl(lab, WATCHED, "apply", "-n", _NAMESPACE, "-f", "-", stdin=json.dumps(pod))
     kubectl(lab, WATCHED, "wait", "-n", _NAMESPACE, "pod/prometheus", "--for=condition=Ready", "--timeout=240s")

@@ -111,7 +111,7 @@ def list_databases(
     for each in statuses:
         is_known = bool(each.samples or each.database.replicas)
         summary, has_spare = describe_quorum(each, by_key.get(each.coordinator), domains) if is_known else (None, False)
-        entry = {"name": each.name, "engine": each.engine.name, "phase": each.phase or None, "summary": summary}
+        entry: Entry = {"name": each.name, "engine": each.engine.name, "phase": each.phase or None, "summary": summary}
         entry |= {"can_write": each.can_write if each.samples else None, "has_spare": has_spare}
         days = round((each.first_expiry - now) / DAY, 1) if each.first_expiry else None
         entries.append(entry | {"backups": backups.get(each.name), "certificate_days": days})
