@@ -254,7 +254,8 @@ class Renewal:
         pending = self.files[PENDING]
         if not self.module.check_mode:
             self.lock()
-            await_files(self.module, self.clients, self.copies, self.files, "certificates")
+            timeout = self.module.params["wait_timeout"]
+            await_files(self.module, self.clients, self.copies, self.files, "certificates", timeout=timeout)
             if pending == rules.ALL_NEW or (pending == rules.NEW_TRUST and not self._has_marked):
                 self.load_trust(self.files, pending == rules.ALL_NEW)
         return self.files | {PENDING: rules.NEW_TRUST if self._has_marked and pending != rules.NEW_FILES else ""}
@@ -300,7 +301,9 @@ class Renewal:
             self.module.warn(f"{key}: its CA expires in {days:.0f} days. Replace or delete {secret}, and run site.")
 
 
-def await_files(module: Module, clients: Mapping[str, Client], copies: Sequence[Copy], files: Files, what: str) -> None:
+def await_files(
+    module: Module, clients: Mapping[str, Client], copies: Sequence[Copy], files: Files, what: str, *, timeout: float
+) -> None:
     """Until their readers in these clusters use them. ``what``: they are, in a word. Raises ModuleError."""
 
     def find_missing() -> list[str]:
@@ -312,7 +315,7 @@ def await_files(module: Module, clients: Mapping[str, Client], copies: Sequence[
             for line in _find_old_files(client, copy, reader, files)
         ]
 
-    timeout, key = module.params["wait_timeout"], copies[0].source if copies else ""
+    key = copies[0].source if copies else ""
     if missing := wait_until(find_missing, timeout, module.display, subject=key, back_off=True):
         raise ModuleError(
             f"{key}: cannot go on with its {what} after {timeout:g} s: {'; '.join(missing)}. Check these Pods, then "

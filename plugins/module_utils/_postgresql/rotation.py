@@ -74,7 +74,8 @@ def change_passwords(roll: MemberRoll, open_store: OpenStore) -> bool:
 def _finish(roll: MemberRoll, passwords: Mapping[str, str], open_store: OpenStore) -> Mapping[str, str]:
     while True:
         _write(roll.control, roll.clients, roll.database, passwords)
-        await_files(roll.module, roll.clients, _list_copies(roll.database), passwords, "passwords")
+        copies, timeout = _list_copies(roll.database), roll.module.params["wait_timeout"]
+        await_files(roll.module, roll.clients, copies, passwords, "passwords", timeout=timeout)
         if not passwords[STEP]:
             return passwords
         if passwords[STEP] == OFFERED:
@@ -129,5 +130,6 @@ def _update_database(module: Module, clients: Mapping[str, Client], cluster: Map
     )
     if not module.check_mode:
         write_steps(writes)
-        await_files(module, clients, _list_copies(database) if steps else [], passwords, "passwords")
+        copies = _list_copies(database) if steps else []
+        await_files(module, clients, copies, passwords, "passwords", timeout=module.params["members_timeout"])
     return bool(writes)
