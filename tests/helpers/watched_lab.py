@@ -43,7 +43,7 @@ def watched(lab: Lab, store: S3Store, files: Path) -> Iterator[Lab]:
     prepare_lab(lab, store)
     backups = {"backup_s3": store.options, "postgresql_backup_key_file": str(store.key_file)}
     metrics = {"metrics_enabled": True, "metrics_directory": str(files), "metrics_labels": {"release": "monitoring"}}
-    write_inventory(lab, **backups, **metrics, postgresql_storage_class=FIXED)
+    write_inventory(lab, **backups, **metrics, postgresql_storage_class=FIXED, postgresql_storage="3Gi")
     EXPORTER.install(print)
     for node in lab.nodes[1:]:
         machine.import_images(node, build_image(EXPORTER_IMAGE, print))
@@ -84,8 +84,10 @@ def show_page(lab: Lab, name: str, folder: Path) -> tuple[str, dict[str, Any]]:
 @contextmanager
 def between(begin: Callable[[], object], end: Callable[[], object]) -> Iterator[None]:
     begin()
-    yield
-    end()
+    try:
+        yield
+    finally:
+        end()
 
 
 def dead(lab: Lab, context: str) -> AbstractContextManager[None]:
