@@ -255,7 +255,8 @@ def test_change_is_killed_and_then_a_cluster_is_lost(lab: Lab) -> None:
 def test_new_control_plane_keeps_the_passwords(lab: Lab) -> None:
     before = read_login(lab)
     replace_control_plane(lab)
-    assert read_login(lab) == before
+    after = read_login(lab)
+    assert before.pop("ca.crt") in after.pop("ca.crt") and after == before  # it adds a CA whose key it has
     await_writes(lab)
 
 
