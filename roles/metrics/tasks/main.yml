@@ -12,6 +12,9 @@
   tags: [metrics]
 
 - name: Give the same to a Prometheus without its operator
-  ansible.builtin.include_tasks: files.yml
+  ansible.builtin.include_tasks:
+    file: files.yml
+    apply:
+      tags: [metrics]
   when: metrics_enabled | bool
   tags: [metrics]
