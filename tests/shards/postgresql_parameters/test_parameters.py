@@ -16,7 +16,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from helpers.local_changes import apply_parameters, try_parameters
 from helpers.local_postgresql import LocalPostgreSQL
-from helpers.waiting import wait_until
+from helpers.waiting import wait_for, wait_until
 from helpers.written_rows import POOL, count_failures
 
 # Parameters → what PostgreSQL or Patroni says.
@@ -95,8 +95,13 @@ def test_one_limit_is_raised_and_another_lowered(tuned: LocalPostgreSQL) -> None
 
 def test_limits_are_too_low_for_what_exists(tuned: LocalPostgreSQL) -> None:
     def check(parameters: dict[str, Any]) -> list[str]:
-        values, members = try_parameters(tuned, parameters)[0].values, read_members(tuned.clients, tuned.database)
-        return sorted(each.message.split()[0] for each in check_in_use(values, members.reports))
+        setup, findings = try_parameters(tuned, parameters)
+        assert not findings, findings
+        reports = wait_for(  # a busy server does not always answer in time
+            lambda: read_members(tuned.clients, tuned.database).reports,
+            lambda found: sum(bool(each.in_use) for each in found.values()) == len(tuned.clusters),
+        )
+        return sorted(each.message.split()[0] for each in check_in_use(setup.values, reports))
 
     enough = {"max_prepared_transactions": 1, "wal_level": "logical"}
     apply_parameters(tuned, enough)
