@@ -34,6 +34,10 @@ options:
     type: list
     elements: str
     required: true
+  prometheus_namespace:
+    description: NetworkPolicies only let its Pods reach the metrics of etcd and of the exporters.
+    type: str
+    default: monitoring
   image:
     description: Of the exporter.
     type: str
@@ -122,6 +126,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "enabled": {"type": "bool", "default": True},
     "databases": {"type": "list", "elements": "str", "required": True},
     "namespaces": {"type": "list", "elements": "str", "required": True},
+    "prometheus_namespace": {"type": "str", "default": "monitoring"},
     "image": {"type": "str", "required": True},
     "labels": {"type": "dict", "default": {}},
     "alerts": {"type": "list", "elements": "dict", "default": []},
@@ -146,7 +151,8 @@ def run(module: Module) -> dict[str, Any]:
     exporters = {name: _list_exporters(name, clusters, params["image"]) for name in clients}
     plan, steps = _plan_writes if params["enabled"] else _plan_removals, Writes()
     for name, client in clients.items():
-        steps += [(client, step) for step in plan(client, exporters[name] + ([] if name in lacking else of_operator))]
+        bodies = _list_policies(name, clusters, params["prometheus_namespace"]) + exporters[name]
+        steps += [(client, step) for step in plan(client, bodies + ([] if name in lacking else of_operator))]
     if not module.check_mode:
         write_steps(steps)
         for name, bodies in exporters.items() if params["enabled"] else ():
@@ -168,6 +174,16 @@ def _list_exporters(context: str, clusters: Mapping[str, Body], image: str) -> l
         if engine.parts.list_exporters
         for database in split_databases(clusters, (engine.definition,)).supported
         for body in engine.parts.list_exporters(clusters[database.key], context, image)
+    ]
+
+
+def _list_policies(context: str, clusters: Mapping[str, Body], namespace: str) -> list[Body]:
+    return [
+        prometheus.make_policy(database, source, namespace)
+        for engine in ENGINES
+        for database in split_databases(clusters, (engine.definition,)).supported
+        for source in engine.metrics
+        if source.number and database.members_in(context)
     ]
 
 

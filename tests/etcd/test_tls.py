@@ -67,14 +67,18 @@ def test_client_is_no_member(etcd: LocalPods, stranger: Network) -> None:
     assert "propose_as_member" in list_working_attacks(etcd, stranger, get_peer_pem(etcd.files))
 
 
-def test_ports_without_tls_are_only_in_the_pod(etcd: LocalPods) -> None:
+def test_ports_without_tls_are_only_in_the_pod_or_only_have_metrics(etcd: LocalPods) -> None:
     listing = subprocess.run([*etcd.pods[0].enter, "ss", "-Hltn"], capture_output=True, text=True, check=True).stdout
     assert {line.split()[3] for line in listing.splitlines()} == {
         "*:2379",
         "*:2380",
+        "*:2383",  # a NetworkPolicy closes it
         "127.0.0.1:2381",
         "127.0.0.1:2382",
     }
+    for path, code in {"metrics": "200", "v3/kv/range": "404", "members": "404", "debug/pprof/": "404"}.items():
+        command = ["curl", "-so", "/dev/null", "-w", "%{http_code}", f"http://127.0.0.1:2383/{path}"]
+        assert subprocess.check_output([*etcd.pods[0].enter, *command], text=True) == code
 
 
 def test_member_says_when_its_certificate_expires(etcd: LocalPods) -> None:

@@ -34,7 +34,7 @@ from .rotation import update_returned
 from .rules.accounts import parse_roles
 from .rules.backups import Archiving, check_backups, parse_archiving
 from .rules.checks import check_domains, check_etcd_version, check_tls
-from .rules.exporter import EXPORTER_LABEL, list_exporters
+from .rules.exporter import EXPORTER_LABEL, EXPORTER_PORT, list_exporters
 from .rules.members import (
     find_dangers,
     find_foreign_settings,
@@ -99,7 +99,7 @@ class PostgreSQL(Engine):
     fills_empty_volumes = shows_commit_times = True
     metrics = (
         *(Source(port, port, POSTGRESQL, has_tls=True) for port in ("guard", "patroni")),
-        Source("exporter", "metrics", label=EXPORTER_LABEL),
+        Source("exporter", "metrics", label=EXPORTER_LABEL, number=EXPORTER_PORT),
         Source("haproxy", "metrics", label=LABEL),
     )
     parts = Parts(

@@ -1,5 +1,6 @@
 ---
 metrics_enabled: false
+metrics_namespace: monitoring
 metrics_labels: {}
 metrics_directory: ""
 metrics_runbook_url: docs/how-to/alerts.md

@@ -10,6 +10,10 @@ argument_specs:
         description: Whether to do that. If it is turned off again, the exporters and the objects for Prometheus are deleted.
         type: bool
         default: false
+      metrics_namespace:
+        description: That of your Prometheus in each data plane. Only its Pods may reach the metrics of etcd and of the exporters.
+        type: str
+        default: monitoring
       metrics_labels:
         description: "Labels by which your Prometheus selects PodMonitors and PrometheusRules, such as C({release: monitoring})."
         type: dict

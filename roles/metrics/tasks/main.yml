@@ -4,6 +4,7 @@
     enabled: "{{ metrics_enabled }}"
     databases: "{{ __common_chosen | map(attribute='key') }}"
     namespaces: "{{ __common_databases | map(attribute='namespace') | unique }}"
+    prometheus_namespace: "{{ metrics_namespace }}"
     image: "{{ metrics_image }}"
     labels: "{{ metrics_labels }}"
     alerts: "{{ lookup('ansible.builtin.file', 'alerts.yml') | from_yaml if metrics_enabled | bool else [] }}"

@@ -12,6 +12,7 @@ import yaml
 
 from helpers import prometheus
 from helpers.etcd_repairs import run, succeed
+from helpers.failover import get_object
 from helpers.lab_backups import make_store
 from helpers.playbooks import SITE, kubectl
 from helpers.postgresql import (
@@ -53,6 +54,15 @@ def test_all_programs_are_scraped(lab: Lab) -> None:
     await_calm(lab)
 
 
+def test_policies_select_the_pods_with_costly_metrics(lab: Lab) -> None:
+    """The network of this lab does not obey them."""
+    for namespace, name, pod in (("etcd", "etcd-etcd", "etcd-etcd-0"), (NAMESPACE, "db-exporter", "db-exporter-")):
+        spec = get_object(lab, "networkpolicies", f"{name}-metrics", namespace, WATCHED)["spec"]
+        labels = ",".join(map("=".join, spec["podSelector"]["matchLabels"].items()))
+        (selected,) = kubectl(lab, WATCHED, "get", "pods", "-n", namespace, "-l", labels, "-o", "name").split()
+        assert pod in selected and ask(lab, f'up{{instance=~".*:{spec["ingress"][0]["ports"][0]["port"]}"}} == 1')
+
+
 def test_operator_gets_the_same(lab: Lab, files: Path) -> None:
     selection = ("-n", "kb-system", "-l", "release=monitoring", "-o", "json")
     *monitors, rule = json.loads(kubectl(lab, "k8s-2", "get", "podmonitors,prometheusrules", *selection))["items"]
@@ -78,7 +88,7 @@ def test_operator_gets_the_same(lab: Lab, files: Path) -> None:
         ("template1", "SELECT", "pg_hba.conf rejects"),
     ],
 )
-def test_exporter_can_only_monitor(lab: Lab, name: str, statement: str, words: str) -> None:
+def test_exporter_has_no_right_to_tables_or_to_the_server(lab: Lab, name: str, statement: str, words: str) -> None:
     uri = f"postgresql://exporter:{read_passwords(lab)['exporter']}@db/{name}"
     assert words in run_in_postgresql(lab, WATCHED, "sh", "-c", 'psql "$0" -c "$1" 2>&1; true', uri, statement)
 

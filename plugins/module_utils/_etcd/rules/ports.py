@@ -18,7 +18,6 @@ from ..._kube.ownership import OWN_LABELS
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.services import DATABASE_LABEL
 from ..._report import Finding, make_line, shorten_list
-from .configuration import METRICS_PORT
 from .services import CLIENT_PORT, PEER_PORT
 
 AGENT_PORT = 3501  # one of those in Line.agent_ports, which is the same in each line
@@ -39,7 +38,7 @@ def _make_metadata(database: Database) -> dict[str, Any]:
 
 def make_policy(database: Database) -> dict[str, Any]:
     """It names no sources: selectors do not match Pods of other clusters, and load balancers hide their addresses."""
-    ports = [{"protocol": "TCP", "port": port} for port in (CLIENT_PORT, PEER_PORT, METRICS_PORT)]
+    ports = [{"protocol": "TCP", "port": port} for port in (CLIENT_PORT, PEER_PORT)]
     spec = {"podSelector": {"matchLabels": database.labels}, "policyTypes": ["Ingress"], "ingress": [{"ports": ports}]}
     return {"apiVersion": API_VERSION, "kind": KIND, "metadata": _make_metadata(database), "spec": spec}
 

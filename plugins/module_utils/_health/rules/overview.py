@@ -18,7 +18,7 @@ from .status import DatabaseStatus, States, describe_member, describe_quorum, ge
 Entry = dict[str, Any]
 _HEADER = ("CONTEXT", "OPERATOR", "MEMBER", "STATE", "SIZE", "FREE")
 _COLUMNS = 100
-# A line can quote a member, so only commands that delete nothing are taken out of it.
+# A line can quote a member, so no option that accepts a risk is taken out of it. These check for themselves.
 _COMMAND = re.compile(
     r"\b[Rr]un ((?:site|failover|failback|repair|backup|switchover|preflight|replace_control_plane|restore --check)"
     r"(?: -e kubeblocks_database=[a-z0-9/-]+)?)(?![\w/=-]| -)"

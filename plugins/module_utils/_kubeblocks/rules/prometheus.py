@@ -8,7 +8,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._kube import network_policies
 from ..._kube.ownership import OWN_LABELS
+from .database import Database
+from .services import DATABASE_LABEL
 
 API_VERSION = "monitoring.coreos.com/v1"
 _NAME = "kubeblocks-multicluster"
@@ -21,7 +24,8 @@ Body = dict[str, Any]
 @dataclass(frozen=True)
 class Source:
     """A program with metrics. ``port``: its name. ``component``: if it runs in a member. ``label``: of its Pods, with
-    the name of the database. ``number``: the port to scrape instead, if the Pod does not declare it."""
+    the name of the database. ``number``: of a port that only Prometheus may reach, because each request costs the
+    database memory or a session. It is scraped instead, and the Pod need not declare it."""
 
     name: str
     port: str
@@ -69,6 +73,24 @@ def _make_job(source: Source, namespaces: Sequence[str]) -> Body:
         **({"scheme": "https", "tls_config": {"insecure_skip_verify": True}} if source.has_tls else {}),
         "kubernetes_sd_configs": [{"role": "pod", "namespaces": {"names": list(namespaces)}}],
         "relabel_configs": steps + _list_relabelings(source),
+    }
+
+
+def make_policy(database: Database, source: Source, namespace: str) -> Body:
+    """Lets the Pods of this namespace reach ``source.number``."""
+    peer = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}}}
+    spec = {
+        "podSelector": {"matchLabels": {source.label: database.name, **source.selected}},
+        "policyTypes": ["Ingress"],
+        "ingress": [{"from": [peer], "ports": [{"protocol": "TCP", "port": source.number}]}],
+    }
+    labels = {**OWN_LABELS, DATABASE_LABEL: database.workload}
+    metadata = {"namespace": database.namespace, "name": f"{database.name}-{source.name}-metrics", "labels": labels}
+    return {
+        "apiVersion": network_policies.API_VERSION,
+        "kind": network_policies.KIND,
+        "metadata": metadata,
+        "spec": spec,
     }
 
 

@@ -26,7 +26,7 @@ from .settings import POSTGRESQL
 from .setup import Setup, get_setup
 
 EXPORTER_LABEL = "kubeblocks.multicluster/exporter"  # on its Pod, with the name of the Cluster
-_PORT = 9187
+EXPORTER_PORT = 9187
 
 
 def list_exporters(cluster: Mapping[str, Any], context: str, image: str) -> list[dict[str, Any]]:
@@ -61,9 +61,9 @@ def _make_container(database: Database, member: str, image: str) -> dict[str, An
         "name": EXPORTER,
         "image": image,
         "env": [*variables, {"name": "DATA_SOURCE_PASS", "valueFrom": password}],
-        "ports": [{"name": "metrics", "containerPort": _PORT}],
+        "ports": [{"name": "metrics", "containerPort": EXPORTER_PORT}],
         "volumeMounts": [TLS_MOUNT, PASSWORDS_MOUNT],
         "securityContext": CONTAINER_SECURITY,
-        "startupProbe": {"tcpSocket": {"port": _PORT}, "periodSeconds": 1, "failureThreshold": 120},
+        "startupProbe": {"tcpSocket": {"port": EXPORTER_PORT}, "periodSeconds": 1, "failureThreshold": 120},
         "livenessProbe": {"exec": {"command": has_password}, "periodSeconds": 20, "timeoutSeconds": 10},
     }
