@@ -91,7 +91,7 @@ def _connect(**options: str) -> Any:
     import psycopg2  # the image has it, and the Ansible host does not
 
     own = "-c search_path=pg_catalog -c synchronous_commit=local -c statement_timeout=0 -c log_statement=none"
-    own += " -c default_transaction_read_only=off"
+    own += " -c default_transaction_read_only=off -c pg_stat_statements.track=none"  # it sets passwords
     connection = psycopg2.connect(
         host=str(TEMPORARY), port=PORT, user="postgres", application_name="guard", options=own, **options
     )
