@@ -253,7 +253,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock 
 )
 
 _ENTRY = {"name": {"type": "str", "required": True}, "state": {"type": "str", "default": PRESENT, "choices": [*STATES]}}
-_NAMES, _TEXT = {"type": "list", "elements": "str", "default": []}, {"type": "str", "default": ""}
+_NAMES = {"type": "list", "elements": "str", "default": []}
+_TEXT = {"type": "str", "default": ""}
 _USER = {
     **_ENTRY,
     "password": {"type": "str", "no_log": True},
