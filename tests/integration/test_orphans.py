@@ -177,7 +177,7 @@ def test_orphans_and_reasons(setup: Setup) -> None:
     assert reasons[OLD[0]] == "its Cluster old was deleted"
     assert reasons[OLD[1]] == "its component old-etcd was deleted"
     assert {reasons[each] for each in SCALED_IN} == {"etcd-etcd has no member 4 any more"}
-    assert (audit.count(CONTEXT)["list"], audit.count("control")["list"]) == (len(KINDS), 2)
+    assert (audit.count(CONTEXT)["list"], audit.count("control")["list"]) == (len(KINDS) + 2, 2)  # two for 0.9
     assert not any(audit.writes().values())
 
 

@@ -46,7 +46,8 @@ def delete(lab: Lab, context: str, *names: str) -> list[str]:
 
 
 def make_secret(owner: str) -> dict[str, Any]:
-    reference = {"apiVersion": stubs.API, "kind": owner, "name": "other", "uid": "of-the-control-plane"}
+    """Of a version that is never served: the garbage collector remembers the CRD of an earlier test for a while."""
+    reference = {"apiVersion": "apps.kubeblocks.io/v9", "kind": owner, "name": "other", "uid": "of-the-control-plane"}
     metadata = {"namespace": NAMESPACE, "name": "login", "ownerReferences": [reference]}
     return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
 
