@@ -94,7 +94,7 @@ def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:
     vote = json.dumps({"to": asked.member.name, "question": "vote", "number": 999, "candidate": asking.member.name})
     requests = [("-d", vote, url), ("-d", vote, "-H", f"Signature: {64 * '0'}", url), ("-XPOST", f"{url}/alone/1")]
     assert [asking.run(*STATUS, *words) for words in requests] == ["401", "401", "401"]
-    assert asking.run(*STATUS, f"{url}/state") == "501"
+    assert asking.run(*STATUS, f"{url}/state") == "404"
     assert asked.await_role("standby").vote == before
 
 
