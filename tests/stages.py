@@ -115,7 +115,7 @@ STAGES = {
         make_tests("etcd", "etcd", "--random-order", "--numprocesses=4", nice=MEMBERS_NICE),
         make_tests("api", "integration", "--random-order"),
         make_tests("postgresql", "postgresql", "--random-order", "--numprocesses=2", nice=MEMBERS_NICE),
-        make_tests("unit", "unit", "--random-order"),
+        make_tests("unit", "unit", "--random-order", "--numprocesses=2"),
         make_lint(),
         Stage("sanity", [Command(["bash", "tests/sanity.sh"])], BACKGROUND_NICE, in_background=True),
     )

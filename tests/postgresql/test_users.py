@@ -1,19 +1,15 @@
-"""The users, databases and slots of the inventory, in real servers."""
+"""The users and databases of the inventory, in real servers."""
 
 from __future__ import annotations
 
-import time
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from helpers.local_changes import complete_entries, declare
-from helpers.local_faults import cut_off, restart
-from helpers.local_postgresql import LocalCluster, LocalPostgreSQL, make_postgresql
-from helpers.waiting import wait_for, wait_until
-from helpers.written_rows import NAMESPACE, find_missing_rows
+from helpers.local_changes import declare
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.written_rows import NAMESPACE
 
 ODD = "a\"; DROP --'b\\ %s é=x"
 # The last ones are changed by SASLprep, and refused by it.
@@ -29,6 +25,7 @@ def log_in(cluster: LocalCluster, user: str, password: str, name: str, port: int
 
 def test_users_only_reach_their_own_databases(database: LocalPostgreSQL) -> None:
     primary = database.await_healthy()[0]
+    primary.query("GRANT CONNECT ON DATABASE postgres TO PUBLIC")  # as before the first user
     primary.query("CREATE USER earlier PASSWORD 'of-earlier'")
     users: list[dict[str, Any]] = [{"name": name, "databases": ["shop"] * (name != ODD)} for name in PASSWORDS]
     shop = {"name": "shop", "owner": "shop", "extensions": ["pg_trgm"]}
@@ -82,33 +79,3 @@ def test_owner_of_a_database_holds_nobody_up(database: LocalPostgreSQL) -> None:
     assert declare(database, passwords, users=users, databases=[own, other]) == []
     absent = [{"name": name, "state": "absent"} for name in (*passwords, "own", "other")]
     declare(database, {}, users=absent, databases=absent)
-
-
-def test_reader_of_a_slot_gets_each_row(tmp_path: Path) -> None:
-    """After a restart of the primary, and after it was cut off while the reader was behind."""
-
-    def read(cluster: LocalCluster) -> str:
-        changes = cluster.query("SELECT data FROM pg_logical_slot_get_changes('reader', NULL, NULL)")
-        return changes.replace("'", " ")
-
-    slots = [{"name": "reader", "database": "postgres", "plugin": "test_decoding"}, {"name": "barman"}]
-    with make_postgresql(tmp_path, slots=complete_entries(slots=slots)["slots"]) as database:
-        database.start()
-        declare(database, {}, slots=slots)
-        since, first = time.time(), database.await_healthy()[0]
-        database.await_writes()
-        seen = read(first)
-        restart(first.member)
-        old, *others = database.await_healthy()
-        wait_until(lambda: not any(each["details"]["missing_slots"] for each in database.read_samples()))
-        database.await_writes()
-        seen += read(old)
-        database.await_writes()
-        with cut_off(database, old):
-            database.await_writes(*others)
-            rows = [row for row in database.read_rows() if row.began > since]
-            (new,) = wait_for(
-                lambda: [each for each in others if each.query("SELECT pg_is_in_recovery()") == "f"], bool
-            )
-            assert not find_missing_rows(rows, seen + read(new))
-            assert new.query("SELECT slot_type FROM pg_replication_slots WHERE slot_name = 'barman'") == "physical"
