@@ -38,6 +38,7 @@ def test_patroni_needs_a_password(database: LocalPostgreSQL) -> None:
     first = database.clusters[0]
     patch = (*STATUS, "-XPATCH", "-d", '{"intruder": 1}', f"https://{first.member.name}:{API_PORT}/config")
     assert [first.run(*patch), first.run(*patch, "--user", "patroni:wrong")] == ["401", "401"]
+    assert first.run(*patch, "-H", f"Filler: {3000 * 'x'}") == "431"
     send(database.clients[first.context], NAMESPACE, first.member.name, "PATCH config", {"owner": 1})
     stored = json.loads(first.etcd.etcdctl("get", f"{database.setup.prefix}config", "--print-value-only"))
     assert stored.keys() & {"intruder", "owner"} == {"owner"}

@@ -7,6 +7,7 @@ to an image as text, so it imports nothing of the collection.
 
 from __future__ import annotations
 
+import http.client
 import inspect
 import time
 from collections.abc import Callable, Sequence
@@ -114,6 +115,14 @@ def widen_failsafe(hears_a_member: Callable[[], bool]) -> None:
     Ha.check_failsafe_topology = lambda self: check(self) or hears_a_member()
 
 
+def limit_headers() -> None:
+    """Python keeps 6 MB of them for each connection to Patroni, so a few hundred strangers would end the container."""
+    for name, limit in {"_MAXLINE": 2048, "_MAXHEADERS": 24}.items():
+        if not hasattr(http.client, name):
+            raise SystemExit(f"cannot patch this Patroni: its Python has no {name}. Use an image with another version.")
+        setattr(http.client, name, limit)
+
+
 def notice_stop_at_once() -> None:
     """In a switchover, Patroni looks once a second whether the primary has stopped, while all clients wait."""
     from patroni.postgresql.postmaster import PostmasterProcess
@@ -137,5 +146,6 @@ if __name__ == "__main__":
     try_etcd_passwords(list)
     return_to_etcd_member("", bool)
     widen_failsafe(bool)
+    limit_headers()
     notice_stop_at_once()
     sys.stdout.write(f"{FITS}\n")
