@@ -10,6 +10,23 @@
   register: report_result
   tags: [report]
 
+# Also in check mode, because they change no cluster. And before the mesh, which fails without the control plane.
+- name: Write the status as a page and as JSON
+  ansible.builtin.copy:
+    content: >
+      {{ report_result.overview | kubeblocks.multicluster.status_page(__common_inventories) if item.key == 'html'
+         else report_result.overview | to_nice_json(indent=2, sort_keys=false) }}
+    dest: "{{ item.value | expanduser | realpath }}"
+    mode: "0644"
+  loop: "{{ {'html': report_html, 'json': report_json} | dict2items | selectattr('value') }}"
+  loop_control:
+    label: "{{ item.value }}"
+  check_mode: false
+  diff: false
+  changed_when: false
+  run_once: true
+  tags: [report]
+
 - name: Read the state of the mesh
   kubeblocks.multicluster.mesh_info:
     request_timeout: 5
@@ -41,23 +58,6 @@
     msg: "{{ (__report_page.msg ~ '. Set report_page.') if __report_page.msg | default('') else 'Print ' ~ report_page }}"
   run_once: true
   when: __report_page is not skipped
-  tags: [report]
-
-# Also in check mode, because they change no cluster.
-- name: Write the status as a page and as JSON
-  ansible.builtin.copy:
-    content: >
-      {{ report_result.overview | kubeblocks.multicluster.status_page(__common_inventories) if item.key == 'html'
-         else report_result.overview | to_nice_json(indent=2, sort_keys=false) }}
-    dest: "{{ item.value | expanduser | realpath }}"
-    mode: "0644"
-  loop: "{{ {'html': report_html, 'json': report_json} | dict2items | selectattr('value') }}"
-  loop_control:
-    label: "{{ item.value }}"
-  check_mode: false
-  diff: false
-  changed_when: false
-  run_once: true
   tags: [report]
 
 # site has checked its databases itself, unless --check or --tags left them out.
