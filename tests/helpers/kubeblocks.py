@@ -100,8 +100,9 @@ def await_paths(client: Client, paths: Iterable[str]) -> None:
 
 
 def _is_served(client: Client, path: str) -> bool:
+    """With another client, because each keeps the version of KubeBlocks that it has seen first."""
     try:
-        return client.get(path) is not None
+        return Client(client.config).get(path) is not None
     except ApiError:
         return False
 

@@ -137,12 +137,14 @@ class Client:
 
     def read_line(self) -> Line | None:
         """By the API that has Clusters. None if there is none. Raises ApiError."""
-        for line in () if self._line else LINES:
-            resources = (self.get(f"/apis/{line.get_api(APPS)}") or {}).get("resources", [])
-            if any(each["name"] == "clusters" for each in resources):
-                self._line = line
-                break
+        if not self._line and (found := next(filter(self._has_clusters, LINES), None)):
+            # The CRDs of 1.0 also serve the older API, and may have arrived between the two requests.
+            self._line = CURRENT if found is not CURRENT and self._has_clusters(CURRENT) else found
         return self._line
+
+    def _has_clusters(self, line: Line) -> bool:
+        resources = (self.get(f"/apis/{line.get_api(APPS)}") or {}).get("resources", [])
+        return any(each["name"] == "clusters" for each in resources)
 
     def get(self, path: str, *, missing_ok: bool = True) -> Any:
         """The object at a path. None if it does not exist."""
