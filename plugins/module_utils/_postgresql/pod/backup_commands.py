@@ -98,7 +98,8 @@ def _answer(name: str) -> dict[str, Any]:
 
 
 def main(name: str) -> None:
-    os.nice(backups.NICE)
+    if name in (take.__name__, survey.__name__):  # the others have their Pod to themselves, and time limits
+        os.nice(backups.NICE)
     with ThreadPoolExecutor() as pool:
         answer = pool.submit(_answer, name)
         while not wait([answer], _QUIET_SECONDS).done:
