@@ -248,7 +248,12 @@ class LocalPostgreSQL:
         """The passwords that site sets, and the table of the writers."""
         passwords = {role: self.passwords[role] for role in OUTSIDERS}
         set_passwords(
-            self.clients[primary.context], self.database, primary.member.name, {"postgres", *GUARDED}, passwords
+            self.clients[primary.context],
+            self.database,
+            self.setup.version,
+            primary.member.name,
+            {"postgres", *GUARDED},
+            passwords,
         )
         primary.query(CREATE_TABLE)
 

@@ -8,6 +8,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from helpers.local_changes import declare
+from helpers.local_exporter import check_exporter
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.written_rows import NAMESPACE
 
@@ -79,3 +80,7 @@ def test_owner_of_a_database_holds_nobody_up(database: LocalPostgreSQL) -> None:
     assert declare(database, passwords, users=users, databases=[own, other]) == []
     absent = [{"name": name, "state": "absent"} for name in (*passwords, "own", "other")]
     declare(database, {}, users=absent, databases=absent)
+
+
+def test_exporter_can_only_monitor(database: LocalPostgreSQL) -> None:
+    check_exporter(database)

@@ -56,11 +56,16 @@ def make_role_verifier(database: Database, role: str, password: str) -> str:
 
 
 def set_passwords(
-    client: Client, database: Database, primary: str, existing: Collection[str], passwords: Mapping[str, str]
+    client: Client,
+    database: Database,
+    version: int,
+    primary: str,
+    existing: Collection[str],
+    passwords: Mapping[str, str],
 ) -> None:
     """``existing``: the roles that the primary has. ``passwords``: by role. Raises ApiError."""
     verifiers = {role: make_role_verifier(database, role, password) for role, password in passwords.items()}
-    run_sql(client, database.namespace, primary, make_statements(verifiers, existing))
+    run_sql(client, database.namespace, primary, make_statements(verifiers, existing, version))
 
 
 def find_changed_passwords(client: Client, database: Database, verifiers: Mapping[str, str]) -> list[str]:

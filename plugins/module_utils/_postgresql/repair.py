@@ -89,7 +89,9 @@ class Repair(MemberRoll):
         wrong = {role: passwords[role] for role in list_wrong_roles(primary.roles, passwords)}
         if not (wrong and self.announce(f"give {', '.join(wrong)} the password that is in the Secret")):
             return False
-        set_passwords(self.get_client(primary.pod), self.database, primary.pod, primary.roles, wrong)
+        set_passwords(
+            self.get_client(primary.pod), self.database, self.setup.version, primary.pod, primary.roles, wrong
+        )
         return True
 
     def adjust(self) -> None:

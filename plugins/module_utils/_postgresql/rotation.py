@@ -97,7 +97,9 @@ def _change_servers(roll: MemberRoll, new: Mapping[str, str], open_store: OpenSt
             f"{roll.database.key}: cannot change its passwords without a primary and its etcd. Run again."
         )
     if of_roles := {role: new[role] for role in ROLES if new[role]}:
-        set_passwords(roll.get_client(primary.pod), roll.database, primary.pod, primary.roles, of_roles)
+        set_passwords(
+            roll.get_client(primary.pod), roll.database, roll.setup.version, primary.pod, primary.roles, of_roles
+        )
     if new["etcd"]:
         admin = read_credentials(roll.module.params["credentials_secret"])
         store.set_password(admin, Credentials(roll.setup.scope, new["etcd"]))

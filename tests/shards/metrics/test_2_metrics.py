@@ -19,13 +19,12 @@ from helpers.postgresql import (
     NAMESPACE,
     apply_postgresql,
     await_writes,
-    run_in_postgresql,
 )
 from helpers.postgresql_changes import change, make_resources
 from helpers.prometheus import WATCHED, ask, list_alerts
 from helpers.uninstall import list_everything
 from helpers.waiting import wait_for, wait_until
-from helpers.watched_lab import FIRING, await_calm, dead, read_passwords, show_page, watched
+from helpers.watched_lab import FIRING, await_calm, dead, show_page, watched
 from lab.settings import Lab
 
 ONLY_METRICS = ("--tags", "metrics")
@@ -76,21 +75,6 @@ def test_operator_gets_the_same(lab: Lab, files: Path) -> None:
     assert again.code == 0 and not any(again.changed.values()), again
     refused = run(lab, SITE, *ONLY_METRICS, metrics_directory="")
     assert refused.code and "k8s-1, k8s-3: cannot give Prometheus the alerts" in refused.joined_output, refused
-
-
-@pytest.mark.parametrize(
-    ("name", "statement", "words"),
-    [
-        ("postgres", "TABLE written", "permission denied"),
-        ("postgres", "INSERT INTO written VALUES (1)", "permission denied"),
-        ("postgres", "TABLE pg_shadow", "permission denied"),
-        ("postgres", "SELECT pg_promote()", "permission denied"),
-        ("template1", "SELECT", "pg_hba.conf rejects"),
-    ],
-)
-def test_exporter_has_no_right_to_tables_or_to_the_server(lab: Lab, name: str, statement: str, words: str) -> None:
-    uri = f"postgresql://exporter:{read_passwords(lab)['exporter']}@db/{name}"
-    assert words in run_in_postgresql(lab, WATCHED, "sh", "-c", 'psql "$0" -c "$1" 2>&1; true', uri, statement)
 
 
 def test_page_when_all_is_well_and_when_a_cluster_is_dead(lab: Lab, tmp_path: Path) -> None:

@@ -36,6 +36,7 @@ def read_advice(database: LocalPostgreSQL, primary: LocalCluster) -> list[str]:
         "ALTER ROLE rewinder VALID UNTIL '2020-01-01'",
         "ALTER ROLE replicator NOREPLICATION",
         "ALTER ROLE pooler CONNECTION LIMIT 0",
+        "ALTER ROLE exporter CONNECTION LIMIT 0",
         "DROP OWNED BY pooler; DROP ROLE pooler",
     ],
 )

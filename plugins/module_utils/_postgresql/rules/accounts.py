@@ -20,7 +20,8 @@ ACCOUNTS = (*OUTSIDERS, *OF_MEMBERS)
 STEP, OFFERED, SWITCHED = "step", "offered", "switched"
 READ_ROLES = f"""
 SELECT concat('role ', rolname, ' ', CASE
-  WHEN rolcanlogin AND coalesce(rolvaliduntil > now(), true) AND rolconnlimit < 0
+  WHEN rolcanlogin AND coalesce(rolvaliduntil > now(), true)
+    AND (rolconnlimit < 0 OR rolconnlimit > 0 AND rolname = '{EXPORTER}')
     AND (rolreplication OR rolname <> 'replicator') THEN rolpassword
   WHEN rolpassword IS NOT NULL THEN 'locked' END) FROM pg_authid WHERE rolname = ANY ('{{{",".join(ROLES)}}}')
 """  # noqa: S608 - constants
@@ -42,6 +43,7 @@ _RIGHTS = (
     f"GRANT SELECT ON pg_catalog.pg_shadow TO {POOLER}",
     f"GRANT pg_monitor TO {EXPORTER}",
 )
+_CONNECTIONS = {EXPORTER: 10}  # it takes two for each Prometheus
 _PROHIBITED = (
     *(stringprep.in_table_a1, stringprep.in_table_c21_c22, stringprep.in_table_c3, stringprep.in_table_c4),
     *(stringprep.in_table_c5, stringprep.in_table_c6, stringprep.in_table_c7, stringprep.in_table_c8),
@@ -114,13 +116,28 @@ def list_wrong_roles(verifiers: Mapping[str, str], passwords: Mapping[str, str])
     return [role for role in ROLES if not any(fits_verifier(each, verifiers.get(role, "")) for each in known[role])]
 
 
-def make_statements(verifiers: Mapping[str, str], existing: Collection[str]) -> list[str]:
+def _list_limits(version: int) -> list[str]:
+    """They keep the exporter from writing in its database. It has these rights from PUBLIC."""
+    flush = ", boolean" if version >= 17 else ""
+    messages = ", ".join(f"pg_logical_emit_message(boolean, text, {kind}{flush})" for kind in ("text", "bytea"))
+    return [
+        "REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC",
+        "REVOKE CREATE ON SCHEMA public FROM PUBLIC",  # as from version 15 on
+        f"REVOKE EXECUTE ON FUNCTION lo_creat, lo_create, lo_from_bytea, {messages} FROM PUBLIC",
+        f"ALTER ROLE {EXPORTER} SET temp_file_limit = '16MB'",
+    ]
+
+
+def make_statements(verifiers: Mapping[str, str], existing: Collection[str], version: int) -> list[str]:
     """They create the roles that are missing, and give those of ``verifiers`` their passwords."""
     # Replicas cannot confirm this while the password of replicator is wrong.
     session = ["SET synchronous_commit = local", "SET default_transaction_read_only = off", *QUIET]
     created = [f"CREATE ROLE {role}" for role in ROLES if role not in existing]
     passwords = [
-        f"ALTER ROLE {role} LOGIN CONNECTION LIMIT -1 PASSWORD '{each}' VALID UNTIL 'infinity'"
+        f"ALTER ROLE {role} LOGIN CONNECTION LIMIT {_CONNECTIONS.get(role, -1)} PASSWORD '{each}' "
+        "VALID UNTIL 'infinity'"
         for role, each in verifiers.items()
     ]
-    return [*session, "BEGIN", *created, *_RIGHTS, *passwords, "COMMIT"]
+    # Only in a new database: later a DBA may have given a right back, or dropped the schema.
+    limits = [] if {POOLER, EXPORTER} & {*existing} else _list_limits(version)
+    return [*session, "BEGIN", *created, *_RIGHTS, *limits, *passwords, "COMMIT"]
