@@ -92,8 +92,16 @@
   annotations:
     summary: "Patroni is paused, so {{ $labels.kubeblocks_database }} does not fail over."
 
+# An exporter that does not run is no target. One is expected beside each guard.
 - alert: DatabaseMetricsAreMissing
-  expr: min by (kubeblocks_database, pod) (up{kubeblocks_database!=""} == 0 or pg_up{kubeblocks_database!=""} == 0)
+  expr: >-
+    min by (kubeblocks_database, pod) (
+      up{kubeblocks_database!=""} == 0 or pg_up{kubeblocks_database!=""} == 0
+      or label_replace(
+        up{job=~".*multicluster-guard"} unless on (kubeblocks_database) up{job=~".*multicluster-exporter"},
+        "pod", "$1-exporter", "kubeblocks_database", ".*/(.*)"
+      )
+    )
   for: 5m
   labels: {severity: warning}
   annotations:

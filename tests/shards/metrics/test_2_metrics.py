@@ -62,6 +62,13 @@ def test_policies_select_the_pods_with_costly_metrics(lab: Lab) -> None:
         assert pod in selected and ask(lab, f'up{{instance=~".*:{spec["ingress"][0]["ports"][0]["port"]}"}} == 1')
 
 
+def test_exporter_that_does_not_run_is_missed(lab: Lab) -> None:
+    kubectl(lab, WATCHED, "delete", "deployment", "-n", NAMESPACE, "db-exporter")
+    wait_until(lambda: ask(lab, 'ALERTS{alertname="DatabaseMetricsAreMissing", pod="db-exporter"}'), pause=5)
+    succeed(lab, "site", *ONLY_METRICS)
+    await_calm(lab)
+
+
 def test_operator_gets_the_same(lab: Lab, files: Path) -> None:
     selection = ("-n", "kb-system", "-l", "release=monitoring", "-o", "json")
     *monitors, rule = json.loads(kubectl(lab, "k8s-2", "get", "podmonitors,prometheusrules", *selection))["items"]
