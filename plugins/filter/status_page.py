@@ -9,6 +9,8 @@ from typing import Any
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.overview import add_warnings
+
 _TEMPLATES = Path(__file__).parents[2] / "roles" / "report" / "templates"
 
 
@@ -27,7 +29,7 @@ def _place_on_circle(names: Sequence[str]) -> dict[str, dict[str, float]]:
 
 
 class FilterModule:
-    """Registers the filter."""
+    """Registers the filters."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
-        return {"status_page": status_page}
+        return {"status_page": status_page, "with_warnings": add_warnings}

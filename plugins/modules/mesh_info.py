@@ -96,6 +96,11 @@ marked:
   returned: always
   type: list
   elements: str
+problems:
+  description: What is wrong, in a few lines.
+  returned: always
+  type: list
+  elements: str
 table:
   description: The result as a matrix, line by line.
   returned: always
@@ -123,7 +128,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.wait import wait_until
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_table
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_table, shorten_list
 
 ARGUMENT_SPEC: dict[str, Any] = {
     "contexts": CONTEXTS_OPTION,
@@ -181,13 +186,20 @@ def read_mesh(params: Mapping[str, Any]) -> tuple[list[MeshLink], dict[str, Any]
     facts = {**answers, **failed}
     links = make_links(members, facts)
     clusters = {name: _select_public_facts(entry) for name, entry in facts.items()}
+    warnings = [*_describe_lost_nodes(facts), *_describe_certificates(facts)]
     return links, {
         "links": [{**asdict(link), "healthy": link.healthy} for link in links],
         "clusters": clusters,
         "marked": marked,
         "healthy": all(link.healthy for link in links),
-        "table": [*format_matrix(members, links), *_describe_lost_nodes(facts), *_describe_certificates(facts)],
+        "problems": [*_describe_broken(links), *warnings],
+        "table": [*format_matrix(members, links), *warnings],
     }
+
+
+def _describe_broken(links: Sequence[MeshLink]) -> list[str]:
+    ends = [f"{link.source} -> {link.target}" for link in links if link.problems]
+    return [f"the mesh is broken for {shorten_list(ends)}. The output of status says why"] if ends else []
 
 
 def _describe_lost_nodes(facts: Mapping[str, MeshState]) -> list[str]:

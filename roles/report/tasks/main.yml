@@ -10,31 +10,37 @@
   register: report_result
   tags: [report]
 
-# Also in check mode, because they change no cluster. And before the mesh, which fails without the control plane.
-- name: Write the status as a page and as JSON
-  ansible.builtin.copy:
-    content: >
-      {{ report_result.overview | kubeblocks.multicluster.status_page(__common_inventories) if item.key == 'html'
-         else report_result.overview | to_nice_json(indent=2, sort_keys=false) }}
-    dest: "{{ item.value | expanduser | realpath }}"
-    mode: "0644"
-  loop: "{{ {'html': report_html, 'json': report_json} | dict2items | selectattr('value') }}"
-  loop_control:
-    label: "{{ item.value }}"
-  check_mode: false
-  diff: false
-  changed_when: false
+- name: Add the mesh, and write the files whatever it answers
   run_once: true
   tags: [report]
-
-- name: Read the state of the mesh
-  kubeblocks.multicluster.mesh_info:
-    request_timeout: 5
-    deadline: 15
-  run_once: true
-  register: report_mesh
-  when: __common_has_mesh
-  tags: [report]
+  block:
+    # Only the control plane knows which of its members are marked.
+    - name: Read the state of the mesh
+      kubeblocks.multicluster.mesh_info:
+        request_timeout: 5
+        deadline: 15
+      register: report_mesh
+      when:
+        - __common_has_mesh
+        - report_result.overview.clusters | selectattr('plane', 'eq', 'control') | selectattr('responds') | list | length > 0
+  always:
+    # Also in check mode, because they change no cluster.
+    - name: Write the status as a page and as JSON
+      ansible.builtin.copy:
+        content: >
+          {{ __report_overview | kubeblocks.multicluster.status_page(__common_inventories) if item.key == 'html'
+             else __report_overview | to_nice_json(indent=2, sort_keys=false) }}
+        dest: "{{ item.value | expanduser | realpath }}"
+        mode: "0644"
+      vars:
+        __report_lines: "{{ ['the state of the mesh is unknown'] if report_mesh is failed else report_mesh.problems | default([]) }}"
+        __report_overview: "{{ report_result.overview | kubeblocks.multicluster.with_warnings(__report_lines) }}"
+      loop: "{{ {'html': report_html, 'json': report_json} | dict2items | selectattr('value') }}"
+      loop_control:
+        label: "{{ item.value }}"
+      check_mode: false
+      diff: false
+      changed_when: false
 
 # No cluster changes with it, and an inventory may be read-only.
 - name: Write the page for the person on call

@@ -6,11 +6,14 @@ import base64
 import json
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import certificates
 from ansible_collections.kubeblocks.multicluster.plugins.modules import mesh_certificates
+from helpers.etcd_repairs import run, succeed
 from helpers.failover import get_object
 from helpers.mesh import (
     KUBE_SYSTEM,
@@ -45,6 +48,11 @@ def test_matrix_of_a_healthy_mesh(lab: Lab) -> None:
     for cluster in result["clusters"].values():
         assert all(days > 1000 for days in cluster["certificates"].values())
     assert len({cluster["authority"] for cluster in result["clusters"].values()}) == 1
+
+
+def read_overview(lab: Lab, folder: Path) -> dict[str, Any]:
+    succeed(lab, "status", report_json=str(folder / "status.json"))
+    return dict(json.loads((folder / "status.json").read_text()))
 
 
 def test_wrong_cluster_id(lab: Lab) -> None:
@@ -114,11 +122,13 @@ def patch_secret(lab: Lab, context: str, secret: str, data: dict[str, str]) -> N
     kubectl(lab, context, "patch", "secret", "-n", KUBE_SYSTEM, secret, "--type=merge", "-p", patch)
 
 
-def test_lost_node(lab: Lab) -> None:
+def test_lost_node(lab: Lab, tmp_path: Path) -> None:
     with add_lost_node(lab, FIRST):
         result = get_mesh_info(lab)
         assert result["healthy"], result["table"]
         assert result["table"][-1] == f"{FIRST}: node {LOST} does not respond, and was not checked"
+        overview = read_overview(lab, tmp_path)
+        assert (overview["verdict"], overview["warnings"][-1]["text"]) == ("warning", result["table"][-1])
     assert get_mesh_info(lab)["clusters"][FIRST]["lost_nodes"] == []
 
 
@@ -141,6 +151,11 @@ class TestBrokenClusters:
         link = await_reason(lab, FIRST, "control", "no kvstoremesh is running")
         assert "broken" in get_mesh_info(lab)["table"][2]
         assert link["connected"] is False
+
+    def test_page_names_the_links(self, lab: Lab, tmp_path: Path) -> None:
+        page = tmp_path / "status.html"
+        run(lab, "playbooks/status.yml", report_html=str(page))
+        assert "the mesh is broken for " in page.read_text()
 
     def test_different_ca(self, lab: Lab) -> None:
         await_reason(lab, THIRD, "control", "its CA differs from that of control")

@@ -30,6 +30,12 @@ def make_advice(line: str) -> Entry:
     return {"text": line, "commands": [*dict.fromkeys(_COMMAND.findall(line))]}
 
 
+def add_warnings(overview: Mapping[str, Any], lines: Sequence[str]) -> Entry:
+    """With one of them, not all is well."""
+    verdict = "warning" if lines and overview["verdict"] == "well" else overview["verdict"]
+    return {**overview, "verdict": verdict, "warnings": [*overview["warnings"], *map(make_advice, lines)]}
+
+
 def join_lines(lines: Sequence[str], statuses: Sequence[DatabaseStatus]) -> list[str]:
     """One for all databases that have the same."""
     names, found = {each.name for each in statuses}, dict[tuple[str, bool], list[str]]()

@@ -165,6 +165,14 @@ def test_commands_of_a_line(line: str, commands: list[str]) -> None:
     assert overview.make_advice(line)["commands"] == commands
 
 
+@pytest.mark.parametrize(("before", "after"), [("well", "warning"), ("warning", "warning"), ("failure", "failure")])
+def test_later_warning_changes_the_verdict(before: str, after: str) -> None:
+    shown = {"verdict": before, "warnings": []}
+    assert overview.add_warnings(shown, []) == shown
+    added = [{"text": "Run site", "commands": ["site"]}]
+    assert overview.add_warnings(shown, ["Run site"]) == {"verdict": after, "warnings": added}
+
+
 def test_repair_is_not_advised_where_it_is_refused() -> None:
     status, states = make([{}, CRASH, {}])
     (line,) = list_actions([replace(status, database=replace(DATABASE, line=OLDER))], states)
