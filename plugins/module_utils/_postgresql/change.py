@@ -45,6 +45,7 @@ from .rules.checks import (
     check_marks,
     check_new_volumes,
     check_tls,
+    check_unknown_use,
     explain_older_image,
     get_etcd_version,
 )
@@ -91,7 +92,8 @@ class Change:
         refuse(module, findings, "change")
         refuse(module, self._check_older_image(setup, members), "change")
         tried = setup if setup.tried == setup.trial_id else self._try(setup, members)
-        refuse(module, check_in_use(tried.values, members.reports), "change")
+        findings = check_unknown_use(existing.values, tried.values, members.unanswered)
+        refuse(module, findings + check_in_use(tried.values, members.reports), "change")
         return tried, growth
 
     def plan_store(self, setup: Setup) -> str:

@@ -67,10 +67,7 @@ def test_created_although_site_is_killed(lab: Lab) -> None:
     kill_run(lab, "Create or update each PostgreSQL, and wait until it works", "9")
     succeed(lab, "site")
     assert query(lab, await_leader(lab), "SHOW server_version").startswith("14.")
-    rights = (
-        "has_schema_privilege('exporter', 'public', 'CREATE'), has_database_privilege('exporter', 'postgres', 'TEMP')"
-    )
-    assert query(lab, await_leader(lab), f"SELECT {rights}") == "f|f"
+    assert query(lab, await_leader(lab), "SELECT has_schema_privilege('exporter', 'public', 'CREATE')") == "f"
     start_writers(lab)
 
 

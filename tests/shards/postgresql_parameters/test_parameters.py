@@ -97,11 +97,9 @@ def test_limits_are_too_low_for_what_exists(tuned: LocalPostgreSQL) -> None:
     def check(parameters: dict[str, Any]) -> list[str]:
         setup, findings = try_parameters(tuned, parameters)
         assert not findings, findings
-        reports = wait_for(  # a busy server does not always answer in time
-            lambda: read_members(tuned.clients, tuned.database).reports,
-            lambda found: sum(bool(each.in_use) for each in found.values()) == len(tuned.clusters),
-        )
-        return sorted(each.message.split()[0] for each in check_in_use(setup.values, reports))
+        # A busy server does not always answer in time, and site then refuses for that reason.
+        members = wait_for(lambda: read_members(tuned.clients, tuned.database), lambda found: not found.unanswered)
+        return sorted(each.message.split()[0] for each in check_in_use(setup.values, members.reports))
 
     enough = {"max_prepared_transactions": 1, "wal_level": "logical"}
     apply_parameters(tuned, enough)

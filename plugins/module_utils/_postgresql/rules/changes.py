@@ -124,6 +124,12 @@ class Members:
         return {pod: each.report for pod, each in self.by_pod.items() if each.report}
 
     @property
+    def unanswered(self) -> list[str]:
+        """The members whose servers may run, and have not answered."""
+        running = [each for each in self.by_pod.values() if each.has_container and not each.is_down]
+        return [each.pod for each in running if not (each.report and each.report.in_use)]
+
+    @property
     def primary(self) -> Member | None:
         return next((each for each in self.by_pod.values() if each.is_primary and each.is_healthy), None)
 

@@ -7,6 +7,7 @@ import json
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import product
 from typing import Any
 
 from ..._kube.quantities import parse_quantity, parse_size
@@ -126,6 +127,25 @@ def check_in_use(values: Mapping[str, str], reports: Mapping[str, Report]) -> li
         for pod, report in reports.items()
         for name, count in report.in_use.items()
         if name in values and count and (values[name] in ("minimal", "replica") or is_less(values[name], str(count)))
+    ]
+
+
+def check_unknown_use(before: Mapping[str, str], values: Mapping[str, str], unanswered: Sequence[str]) -> list[Finding]:
+    """``before`` and ``values``: from the trials. ``unanswered``: the members that do not say what they have."""
+    lowered = [
+        name
+        for name in NEEDED_BY.keys() & before.keys() & values.keys()
+        if is_less(values[name], before[name]) or before[name] == "logical" != values[name]
+    ]
+    return [
+        FatalFinding(
+            "postgresql.in_use",
+            pod,
+            f"{name} would be {values[name]}, and it does not say how many {NEEDED_BY[name]} it has",
+            "it might not start again",
+            "Run again when it responds, or keep the parameter",
+        )
+        for pod, name in product(unanswered, sorted(lowered))
     ]
 
 

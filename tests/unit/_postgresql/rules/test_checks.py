@@ -29,6 +29,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     check_etcd_version,
     check_options,
     check_trial,
+    check_unknown_use,
     parse_trial,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
@@ -199,6 +200,22 @@ def test_each_container_has_only_its_passwords() -> None:
         "pgbouncer": {"pooler"},
     }
     assert "env" not in rendering.cluster["spec"]["componentSpecs"][0]
+
+
+@pytest.mark.parametrize(
+    ("name", "high", "low"),
+    [
+        ("max_prepared_transactions", "10", "9"),
+        ("max_replication_slots", "20", "10"),
+        ("wal_level", "logical", "replica"),
+    ],
+)
+def test_limit_is_not_lowered_for_a_member_that_does_not_respond(name: str, high: str, low: str) -> None:
+    def check(before: str, after: str, unanswered: list[str]) -> list[str]:
+        return [each.context for each in check_unknown_use({name: before}, {name: after}, unanswered)]
+
+    assert check(high, low, ["db-0"]) == ["db-0"]
+    assert check(high, low, []) == check(high, high, ["db-0"]) == check(low, high, ["db-0"]) == []
 
 
 def test_placement_cannot_be_changed() -> None:
