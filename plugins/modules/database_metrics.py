@@ -96,7 +96,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import lines
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import (
     Change,
     Removal,
@@ -109,8 +109,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import (
     FIELD_MANAGER,
-    describe_foreign_object,
     is_own_object,
+    require_own_objects,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import (
     list_clusters,
@@ -189,8 +189,7 @@ def _list_policies(context: str, clusters: Mapping[str, Body], namespace: str) -
 
 def _plan_writes(client: Client, bodies: Sequence[Body]) -> Sequence[Change | Removal]:
     observed = [client.get(object_path(body)) for body in bodies]
-    if foreign := [body for body in observed if body and not is_own_object(body)]:
-        raise ModuleError("\n".join(describe_foreign_object(client.context, body) for body in foreign))
+    require_own_objects(client.context, observed)
     return plan_changes(observed, bodies, FIELD_MANAGER)
 
 

@@ -157,8 +157,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import (
     FIELD_MANAGER,
     OWN_LABELS,
-    describe_foreign_object,
-    is_own_object,
+    require_own_objects,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.wait import wait_until
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import (
@@ -217,7 +216,7 @@ def run(module: Module) -> dict[str, Any]:
     params, client = module.params, module.client()
     desired = make_objects(params)
     observed = [client.get(object_path(body)) for body in desired]
-    _require_own_objects(client, observed)
+    require_own_objects(client.context, observed)
     changes = plan_changes(observed, desired, FIELD_MANAGER)
     superfluous = _find_superfluous(client, params, desired)
     _require_unused_addresses(
@@ -261,12 +260,6 @@ def _require_unused_addresses(
             "members would lose each other. Keep the ranges in load_balancer_addresses. Do not delete Services of "
             "members, because they would get other addresses, too."
         )
-
-
-def _require_own_objects(client: Client, observed: Sequence[dict[str, Any] | None]) -> None:
-    foreign = [body for body in observed if body and not is_own_object(body)]
-    if foreign:
-        raise ModuleError("\n".join(describe_foreign_object(client.context, body) for body in foreign))
 
 
 def _find_superfluous(client: Client, params: Mapping[str, Any], desired: Sequence[Mapping[str, Any]]) -> list[Removal]:

@@ -58,8 +58,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import (
     OWN_LABELS,
-    describe_foreign_object,
-    is_own_object,
+    require_own_objects,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
@@ -74,8 +73,7 @@ def run(module: Module) -> dict[str, Any]:
     client = module.client()
     pairs = [(str(name), str(original)) for name, original in module.params["classes"].items() if name != original]
     planned = [Change(client.get(f"{_PATH}/{name}"), _make_copy(client, name, original)) for name, original in pairs]
-    if foreign := [each.observed for each in planned if each.observed and not is_own_object(each.observed)]:
-        raise ModuleError(describe_foreign_object(client.context, foreign[0]))
+    require_own_objects(client.context, [each.observed for each in planned])
     changes = [each for each in planned if not each.observed or _reduce(each.observed) != _reduce(each.desired)]
     for change in () if module.check_mode else changes:
         if change.observed:  # most fields cannot be changed

@@ -14,7 +14,7 @@ from .._kube.errors import ApiError, ModuleError, get_reason
 from .._kube.network_policies import API_VERSION, KIND
 from .._kube.networks import is_host
 from .._kube.objects import Change, collection_path, object_path, summarize_steps
-from .._kube.ownership import describe_foreign_object, is_own_object
+from .._kube.ownership import require_own_objects
 from .._kube.parallel import query_all
 from .._kube.probe_pod import (
     CONNECT_SCRIPT,
@@ -113,8 +113,7 @@ def close_ports(module: Module, database: Database) -> dict[str, Any]:
 def _close(module: Module, ports: _Ports) -> Change | None:
     desired = rules.make_policy(ports.database)
     observed = ports.client.get(object_path(desired))
-    if observed and not is_own_object(observed):
-        raise ModuleError(describe_foreign_object(ports.client.context, observed))
+    require_own_objects(ports.client.context, [observed])
     if observed is None and rules.is_replaced(ports.list_policies(), ports.list_labels()):
         return None
     if observed and observed["spec"] == desired["spec"]:

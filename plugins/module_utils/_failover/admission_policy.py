@@ -6,9 +6,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from .._kube.client import Client
-from .._kube.errors import ModuleError
 from .._kube.objects import KINDS, Change, Removal, object_path, plan_changes
-from .._kube.ownership import FIELD_MANAGER, describe_foreign_object, is_own_object
+from .._kube.ownership import FIELD_MANAGER, is_own_object, require_own_objects
 from .rules.admission_policy import API_VERSION, make_policy
 
 
@@ -30,9 +29,7 @@ def plan_policy(
     if not marked:
         # The binding is removed first, because it refers to the policy.
         return [Removal(body) for body in reversed(observed) if body is not None and is_own_object(body)]
-    for body in observed:
-        if body is not None and not is_own_object(body):
-            raise ModuleError(describe_foreign_object(client.context, body))
+    require_own_objects(client.context, observed)
     return [*plan_changes(observed, desired, FIELD_MANAGER)]
 
 

@@ -3,8 +3,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
+
+from .errors import ModuleError
 
 FIELD_MANAGER = "kubeblocks.multicluster"
 OWN_LABELS = {"app.kubernetes.io/managed-by": "kubeblocks.multicluster"}
@@ -18,6 +20,12 @@ def make_selector(labels: Mapping[str, str]) -> str:
 def is_own_object(body: Mapping[str, Any]) -> bool:
     """Whether this collection created the object."""
     return OWN_LABELS.items() <= (body["metadata"].get("labels") or {}).items()
+
+
+def require_own_objects(context: str, observed: Iterable[Mapping[str, Any] | None]) -> None:
+    """Raises ModuleError with a line for each that is somebody else's. None stands for one that does not exist."""
+    if foreign := [body for body in observed if body and not is_own_object(body)]:
+        raise ModuleError("\n".join(describe_foreign_object(context, body) for body in foreign))
 
 
 def describe_foreign_object(context: str, body: Mapping[str, Any], labels: Mapping[str, str] | None = None) -> str:

@@ -10,7 +10,7 @@ from typing import Any
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import Change, collection_path, object_path, summarize_steps
-from .._kube.ownership import describe_foreign_object, is_own_object
+from .._kube.ownership import require_own_objects
 from .._kube.parallel import query_all
 from .._kube.wait import wait_until
 from .._module import Module
@@ -104,8 +104,7 @@ def _write(
 ) -> list[Change]:
     """``bodies``: a Service, and what is deleted with it."""
     observed = [objects.get(get_key(body)) for body in bodies]
-    if foreign := [body for body in observed if body and not is_own_object(body)]:
-        raise ModuleError(describe_foreign_object(client.context, foreign[0]))
+    require_own_objects(client.context, observed)
     changes = [Change(one, body) for one, body in zip(observed, bodies, strict=True) if not is_intact(one, body)]
     if changes and not module.check_mode:
         applied = client.apply(object_path(bodies[0]), bodies[0])

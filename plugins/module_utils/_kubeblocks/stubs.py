@@ -15,7 +15,7 @@ from .._kube.cluster_info import read_cluster_uid
 from .._kube.errors import ModuleError
 from .._kube.lines import APPS, OLDER
 from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
-from .._kube.ownership import OWN_LABELS, describe_foreign_object, is_own_object, make_selector
+from .._kube.ownership import OWN_LABELS, is_own_object, make_selector, require_own_objects
 from .._kube.rbac import RBAC_GROUP
 from .._kube.wait import wait_until
 from .._module import Module
@@ -76,8 +76,7 @@ def _plan(module: Module, client: Client, database: Database, clusters: Mapping[
     refusal = f"{client.context}: cannot create the stub of Cluster {database.key}, which KubeBlocks 0.9 needs"
     if observed[0] and not has_own_crd(client):
         raise ModuleError(f"{refusal}: somebody else has created the CRD of Clusters there. Run preflight.")
-    if observed[1] and not is_own_object(observed[1]):
-        raise ModuleError(describe_foreign_object(client.context, observed[1]))
+    require_own_objects(client.context, observed[1:])
     if owned := _list_planned(client.context, clusters) + ([] if observed[0] else _list_owned(client)):
         reason = f"with its CRD, Kubernetes deletes all that belongs to a real Cluster: {shorten_list(owned)}"
         if not observed[0]:

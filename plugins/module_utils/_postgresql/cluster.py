@@ -13,7 +13,7 @@ from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import Change, await_deployment, object_path, plan_changes, summarize_steps, write_steps
-from .._kube.ownership import describe_foreign_object, is_own_object
+from .._kube.ownership import require_own_objects
 from .._kubeblocks.cluster_copies import require_unused_name
 from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.definitions import wait_for_definition
@@ -242,8 +242,7 @@ def list_missing(client: Client, bodies: Sequence[dict[str, Any]]) -> list[dict[
 
 def plan_objects(client: Client, desired: Sequence[dict[str, Any]]) -> Steps:
     observed = [client.get(object_path(body)) for body in desired]
-    if foreign := [body for body in observed if body and not is_own_object(body)]:
-        raise ModuleError("\n".join(describe_foreign_object(client.context, body) for body in foreign))
+    require_own_objects(client.context, observed)
     return [(client, change) for change in plan_changes(observed, desired)]
 
 
