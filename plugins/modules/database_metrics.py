@@ -163,8 +163,7 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _has_operator(client: Client, bodies: Sequence[Body]) -> bool:
-    served = (client.get(f"/apis/{prometheus.API_VERSION}") or {}).get("resources", [])
-    return {body["kind"] for body in bodies} <= {each["kind"] for each in served}
+    return {body["kind"] for body in bodies} <= client.read_kinds(prometheus.API_VERSION)
 
 
 def _list_exporters(context: str, clusters: Mapping[str, Body], image: str) -> list[Body]:

@@ -6,16 +6,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from .._kube.client import Client
-from .._kube.objects import KINDS, Change, Removal, object_path, plan_changes
+from .._kube.objects import Change, Removal, object_path, plan_changes
 from .._kube.ownership import FIELD_MANAGER, is_own_object, require_own_objects
 from .rules.admission_policy import API_VERSION, make_policy
 
 
 def is_supported(client: Client) -> bool:
     """Whether this API server supports ValidatingAdmissionPolicy, which Kubernetes does from 1.30 on."""
-    group = client.get(f"/apis/{API_VERSION}") or {}
-    served_kinds = {resource["name"] for resource in group.get("resources", [])}
-    return {KINDS[API_VERSION, body["kind"]][0] for body in make_policy((), ())} <= served_kinds
+    return {body["kind"] for body in make_policy((), ())} <= client.read_kinds(API_VERSION)
 
 
 def plan_policy(

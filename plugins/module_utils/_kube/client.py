@@ -143,8 +143,11 @@ class Client:
         return self._line
 
     def _has_clusters(self, line: Line) -> bool:
-        resources = (self.get(f"/apis/{line.get_api(APPS)}") or {}).get("resources", [])
-        return any(each["name"] == "clusters" for each in resources)
+        return "Cluster" in self.read_kinds(line.get_api(APPS))
+
+    def read_kinds(self, api_version: str) -> set[str]:
+        """Those that it serves in this version of a group."""
+        return {each["kind"] for each in (self.get(f"/apis/{api_version}") or {}).get("resources", [])}
 
     def get(self, path: str, *, missing_ok: bool = True) -> Any:
         """The object at a path. None if it does not exist."""

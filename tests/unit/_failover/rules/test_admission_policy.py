@@ -15,6 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     POLICY_NAME,
     make_policy,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import OWN_LABELS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import (
@@ -159,22 +160,24 @@ def test_validations_differ_and_need_a_marked_context() -> None:
 
 
 class ApiServer:
-    """An API server with these resources in the API group. None: it does not have the group."""
+    """An API server with these kinds in the API group. None: it does not have the group."""
+
+    read_kinds = Client.read_kinds
 
     def __init__(self, names: list[str] | None) -> None:
         self.names = names
 
     def get(self, path: str) -> Any:
         assert path == API
-        return None if self.names is None else {"resources": [{"name": name} for name in self.names]}
+        return None if self.names is None else {"resources": [{"kind": name} for name in self.names]}
 
 
-# Name → resources in the API group, whether the admission policy is supported.
+# Name → kinds in the API group, whether the admission policy is supported.
 SERVERS: dict[str, tuple[list[str] | None, bool]] = {
     "no group": (None, False),
-    "only webhooks": (["validatingwebhookconfigurations"], False),
-    "no binding": (["validatingadmissionpolicies", "validatingadmissionpolicies/status"], False),
-    "both": (["validatingadmissionpolicies", "validatingadmissionpolicybindings", "x"], True),
+    "only webhooks": (["ValidatingWebhookConfiguration"], False),
+    "no binding": (["ValidatingAdmissionPolicy"], False),
+    "both": (["ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "x"], True),
 }
 
 
