@@ -11,8 +11,9 @@ from urllib.parse import urlencode
 
 from helpers.playbooks import kubectl
 from lab.build.debian import busybox
-from lab.build.debian13 import PROMETHEUS, PROMTOOL
+from lab.build.debian13 import EXPORTER, PROMETHEUS, PROMTOOL
 from lab.build.oci import NOBODY, Image, build_image
+from lab.build.postgresql import EXPORTER_IMAGE
 from lab.build.programs import go
 from lab.cluster import machine
 from lab.settings import Lab
@@ -23,6 +24,13 @@ _IMAGE = Image("lab/prometheus:1", lambda: busybox() | PROMETHEUS.list_files("bi
 _OPERATOR = "github.com/prometheus-operator/prometheus-operator@v0.85.0"
 # As the page on monitoring says it.
 _CONFIGURATION = {"rule_files": ["rules.yml"], "scrape_config_files": ["scrape.yml"]}
+
+
+def import_exporter(lab: Lab) -> None:
+    """Its image, into the data planes."""
+    EXPORTER.install(print)
+    for node in lab.nodes[1:]:
+        machine.import_images(node, build_image(EXPORTER_IMAGE, print))
 
 
 def install_crds(lab: Lab, context: str) -> None:

@@ -27,10 +27,6 @@ from helpers.s3_store import S3Store
 from helpers.sized_volumes import FIXED, sized_volumes
 from helpers.waiting import wait_for
 from lab import faults
-from lab.build.debian13 import EXPORTER
-from lab.build.oci import build_image
-from lab.build.postgresql import EXPORTER_IMAGE
-from lab.cluster import machine
 from lab.settings import Lab
 
 FIRING = 'ALERTS{alertstate="firing"}'
@@ -44,9 +40,7 @@ def watched(lab: Lab, store: S3Store, files: Path) -> Iterator[Lab]:
     backups = {"backup_s3": store.options, "postgresql_backup_key_file": str(store.key_file)}
     metrics = {"metrics_enabled": True, "metrics_directory": str(files), "metrics_labels": {"release": "monitoring"}}
     write_inventory(lab, **backups, **metrics, postgresql_storage_class=FIXED, postgresql_storage="3Gi")
-    EXPORTER.install(print)
-    for node in lab.nodes[1:]:
-        machine.import_images(node, build_image(EXPORTER_IMAGE, print))
+    prometheus.import_exporter(lab)
     with sized_volumes(lab), store.serving():
         succeed(lab, "site")
         start_writers(lab)

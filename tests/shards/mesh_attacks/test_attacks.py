@@ -8,7 +8,9 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
+from typing import Any
 from uuid import uuid4
 
 import pytest
@@ -22,10 +24,13 @@ from helpers.failover import get_object
 from helpers.load_balancers import ETCD
 from helpers.playbooks import kubectl
 from helpers.postgresql import DATABASE, MEMBERS, NAMESPACE, add_postgresql, await_leader, query
+from helpers.prometheus import import_exporter
+from helpers.waiting import wait_until
 from lab.build.postgresql import IMAGES
 from lab.settings import Lab
 
 OTHER = {"namespace": "other", "name": "other"}
+OF_OTHER = ["placement.replicas", "placement.domains", "placement.fragile"]  # it has one member
 LABELS = {"lab.invalid/stranger": ""}
 
 
@@ -34,7 +39,7 @@ def lab(mesh_lab: Lab) -> Lab:
     """With a second etcd."""
     etcds = [{"name": "etcd"}, {**OTHER, "replicas": 1, "placement": ["k8s-1"]}]
     add_postgresql(mesh_lab, **MESH, load_balancer_addresses=[], postgresql_client_exposure="none", etcd_clusters=etcds)
-    succeed(mesh_lab, "site", kubeblocks_accept=["placement.replicas", "placement.domains", "placement.fragile"])
+    succeed(mesh_lab, "site", kubeblocks_accept=OF_OTHER)
     return mesh_lab
 
 
@@ -69,6 +74,25 @@ def test_attacks_on_etcd(lab: Lab, tmp_path: Path) -> None:
         assert list_working_attacks(lab, pem) == []
     assert list_working_attacks(lab, (tmp_path / "etcd-client.pem").read_text()) == ["put_in_nested_transaction"]
     assert "propose_as_member" in list_working_attacks(lab, get_peer_pem(read_secret(lab, ETCD)))
+
+
+def can_scrape(lab: Lab, context: str, namespace: str, address: str) -> bool:
+    curl = 'curl -so /dev/null -m 5 -w "%{http_code}" "http://$0/metrics"; true'
+    return kubectl(lab, context, "exec", "-n", namespace, "stranger", "--", "sh", "-c", curl, address) == "200"
+
+
+def test_only_prometheus_reads_the_costly_metrics(lab: Lab, tmp_path: Path) -> None:
+    import_exporter(lab)
+    metrics: dict[str, Any] = {"metrics_enabled": True, "metrics_directory": str(tmp_path)}
+    succeed(lab, "site", "--tags", "metrics", **metrics, kubeblocks_accept=OF_OTHER)
+    kubectl(lab, "k8s-1", "create", "namespace", "monitoring")
+    for context, namespace in (("k8s-1", "monitoring"), ("k8s-1", "default"), ("k8s-3", "default")):
+        start_stranger(lab, context, namespace)
+    etcd = get_object(lab, "pods", "etcd-etcd-0", ETCD["namespace"], "k8s-1")["status"]["podIP"]
+    selection = ("-n", NAMESPACE, "-l", "kubeblocks.multicluster/exporter", "-o", "jsonpath={..status.podIP}")
+    for address in (f"{etcd}:2383", f"{kubectl(lab, 'k8s-1', 'get', 'pods', *selection)}:9187"):
+        wait_until(partial(can_scrape, lab, "k8s-1", "monitoring", address))
+        assert not can_scrape(lab, "k8s-1", "default", address) and not can_scrape(lab, "k8s-3", "default", address)
 
 
 @pytest.fixture(scope="module")
