@@ -56,7 +56,7 @@ def test_all_programs_are_scraped(lab: Lab) -> None:
 def test_policies_select_the_pods_with_costly_metrics(lab: Lab) -> None:
     """The network of this lab does not obey them."""
     for namespace, name, pod in (("etcd", "etcd-etcd", "etcd-etcd-0"), (NAMESPACE, "db-exporter", "db-exporter-")):
-        spec = get_object(lab, "networkpolicies", f"{name}-metrics", namespace, WATCHED)["spec"]
+        spec = get_object(lab, "networking.k8s.io/v1/networkpolicies", f"{name}-metrics", namespace, WATCHED)["spec"]
         labels = ",".join(map("=".join, spec["podSelector"]["matchLabels"].items()))
         (selected,) = kubectl(lab, WATCHED, "get", "pods", "-n", namespace, "-l", labels, "-o", "name").split()
         assert pod in selected and ask(lab, f'up{{instance=~".*:{spec["ingress"][0]["ports"][0]["port"]}"}} == 1')
