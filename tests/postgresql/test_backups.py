@@ -44,7 +44,10 @@ def test_dropped_table_is_back_across_a_failover_without_the_store(tmp_path: Pat
         primary.run("psql", "-c", "SET default_transaction_read_only = off", "-c", "ALTER DATABASE postgres RESET ALL")
         old.database.await_writes(*others)
         primary.query("DROP TABLE written")
-        rows, restore = old.database.read_rows(), old.choose(target)
+        rows = old.database.read_rows()
+        for each in old.database.clusters:
+            each.writer.stop()  # after each error it logs in again, which takes all processors
+        restore = old.choose(target)
         for each in old.database.clusters:
             each.member.stop()
         check_hole_is_refused(old, first)
