@@ -3,40 +3,112 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import pytest
+
 from helpers.local_changes import complete_entries, declare
-from helpers.local_faults import cut_off, restart
-from helpers.local_postgresql import LocalCluster, make_postgresql
+from helpers.local_faults import cut, cut_off, dropped, request_switchover, restart, slow_link
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL, make_postgresql
 from helpers.waiting import wait_for, wait_until
-from helpers.written_rows import find_missing_rows
+from helpers.written_rows import NAMESPACE, find_missing_rows
+
+SLOTS = [{"name": "reader", "database": "postgres", "plugin": "test_decoding"}, {"name": "barman"}]
+HAS_SLOT = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'reader'"
 
 
-def test_reader_of_a_slot_gets_each_row(tmp_path: Path) -> None:
-    """After a restart of the primary, and after it was cut off while the reader was behind."""
-
-    def read(cluster: LocalCluster) -> str:
-        changes = cluster.query("SELECT data FROM pg_logical_slot_get_changes('reader', NULL, NULL)")
-        return changes.replace("'", " ")
-
-    slots = [{"name": "reader", "database": "postgres", "plugin": "test_decoding"}, {"name": "barman"}]
-    with make_postgresql(tmp_path, slots=complete_entries(slots=slots)["slots"]) as database:
+@pytest.fixture
+def logical(tmp_path: Path) -> Iterator[LocalPostgreSQL]:
+    """It is ready for slots, and has none yet."""
+    with make_postgresql(tmp_path, slots=complete_entries(slots=SLOTS)["slots"]) as database:
         database.start()
-        declare(database, {}, slots=slots)
-        since, first = time.time(), database.await_healthy()[0]
-        database.await_writes()
-        seen = read(first)
-        restart(first.member)
-        old, *others = database.await_healthy()
-        wait_until(lambda: not any(each["details"]["missing_slots"] for each in database.read_samples()))
-        database.await_writes()
-        seen += read(old)
-        database.await_writes()
-        with cut_off(database, old):
-            database.await_writes(*others)
-            rows = [row for row in database.read_rows() if row.began > since]
-            (new,) = wait_for(
-                lambda: [each for each in others if each.query("SELECT pg_is_in_recovery()") == "f"], bool
-            )
-            assert not find_missing_rows(rows, seen + read(new))
-            assert new.query("SELECT slot_type FROM pg_replication_slots WHERE slot_name = 'barman'") == "physical"
+        yield database
+
+
+def read(cluster: LocalCluster) -> str:
+    changes = "SELECT data FROM pg_logical_slot_get_changes('reader', NULL, NULL) WHERE data LIKE 'table%'"
+    return cluster.query(changes).replace("'", " ") + " "
+
+
+def answers(cluster: LocalCluster, statement: str, expected: str) -> bool:
+    """False while its server restarts."""
+    words = ["psql", "-XAtc", statement]
+    return cluster.execute(NAMESPACE, cluster.member.name, "postgresql", words, 60) == (0, f"{expected}\n")
+
+
+def await_primary(*clusters: LocalCluster) -> LocalCluster:
+    (new,) = wait_for(lambda: [each for each in clusters if answers(each, "SELECT pg_is_in_recovery()", "f")], bool)
+    return new
+
+
+def await_slots(database: LocalPostgreSQL) -> None:
+    wait_until(lambda: not any(each["details"]["missing_slots"] for each in database.read_samples()))
+
+
+def write_alone(primary: LocalCluster, megabytes: int) -> None:
+    message = f"SELECT pg_logical_emit_message(true, '', repeat('x', {megabytes} * 1000000))"
+    primary.run("psql", "-c", "SET synchronous_commit = local", "-c", message)
+
+
+def test_reader_of_a_slot_gets_each_row(logical: LocalPostgreSQL) -> None:
+    """After a restart of the primary, and after it was cut off while the reader was behind."""
+    declare(logical, {}, slots=SLOTS)
+    since, first = time.time(), logical.await_healthy()[0]
+    logical.await_writes()
+    seen = read(first)
+    restart(first.member)
+    old, *others = logical.await_healthy()
+    await_slots(logical)
+    logical.await_writes()
+    seen += read(old)
+    logical.await_writes()
+    with cut_off(logical, old):
+        logical.await_writes(*others)
+        rows, new = [row for row in logical.read_rows() if row.began > since], await_primary(*others)
+        assert not find_missing_rows(rows, seen + read(new))
+        assert new.query("SELECT slot_type FROM pg_replication_slots WHERE slot_name = 'barman'") == "physical"
+
+
+def test_position_of_a_former_primary_moves_no_slot(logical: LocalPostgreSQL) -> None:
+    """A primary without etcd tells the replicas how far its reader is, which is in WAL that they never get."""
+    declare(logical, {}, slots=SLOTS)
+    since, (old, *others) = time.time(), logical.await_healthy()
+    with cut([old.member], logical.etcd.pods):
+        wait_until(lambda: "continue to run as a leader because failsafe" in old.read_log())
+        with dropped([each.member for each in others], [old.member], 5432):
+            write_alone(old, 2)
+            seen, new = read(old), await_primary(*others)
+            logical.await_writes(*others)
+            time.sleep(10)  # five rounds of Patroni
+    logical.await_healthy()
+    await_slots(logical)
+    (third,) = (each for each in others if each is not new)
+    request_switchover(new, third)
+    await_primary(third)
+    rows = [row for row in logical.read_rows() if row.began > since]
+    assert not find_missing_rows(rows, seen + read(third))
+
+
+def test_slots_of_the_replicas_follow_the_reader(logical: LocalPostgreSQL) -> None:
+    """Or else they would keep all WAL."""
+    declare(logical, {}, slots=SLOTS)
+    primary, *replicas = logical.await_healthy()
+    logical.await_writes()
+    read(primary)
+    position = "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'reader'"
+    wait_until(lambda: {each.query(position) for each in replicas} == {primary.query(position)})
+
+
+def test_replica_that_lags_gets_a_new_slot_when_it_has_caught_up(logical: LocalPostgreSQL) -> None:
+    primary, behind, latest = logical.await_healthy()
+    with ThreadPoolExecutor(1) as pool:
+        with slow_link(logical, behind):
+            write_alone(primary, 40)
+            declared = pool.submit(declare, logical, {}, slots=SLOTS)
+            wait_until(lambda: answers(latest, HAS_SLOT, "1"))
+            time.sleep(6)  # three rounds of Patroni
+            assert behind.query(HAS_SLOT) == "0"
+        declared.result()
+    assert behind.query(HAS_SLOT) == "1"

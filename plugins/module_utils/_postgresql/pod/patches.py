@@ -115,6 +115,36 @@ def widen_failsafe(hears_a_member: Callable[[], bool]) -> None:
     Ha.check_failsafe_topology = lambda self: check(self) or hears_a_member()
 
 
+def keep_slots_on_their_timeline() -> None:
+    """Patroni moves the logical slots of a replica to the positions that it has last heard of. Those of a former
+    primary can lie past changes of the new one, which a reader would skip after the next failover. It also copies a
+    slot to a replica that lacks the WAL up to its position, where it is useless after a failover."""
+    from patroni.dcs import Cluster
+    from patroni.postgresql import Postgresql
+    from patroni.postgresql.slots import SlotsHandler
+
+    sync = _get_function(SlotsHandler, "sync_replication_slots", "self", "cluster", "tags")
+    advance = _get_function(SlotsHandler, "schedule_advance_slots", "self", "slots")
+    _get_function(Cluster, "get_member", "self", "member_name", "fallback_to_leader")
+    _get_function(Postgresql, "received_timeline", "self")
+    _get_function(Postgresql, "last_operation", "self")
+
+    def note_and_sync(self: Any, cluster: Any, tags: Any) -> list[str]:
+        # A leader writes the positions of its slots before it calls itself the primary.
+        leader = cluster.get_member(cluster.leader.name, fallback_to_leader=False) if cluster.leader else None
+        said = leader.data if leader else {}
+        self.timeline_of_positions = said.get("timeline") if said.get("role") == "primary" else None
+        copies = sync(self, cluster, tags)
+        return [name for name in copies if cluster.slots.get(name, 0) <= self._postgresql.last_operation()]
+
+    def advance_on_same_timeline(self: Any, slots: Any) -> Any:
+        is_same = self.timeline_of_positions and self.timeline_of_positions == self._postgresql.received_timeline()
+        return advance(self, slots if is_same else {})
+
+    SlotsHandler.sync_replication_slots = note_and_sync
+    SlotsHandler.schedule_advance_slots = advance_on_same_timeline
+
+
 def limit_headers() -> None:
     """Python keeps 6 MB of them for each connection to Patroni, so a few hundred strangers would end the container."""
     for name, limit in {"_MAXLINE": 2048, "_MAXHEADERS": 24}.items():
@@ -146,6 +176,7 @@ if __name__ == "__main__":
     try_etcd_passwords(list)
     return_to_etcd_member("", bool)
     widen_failsafe(bool)
+    keep_slots_on_their_timeline()
     limit_headers()
     notice_stop_at_once()
     sys.stdout.write(f"{FITS}\n")

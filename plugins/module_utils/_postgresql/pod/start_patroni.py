@@ -135,6 +135,7 @@ def main() -> None:
     patches.try_etcd_passwords(lambda: list_passwords("etcd"))
     patches.return_to_etcd_member(next(iter(list_etcd_hosts())), lambda host: answers(host, "/health", 0.5))
     patches.widen_failsafe(_hears_a_member)
+    patches.keep_slots_on_their_timeline()
     patches.limit_headers()
     patches.notice_stop_at_once()
     is_creator = election.may_create(_await_data_or_source())
