@@ -41,6 +41,7 @@ _PREPARE = """
 PREPARE observe AS
 SELECT pg_is_in_recovery(), status = 'streaming' AND backend_start < now() - interval '1 s',
   extract(epoch FROM clock_timestamp() - last_msg_receipt_time),
+  extract(epoch FROM current_setting('wal_receiver_timeout')::interval),
   CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END,
   CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) END,
   (SELECT rolcanlogin FROM pg_roles WHERE rolname = session_user)
@@ -68,7 +69,8 @@ class ServerError(Exception):
 class Observation(NamedTuple):
     """``position``: of a standby without its timeline. ``quiet``: seconds since it has heard of its primary, None
     unless it streams. ``is_locked_out``: on this primary, postgres may not log in any more.
-    ``is_read_only``: a primary, because its volume was full."""
+    ``is_read_only``: a primary, because its volume was full. ``patience``: the seconds of ``quiet`` after which a
+    receiver ends unless it hangs, or 0."""
 
     role: str
     position: Position = Position()
@@ -76,10 +78,13 @@ class Observation(NamedTuple):
     quiet: float | None = None
     is_locked_out: bool = False
     is_read_only: bool = False
+    patience: float = 0
 
     @property
     def is_serving(self) -> bool:
-        return not self.is_read_only if self.role == PRIMARY else self.quiet is not None
+        if self.role == PRIMARY:
+            return not self.is_read_only
+        return self.quiet is not None and not 0 < self.patience < self.quiet
 
 
 def parse_lsn(text: str) -> int:
@@ -131,11 +136,12 @@ class Server:
         if status != "ready":
             return Observation(STARTING if status == "starting" else STOPPED)
         try:
-            ((is_standby, streams, quiet, lsn, timeline, may_log_in),) = self.query("EXECUTE observe")
+            ((is_standby, streams, quiet, patience, lsn, timeline, may_log_in),) = self.query("EXECUTE observe")
         except ServerError:
             return Observation(STOPPED)
         if is_standby:
-            return Observation(STANDBY, Position(0, parse_lsn(lsn)), (), float(quiet) if streams else None)
+            seconds = float(quiet) if streams else None
+            return Observation(STANDBY, Position(0, parse_lsn(lsn)), (), seconds, patience=float(patience))
         position = Position(int(timeline, 16), parse_lsn(lsn))
         forks = _read_forks(position.timeline)
         return Observation(PRIMARY, position, forks, is_locked_out=not may_log_in, is_read_only=USED_RESERVE.exists())
