@@ -83,15 +83,15 @@ def find_broken_links(result: dict[str, Any]) -> set[tuple[str, str]]:
 
 @contextmanager
 def drop_packets(lab: Lab, context: str, *rules: str) -> Iterator[None]:
-    """Drop packets of a node. ``rules``: ``in MATCH`` or ``out MATCH``, for the table mangle in the node's network."""
+    """Drop packets of a node. ``rules``: ``in MATCH``, ``out MATCH`` or, also for its Pods, ``any MATCH``. For the
+    table mangle in the node's network."""
     node = lab.node(context)
-    hooks = {"in": ("PREROUTING", "-i"), "out": ("POSTROUTING", "-o")}
+    hooks = {"in": ["PREROUTING", "-i", UPLINK], "out": ["POSTROUTING", "-o", UPLINK], "any": ["PREROUTING"]}
     applied: list[list[str]] = []
     try:
         for rule in rules:
             direction, *match = rule.split()
-            hook, interface = hooks[direction]
-            words = [hook, interface, UPLINK, *match, "-j", "DROP"]
+            words = [*hooks[direction], *match, "-j", "DROP"]
             _iptables(node.namespace, "-I", *words)
             applied.append(words)
         yield

@@ -92,6 +92,13 @@
   annotations:
     summary: "Patroni is paused, so {{ $labels.kubeblocks_database }} does not fail over."
 
+- alert: PatroniCannotReachEtcd
+  expr: time() - min by (kubeblocks_database, pod) (patroni_dcs_last_seen{kubeblocks_database!=""}) > 45
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: "{{ $labels.pod }} does not reach etcd, so it cannot become the primary of {{ $labels.kubeblocks_database }}."
+
 # An exporter that does not run is no target. One is expected beside each guard.
 - alert: DatabaseMetricsAreMissing
   expr: >-

@@ -10,9 +10,12 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import VOLUME
 from helpers.certificates import apply_both, shorten_certificates
+from helpers.failover import get_object
 from helpers.lab_backups import make_store
+from helpers.mesh import drop_packets
 from helpers.postgresql import (
     MEMBERS,
+    NAMESPACE,
     await_leader,
     await_writes,
     check_rows,
@@ -71,6 +74,7 @@ def list_faults(lab: Lab, store: S3Store) -> list[tuple[set[str], AbstractContex
         system.run(["fallocate", "-l", f"{free - size / 5.5:.0f}", str(folder / "filler")], what="fill a volume")
 
     replay = query(lab, WATCHED, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
+    address = get_object(lab, "pods", MEMBERS[WATCHED], NAMESPACE, WATCHED)["status"]["podIP"]
     return [
         ({"DatabaseCertificateExpires"}, between(lambda: shorten_certificates(lab, 20), lambda: renew(lab))),
         ({"DatabaseMetricsAreMissing"}, between(lock_out, lambda: ask_primary("ALTER ROLE exporter LOGIN"))),
@@ -78,6 +82,7 @@ def list_faults(lab: Lab, store: S3Store) -> list[tuple[set[str], AbstractContex
         ({"PostgreSQLArchivingFails"}, store.hanging()),
         ({"DatabaseVolumeIsFilling"}, between(fill, run_here("rm", "-f", f"{VOLUME}/filler"))),
         ({"PatroniIsPaused"}, between(run_here("patronictl", "pause"), run_here("patronictl", "resume"))),
+        ({"PatroniCannotReachEtcd"}, drop_packets(lab, WATCHED, f"any -s {address} -p tcp --dport 2379")),
         ({"PostgreSQLHasNoSpareMember", "EtcdLacksMember"}, dead(lab, "k8s-3")),
         ({"PostgreSQLCannotWrite", "EtcdHasNoQuorum"}, dead(lab, "k8s-2")),
     ]
