@@ -38,3 +38,4 @@ def check_exporter(database: LocalPostgreSQL) -> None:
     large = "SELECT count(*) FROM generate_series(1, 3000000)"
     assert "temp_file_limit" in ask("postgres", "SET work_mem = 64", large)
     assert primary.query("SELECT rolconnlimit FROM pg_roles WHERE rolname = 'exporter'") == "10"
+    assert primary.query("SHOW max_notify_queue_pages") == "16384"

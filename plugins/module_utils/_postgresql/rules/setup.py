@@ -89,6 +89,8 @@ class Setup:
     @property
     def all_parameters(self) -> dict[str, str]:
         own = (ARCHIVING if self.backup_image else {}) | ({"wal_level": "logical"} if self.is_logical else {})
+        if self.version >= 17:  # by default, one listener that hangs lets notifications take 8 GB of the volume
+            own["max_notify_queue_pages"] = "16384"
         sizes = (parse_size(self.storage), get_memory(self.resources))
         return make_parameters({**own, **self.parameters}, *sizes, self.extensions)
 
