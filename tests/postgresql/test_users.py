@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from helpers.local_changes import declare
 from helpers.local_exporter import check_exporter
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
@@ -84,3 +85,10 @@ def test_owner_of_a_database_holds_nobody_up(database: LocalPostgreSQL) -> None:
 
 def test_exporter_can_only_monitor(database: LocalPostgreSQL) -> None:
     check_exporter(database)
+
+
+def test_primary_that_has_not_answered_is_asked_again(database: LocalPostgreSQL) -> None:
+    primary = database.await_healthy()[0]
+    roll = database.call(lambda module: MemberRoll(module, database.clients, database.cluster, bool))
+    assert roll.members.primary is None
+    assert roll.await_primary("test").pod == primary.member.name

@@ -252,9 +252,7 @@ def _require_writes(roll: SetupRoll) -> None:
 
 def _set_first_passwords(roll: SetupRoll) -> bool:
     """A password that somebody has changed is left to repair: applications may use the new one."""
-    primary, database = roll.members.primary, roll.database
-    if primary is None or not primary.roles:
-        raise ModuleError(f"{database.key}: cannot check its passwords: no primary has answered. Run again.")
+    primary, database = roll.await_primary("check its passwords"), roll.database
     passwords = read_passwords(roll.control, roll.clients, database)
     wrong = list_wrong_roles(primary.roles, passwords)
     if changed := [role for role in wrong if primary.roles.get(role)]:

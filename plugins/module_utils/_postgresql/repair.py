@@ -177,8 +177,7 @@ class Repair(MemberRoll):
                 if not member.is_healthy and (member.uid or self._cures[member.pod][0] == NEW_VOLUME):
                     self.replace(member)
         self.run()
-        if not (self.members.primary and self.members.primary.roles):
-            raise ModuleError(f"{self.database.key}: the primary does not answer queries. Check its log.")
+        self.await_primary("finish the repair")
 
 
 def repair(module: Module, database: Database) -> dict[str, Any]:

@@ -34,7 +34,7 @@ from .rules.settings import POSTGRESQL, list_replacements, make_patch
 from .rules.setup import get_setup
 
 _REQUEST_PODS = "let the operator create the Pods and claims that are missing"
-_SUCCESSOR_SECONDS = 10.0
+_SUCCESSOR_SECONDS, _PRIMARY_SECONDS = 10.0, 60.0
 _RELOAD_SECONDS = 8.0  # in which Patroni passes new parameters on by itself
 
 
@@ -64,6 +64,17 @@ class MemberRoll(Roll):
     def read(self) -> Members:
         self.members = read_members(self.clients, self.database)
         return self.members
+
+    def await_primary(self, purpose: str) -> Member:
+        """With its roles, as it was last read, or as soon as it answers: a busy one does not always in time.
+        ``purpose``: for the error. Raises ModuleError."""
+        end = time.monotonic() + _PRIMARY_SECONDS
+        while not ((primary := self.members.primary) and primary.roles):
+            if time.monotonic() > end:
+                raise ModuleError(f"{self.database.key}: cannot {purpose}: no primary answers. Check its log.")
+            time.sleep(1)
+            self.read()
+        return primary
 
     def list_outdated(self) -> list[RollMember]:
         """The primary last."""

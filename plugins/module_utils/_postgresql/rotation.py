@@ -91,11 +91,10 @@ def _write(control: Client, clients: Mapping[str, Client], database: Database, p
 
 def _change_servers(roll: MemberRoll, new: Mapping[str, str], open_store: OpenStore) -> None:
     """``new``: empty for those that stay."""
-    primary, store = roll.read().primary, open_store(roll.setup.etcd)
-    if primary is None or store is None:
-        raise ModuleError(
-            f"{roll.database.key}: cannot change its passwords without a primary and its etcd. Run again."
-        )
+    roll.read()
+    primary, store = roll.await_primary("change its passwords"), open_store(roll.setup.etcd)
+    if store is None:
+        raise ModuleError(f"{roll.database.key}: cannot change its passwords without its etcd. Run again.")
     if of_roles := {role: new[role] for role in ROLES if new[role]}:
         set_passwords(
             roll.get_client(primary.pod), roll.database, roll.setup.version, primary.pod, primary.roles, of_roles

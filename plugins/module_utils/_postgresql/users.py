@@ -159,9 +159,7 @@ class Users:
 
     @property
     def _primary(self) -> str:
-        if self.roll.members.primary is None:
-            raise ModuleError(f"{self.roll.database.key}: cannot check its users: no primary has answered. Run again.")
-        return self.roll.members.primary.pod
+        return self.roll.await_primary("check its users").pod
 
     def read_catalog(self) -> Catalog:
         """Unless the inventory does not fit it."""

@@ -103,7 +103,8 @@ def test_planned_work_wakes_nobody(lab: Lab) -> None:
         succeed(lab, "switchover", kubeblocks_database=name, switchover_avoid=[context])
     assert len(change(lab, resources=make_resources("3Gi"))["restarted"]) == 3
     succeed(lab, "site", "--tags", "etcd", etcd_retention="2h")
-    assert apply_postgresql(lab, new_passwords=["exporter"])["changed"]
+    result = apply_postgresql(lab, new_passwords=["exporter"])
+    assert result["changed"] and not result.get("failed"), result
     restarts = (
         "get",
         "pods",
