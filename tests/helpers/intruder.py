@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import base64
 import json
+import select
 import socket
 import ssl
 import struct
@@ -71,27 +72,38 @@ def propose_as_member(pem: str, host: str, key: str) -> None:
         print(send(f"{host}:2380", "/raft", pem, message, X_Etcd_Cluster_ID=cluster, **versions).status)
 
 
-def ask_for_password(connection: socket.socket, pem: str) -> None:
-    """As PostgreSQL does for the method password."""
-    print("asked", flush=True)
-    with suppress(OSError, struct.error):
-        connection.settimeout(_SECONDS)
-        while (code := struct.unpack("!ii", connection.recv(1000)[:8])[1]) in (_SSL_REQUEST, _GSS_REQUEST):
-            has_tls = bool(pem) and code == _SSL_REQUEST
-            connection.sendall(b"S" if has_tls else b"N")
-            if has_tls:
-                connection = make_context(ssl.PROTOCOL_TLS_SERVER, pem).wrap_socket(connection, server_side=True)
-        connection.sendall(b"R" + struct.pack("!ii", 8, 3))
-        if password := connection.recv(1000)[5:-1]:
-            print("password", password.decode(errors="replace"), flush=True)
-    connection.close()
+def ask_for_password(connection: socket.socket, pem: str) -> bytes:
+    """Ask as PostgreSQL does for the method password, and return the answer."""
+    while (code := struct.unpack("!ii", connection.recv(1000)[:8])[1]) in (_SSL_REQUEST, _GSS_REQUEST):
+        has_tls = bool(pem) and code == _SSL_REQUEST
+        connection.sendall(b"S" if has_tls else b"N")
+        if has_tls:
+            connection = make_context(ssl.PROTOCOL_TLS_SERVER, pem).wrap_socket(connection, server_side=True)
+    connection.sendall(b"R" + struct.pack("!ii", 8, 3))
+    return connection.recv(1000)[5:-1]
 
 
-def pretend_to_be_member(pem: str, connections: int) -> None:
-    with socket.create_server(("", 5432)) as server:
-        server.settimeout(120)
-        for _number in range(connections):
-            ask_for_password(server.accept()[0], pem)
+def read_request(connection: socket.socket, pem: str) -> bytes:
+    """Return the beginning of a request of HTTP. Without a certificate, only one without TLS can be read."""
+    if pem:
+        connection = make_context(ssl.PROTOCOL_TLS_SERVER, pem).wrap_socket(connection, server_side=True)
+    request = connection.recv(4000)
+    return request if b" HTTP/1." in request else b""
+
+
+def pretend_to_be_member(pem: str, ports: list[int]) -> None:
+    """Listen until each port has had three connections. Print a line for each, with what it has revealed."""
+    servers = {socket.create_server(("", port)): port for port in ports}
+    counts = dict.fromkeys(ports, 0)
+    while min(counts.values()) < 3 and (ready := select.select([*servers], [], [], 120)[0]):
+        for server in ready:
+            port = servers[server]
+            counts[port] += 1
+            revealed = b""
+            with server.accept()[0] as connection, suppress(OSError, struct.error):
+                connection.settimeout(_SECONDS)
+                revealed = ask_for_password(connection, pem) if port == 5432 else read_request(connection, pem)
+            print(json.dumps([port, revealed.decode(errors="replace")]), flush=True)
 
 
 if __name__ == "__main__":

@@ -198,7 +198,8 @@ class LocalPostgreSQL:
         self.cluster, self.secret = self.rendering.cluster, objects.make_secret(self.database, self.passwords)
         self.control.apply(object_path(self.secret), self.secret)
         self.control.apply(cluster_path(NAMESPACE, "db"), self.cluster)
-        self.files = create_authority().make_files(list_names(self.database), has_clients=False)
+        self.authority = create_authority()
+        self.files = self.authority.make_files(list_names(self.database), has_clients=False)
         self.clusters = [self._make_cluster(number, pod) for number, pod in enumerate(etcd.pods, 1)]
         meshed = {(each.member.name, NAMESPACE): each.member.network.address for each in self.clusters}
         meshed |= {(pod.name, etcd.database.namespace): pod.address for pod in etcd.pods}

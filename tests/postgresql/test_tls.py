@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
+import base64
+import json
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from functools import partial
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import may_copy, send
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    API_PORT,
     DATA,
+    GUARD_PORT,
     POOL_PORT,
     PORT,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import PORTS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.tls import list_names
 from helpers.attacks import INTRUDER, get_server_pem, make_input
 from helpers.capture import capturing
-from helpers.local_faults import request_new_copy
+from helpers.local_faults import dropped, request_new_copy
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_until
 from helpers.written_rows import NAMESPACE
@@ -60,23 +67,43 @@ def test_network_shows_no_row_and_no_key(database: LocalPostgreSQL) -> None:
     assert capture.found == {"planted-in-the-open"}
 
 
-@pytest.mark.parametrize("owner", ["nobody", "another database", "this database"])
-def test_stranger_under_the_name_of_the_primary(database: LocalPostgreSQL, owner: str) -> None:
-    """It has a certificate of this owner. The last one shows that the attack would work."""
+def make_pem(database: LocalPostgreSQL, owner: str) -> str:
+    """Return a certificate of this owner with its key."""
+    if owner == "nobody":
+        return ""
+    if owner == "another database":
+        return get_server_pem(create_authority().make_files(list_names(database.database), has_clients=False))
+    if owner == "another name under this CA":
+        return get_server_pem(database.authority.make_files(["stranger.invalid"], has_clients=False))
+    return get_server_pem(database.files)
+
+
+@pytest.mark.parametrize("owner", ["nobody", "another database", "another name under this CA", "this database"])
+def test_stranger_under_the_name_of_a_member(database: LocalPostgreSQL, owner: str) -> None:
+    """It listens on every port, with a certificate of this owner. The last owner shows that the attack would work."""
     primary, replica, other = database.await_healthy()
-    foreign = create_authority().make_files(list_names(database.database), has_clients=False)
-    pem = {"nobody": "", "another database": get_server_pem(foreign), "this database": get_server_pem(database.files)}
-    hosts = replica.run("cat", "/etc/hosts")
-    false_hosts = hosts.replace(f"{primary.member.network.address} ", f"{other.writer.network.address} ")
-    with ThreadPoolExecutor(1) as pool:
-        request = make_input("pretend_to_be_member", pem[owner], connections=3)
+    ports = [*PORTS.values()]
+    hosts = primary.run("cat", "/etc/hosts")
+    false_hosts = hosts.replace(f"{replica.member.network.address} ", f"{other.writer.network.address} ")
+    switchover = {"leader": primary.member.name, "candidate": replica.member.name}
+    client = database.clients[primary.context]
+    with ThreadPoolExecutor(1) as pool, ExitStack() as stack:
+        request = make_input("pretend_to_be_member", make_pem(database, owner), ports=ports)
         attack = pool.submit(run_as_client, other, *INTRUDER, stdin=request)
-        replica.member.containers["postgresql"].write_file("/etc/hosts", false_hosts)
-        try:
-            assert not may_copy(database.clients[replica.context], NAMESPACE, replica.member.name, primary.member.name)
-            primary.query("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
-            output = attack.result()[1]
-        finally:
-            replica.member.containers["postgresql"].write_file("/etc/hosts", hosts)
-    assert output.count("asked") == 3
-    assert (database.passwords["replicator"] in output) == ("password" in output) == (owner == "this database")
+        primary.member.containers["postgresql"].write_file("/etc/hosts", false_hosts)
+        stack.callback(primary.member.containers["postgresql"].write_file, "/etc/hosts", hosts)
+        # A guard only looks a name up again when its address does not answer.
+        stack.enter_context(dropped([primary.member], [replica.member], GUARD_PORT))
+        while not attack.done():
+            assert not may_copy(client, NAMESPACE, primary.member.name, replica.member.name)
+            with pytest.raises(ApiError, match="no good candidates"):  # Patroni asks the candidate first
+                send(client, NAMESPACE, primary.member.name, "POST switchover", switchover)
+    connections = [json.loads(line) for line in attack.result()[1].splitlines()]
+    assert {port for port, _revealed in connections} == {*ports}
+    revealed = {port: text for port, text in connections if text}
+    if owner == "this database":
+        assert revealed[PORT] == database.passwords["replicator"]
+        assert base64.b64encode(f"patroni:{database.passwords['patroni']}".encode()).decode() in revealed[API_PORT]
+        assert "Signature" in revealed[GUARD_PORT]
+    else:
+        assert revealed == {}

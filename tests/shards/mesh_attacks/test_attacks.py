@@ -111,11 +111,12 @@ def primary(lab: Lab) -> Iterator[str]:
 def steal_password(lab: Lab, primary: str, pem: str) -> bool:
     """The replicas connect again and again, and the mesh leads them to the stranger half of the time."""
     with ThreadPoolExecutor(1) as pool:
-        result = pool.submit(attack, lab, "control", NAMESPACE, make_input("pretend_to_be_member", pem, connections=4))
+        result = pool.submit(attack, lab, "control", NAMESPACE, make_input("pretend_to_be_member", pem, ports=[5432]))
         while not result.done():
             query(lab, primary, "SELECT pg_sleep(0.5), pg_terminate_backend(pid) FROM pg_stat_replication")
-    assert result.result().count("asked") == 4
-    return "password" in result.result()
+    revealed = [json.loads(line)[1] for line in result.result().splitlines()]
+    assert len(revealed) == 3
+    return any(revealed)
 
 
 def test_stranger_under_the_name_of_the_primary(lab: Lab, primary: str) -> None:

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Changes to Patroni, for its known bugs and for speed. No commit depends on any of them.
+"""Changes to Patroni, for its known bugs, for security and for speed. No commit depends on any of them.
 
 Each ends the program if it does not fit this version. Run alone, this file only checks that. For that it is also passed
 to an image as text, so it imports nothing of the collection.
@@ -153,6 +153,17 @@ def limit_headers() -> None:
         setattr(http.client, name, limit)
 
 
+def verify_members() -> None:
+    """Make Patroni check the certificate and the name of another member before it sends the password of its API.
+
+    Its daemon checks neither. With ``ctl.certfile`` it would check the CA, but no setting makes it check the name.
+    """
+    from patroni.request import PatroniRequest
+
+    create = _get_function(PatroniRequest, "__init__", "self", "config", "insecure")
+    PatroniRequest.__init__ = lambda self, config, insecure=None: create(self, config, False)
+
+
 def notice_stop_at_once() -> None:
     """In a switchover, Patroni looks once a second whether the primary has stopped, while all clients wait."""
     from patroni.postgresql.postmaster import PostmasterProcess
@@ -178,5 +189,6 @@ if __name__ == "__main__":
     widen_failsafe(bool)
     keep_slots_on_their_timeline()
     limit_headers()
+    verify_members()
     notice_stop_at_once()
     sys.stdout.write(f"{FITS}\n")

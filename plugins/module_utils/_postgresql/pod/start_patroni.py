@@ -137,6 +137,7 @@ def main() -> None:
     patches.widen_failsafe(_hears_a_member)
     patches.keep_slots_on_their_timeline()
     patches.limit_headers()
+    patches.verify_members()
     patches.notice_stop_at_once()
     is_creator = election.may_create(_await_data_or_source())
     bootstrap = {"bootstrap": json.loads(BOOTSTRAP.read_text())} if is_creator else {}
