@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import re
 import statistics
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
@@ -155,6 +156,19 @@ def release(client: Client, namespace: str, pod: str) -> None:
 def change_volume(client: Client, namespace: str, pod: str, command: str) -> None:
     """``command``: see pod/volume.py. Raises ApiError."""
     _run(client, namespace, pod, command.replace("-", " "), make_command(volume, command))
+
+
+def find_own_transactions(client: Client, namespace: str, pod: str, primary: Report) -> str:
+    """Return TIMELINE.LSN after which this stopped member has transactions that the primary lacks.
+
+    Returns an empty string if it has none, and ``unknown`` if its WAL cannot be read. Raises ApiError.
+    """
+    history = json.dumps([primary.timeline, primary.guard.forks if primary.guard else []])
+    command = make_command(volume, "find-own-transactions", history)
+    answer = client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS)[1].strip()
+    if answer == "none":
+        return ""
+    return answer if re.fullmatch(r"\d{1,10}\.[0-9A-F]{1,16}", answer) else "unknown"
 
 
 def may_copy(client: Client, namespace: str, pod: str, primary: str) -> bool:

@@ -25,7 +25,7 @@ from .._kubeblocks.rules.roll import RollMember
 from .._kubeblocks.volumes import await_volume, get_capacity, get_claim_path, is_smaller
 from .._module import Module
 from .._report import FatalFinding, Finding
-from .patroni import hold, release
+from .patroni import find_own_transactions, hold, release
 from .roll import MemberRoll, is_doomed
 from .rules.changes import Member, Members, find_data_obstacle, is_stopped, offer_one_copy
 from .rules.objects import make_temporary_volume
@@ -75,7 +75,27 @@ def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
     _await_others(roll, pod, lambda _members: "")  # before anything stops
     with stopped(roll, [pod]):
         _await_others(roll, pod, lambda members: "" if is_stopped(members, pod) else "it runs again")
+        _require_shared_history(roll, pod)
         yield
+
+
+def _require_shared_history(roll: MemberRoll, pod: str) -> None:
+    """Raise ModuleError if this member has transactions that the primary lacks, unless a person has given them up.
+
+    By the rules of the election, none of them was acknowledged. This does not rely on that.
+    """
+    member = roll.members.by_pod[pod]
+    primary = roll.members.primary
+    if not (member.is_kept_stopped and primary and primary.report):
+        return  # without a container, its volume cannot be read
+    position = find_own_transactions(roll.get_client(pod), roll.database.namespace, pod, primary.report)
+    risk = f"postgresql.own_wal={pod}.{position}"
+    if position and risk not in roll.module.params["accept"]:
+        reason = "its WAL cannot be read" if position == "unknown" else f"it has transactions that {primary.pod} lacks"
+        raise ModuleError(
+            f"{pod}: will not delete its data, because {reason}. A former primary usually has some that it never "
+            f"acknowledged. If your applications miss no rows, accept [{risk}]. Otherwise save its volume first."
+        )
 
 
 def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], str]) -> None:

@@ -19,7 +19,7 @@ from . import backups
 from .archive import TESTED, Archive, UnreachableError, choose_source, list_bases
 from .files import delete_data
 from .recovery import RecoveryError, check_data, recover
-from .server import ServerError
+from .session import ServerError
 from .store import Store, StoreError
 
 _QUIET_SECONDS = 20  # load balancers before an API server end connections that are idle for longer

@@ -22,14 +22,15 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import IO
 
-from . import election, server, wal
+from . import election, wal
 from .archive import SEGMENT_BYTES, TESTED, Archive, Base, get_number, make_tar_path
 from .election import PRIMARY, STANDBY, Position, State
 from .files import write_file
 from .peers import ask_own_guard
 from .places import BACKUP_ERROR, DROPPED, FILES, SURVEY, TEMPORARY, VOLUME, get_name
-from .server import Server, ServerError
+from .session import ServerError, Session, read_replayed_timeline
 from .store import CHUNK, Store, StoreError, read_settings
+from .wal_files import parse_lsn
 
 NICE = 10  # the guard and PostgreSQL come first
 _LOCK = TEMPORARY / "backup-lock"
@@ -74,15 +75,15 @@ def _read_copy(store: Store, messages: IO[bytes]) -> Iterator[bytes]:
 
 def _upload_base(store: Store) -> Base:
     began = int(time.time())
-    with closing(Server()) as own, tempfile.TemporaryFile() as messages:
+    with closing(Session()) as own, tempfile.TemporaryFile() as messages:
         # Or the backup of a quiet standby could end long before the WAL that it has, and before a hole.
         own.query("CHECKPOINT")
         own.query("SELECT pg_create_physical_replication_slot('kubeblocks_backup', true, true)")  # for this session
         ((version,),) = own.query("SELECT current_setting('server_version_num')::int / 10000")
         store.upload(make_tar_path(began, get_name()), _read_copy(store, messages), shutil.disk_usage(VOLUME).total)
         messages.seek(0)
-        start, end = map(server.parse_lsn, re.findall(r"log (?:start|end) point: (\S+)", messages.read().decode()))
-    position = Position(server.read_replayed_timeline(), end)
+        start, end = map(parse_lsn, re.findall(r"log (?:start|end) point: (\S+)", messages.read().decode()))
+    position = Position(read_replayed_timeline(), end)
     return Base(math.ceil(time.time()), began, get_name(), version, start // SEGMENT_BYTES, position)
 
 
@@ -133,7 +134,7 @@ class Schedule:
             return
         if own.role == PRIMARY and own.number != self._timeline:
             # The archive ends before the segment with the failover, and archive_timeout has just begun again.
-            with closing(Server()) as primary:
+            with closing(Session()) as primary:
                 primary.query("SELECT pg_switch_wal()")
             self._timeline = own.number
         settings = read_settings()

@@ -8,60 +8,96 @@ import time
 from collections.abc import Sequence
 
 from . import election, patroni_api
-from .election import STANDBY, State
+from .election import STANDBYS, State, Vote
 from .keys import Etcd, Keys
 from .member import Member
 from .peers import Peers, ask_for_votes
 from .places import FAILOVER_SECONDS, get_name, list_siblings
 
-_READ_SECONDS = 2.0  # between two readings of the keys while all is well
+_CALM_SECONDS, _READ_SECONDS = 4.0, 0.4  # between two readings of the keys: while all is well, and while it waits
 _VACANT_SECONDS = 6.0  # in which Patroni can choose by itself, as it does in a switchover
+_LEADERLESS_SECONDS = 10.0  # in which a holder of the key must become the primary, or come back as that
 _COURTESY_SECONDS = 1.5  # in which the standby with more WAL can take the key first
-_REPLAY_SECONDS = 10.0  # in which a candidate must get ready if the other two could do without it
+_HOOK_SECONDS = 2.0  # in which Patroni can ask for the election. It does not while its server answers no queries
 _logger = logging.getLogger(__name__)
 
 
 def choose_delay(own: State, others: Sequence[State], holder: str) -> float | None:
-    """The seconds for which this must stay so until this member takes the leader key. None if it does not.
+    """Return for how many seconds this must stay so until this member takes the leader key. None if it does not.
 
     ``others``: the guards that answer. ``holder``: who has the key, or an empty string.
     """
-    voters = [each for each in others if election.can_vote(each) and each.name != holder]
-    if own.role != STANDBY or own.vote is None or holder == own.name:
+    if own.role not in STANDBYS or own.vote is None or holder == own.name:
         return None
     if election.may_promote_alone(own):
         return 0.0
-    if holder in list_siblings(own.name):
-        witnesses = [each for each in voters if holder in each.unreachable]
-        if holder not in own.unreachable or not witnesses:
-            return None
-        return _COURTESY_SECONDS if witnesses[0].position.lsn > own.position.lsn else 0.0
+    voters = [each for each in others if election.can_vote(each)]
     has_primary = any(election.is_winner(each) and each.name not in own.unreachable for each in others)
-    return _VACANT_SECONDS if voters and not has_primary else None
+    if holder not in list_siblings(own.name):
+        return _VACANT_SECONDS if voters and not has_primary else None
+    agreeing = [each for each in voters if holder in each.unreachable]
+    if holder in own.unreachable and agreeing:
+        return _choose_courtesy(own, agreeing)
+    # The holder answers, but it may never win: its server has crashed, its volume is full, or it hears nobody.
+    agreeing = [each for each in voters if not each.has_primary]
+    if agreeing and not (has_primary or own.has_primary):
+        return _LEADERLESS_SECONDS + _choose_courtesy(own, [each for each in agreeing if each.name != holder])
+    return None
+
+
+def _choose_courtesy(own: State, voters: Sequence[State]) -> float:
+    return _COURTESY_SECONDS if any(each.position.lsn > own.position.lsn for each in voters) else 0.0
 
 
 class Candidacy:
-    """Its methods raise OSError and ServerError."""
+    """For one thread. Its methods raise OSError, ServerError and WalError."""
 
     def __init__(self, member: Member, peers: Peers, etcd: Etcd) -> None:
         self._member, self._peers, self._etcd = member, peers, etcd
         self._keys = Keys(get_name(), 0, {})
-        self._read = self._content = time.monotonic()
+        self._vote: Vote | None = None
+        self._read = float("-inf")
+        self._content = time.monotonic()  # when there was last no reason to act
 
-    def watch_leader_key(self) -> None:
-        """Take it from a holder that neither standby hears. This is called several times in a second."""
-        if self._choose_delay() is None and time.monotonic() - self._read < _READ_SECONDS:
+    def step(self, *, is_asked: bool) -> None:
+        """Take the leader key if that is due, or try to be elected with it. This is called several times in a second.
+
+        ``is_asked``: Patroni has the key, and waits in its hook for the promotion.
+        """
+        own = self._member.describe()
+        delay = 0.0 if is_asked else self._choose_delay()
+        if delay is None or own.vote != self._vote:  # after a new vote, an election needs its time
             self._content = time.monotonic()
+        self._vote = own.vote
+        pause = _CALM_SECONDS if delay is None else min(delay, _READ_SECONDS)
+        if time.monotonic() - self._read < pause:
             return
-        self._read, earlier = time.monotonic(), self._keys
+        if is_asked:
+            self._member.promote_if_alone()  # which needs no etcd
+        self._read_keys()
+        if self._keys.holder == own.name:
+            if is_asked or (self._is_due() and patroni_api.is_alive()):
+                self._try_election()
+        # Patroni can take long to answer, so the reason is checked again after that.
+        elif self._is_due() and patroni_api.is_alive() and self._is_due():
+            self._take_key()
+
+    def _read_keys(self) -> None:
+        holder = self._keys.holder
+        self._read = time.monotonic()
         self._keys = self._etcd.read()
         self._set_failover_seconds(self._keys.settings.get(FAILOVER_SECONDS))
-        delay = self._choose_delay()
-        if delay is None or self._keys.holder != earlier.holder or self._keys.settings.get("pause"):
+        if self._keys.holder != holder:
             self._content = time.monotonic()
-            return
-        is_due = time.monotonic() - self._content >= delay
-        if is_due and patroni_api.is_alive() and self._etcd.give_leader_key(get_name(), self._keys):
+
+    def _is_due(self) -> bool:
+        delay = self._choose_delay()
+        if delay is None or self._keys.settings.get("pause") or self._member.describe().vote != self._vote:
+            return False
+        return time.monotonic() - self._content >= delay
+
+    def _take_key(self) -> None:
+        if self._etcd.give_leader_key(get_name(), self._keys):
             _logger.warning("took the leader key from %s", self._keys.holder or "nobody")
 
     def _set_failover_seconds(self, seconds: object) -> None:
@@ -70,32 +106,32 @@ class Candidacy:
             self._member.failover_seconds = seconds
 
     def _choose_delay(self) -> float | None:
-        return choose_delay(self._member.describe(), self._peers.list_recent(), self._keys.holder)
+        """Return after how many seconds this member takes the key, or stands with it. None if it does neither."""
+        own = self._member.describe()
+        if self._keys.holder == own.name:
+            return _HOOK_SECONDS if own.role in STANDBYS else None
+        return choose_delay(own, self._peers.list_recent(), self._keys.holder)
 
-    def try_election(self, seconds: float) -> None:
-        """One round, while Patroni waits to promote this member. ``seconds``: for how long it has waited."""
-        voters = [each for each in self._peers.list_recent() if election.can_vote(each)]
+    def _try_election(self) -> None:
+        """Hold one round of the election. Only the holder of the key does, or two would outbid each other."""
         self._member.promote_if_alone()
+        voters = {each.name: each for each in self._peers.list_recent() if election.can_vote(each)}
         # Without a voter, its own vote would only keep it from confirming the commits of a primary that still runs.
-        if not voters or self._member.describe().role != STANDBY:
-            return
-        keys = self._etcd.read()
-        if keys.holder != get_name():  # Patroni may not know that yet, and two candidates would outbid each other
-            return
-        candidate = self._member.stand()
+        candidate = self._member.stand() if voters else None
         if candidate is None:
-            if len(voters) == 2 and seconds > _REPLAY_SECONDS:
-                self._pass_key(max(voters, key=lambda each: each.position.lsn).name, keys)
             return
         ahead = []
-        for voter, position in ask_for_votes([each.name for each in voters], candidate.number):
+        for name, position in ask_for_votes([*voters], candidate.number):
             if self._member.promote_if_elected(candidate, position):
                 return
-            ahead += [(position, voter)] if position > candidate.position else []
+            if position > candidate.position:
+                is_hearing = len(voters[name].unreachable) < election.MEMBERS - 1
+                ahead.append((is_hearing, position, name))
         if ahead:
-            self._pass_key(max(ahead)[1], self._etcd.read())
+            self._pass_key(max(ahead)[-1])
 
-    def _pass_key(self, member: str, keys: Keys) -> None:
+    def _pass_key(self, member: str) -> None:
         """Patroni then cancels the promotion. If the hook failed instead, Patroni would not stand again for long."""
+        keys = self._etcd.read()
         if keys.holder == get_name() and self._etcd.give_leader_key(member, keys):
-            _logger.info("passed the leader key to %s, which has replayed more WAL", member)
+            _logger.info("passed the leader key to %s, which has more WAL", member)

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import shutil
 import signal
 import socket
@@ -33,8 +32,6 @@ from .patroni_api import make_authorization, reload
 from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, STOP, VOLUME
 
 _REACH_SECONDS = 2.0
-# A server that is still starting only says in the title of a process which file of the WAL it needs.
-_STARTUP = re.compile(r"postgres: \S+ startup [a-z ]+([0-9A-F]{24})")
 # Each user can take that lock, and all clients would wait for it.
 _END_STRANGERS = (
     "SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) "  # noqa: S608 - constants
@@ -108,8 +105,8 @@ def _ask_all(questions: Mapping[str, Callable[[], str]], seconds: float) -> dict
     return dict(answers)
 
 
-def _read_processes(file: str) -> Iterator[str]:
-    for path in Path("/proc").glob(f"[0-9]*/{file}"):
+def _read_process_names() -> Iterator[str]:
+    for path in Path("/proc").glob("[0-9]*/comm"):
         with suppress(OSError):  # it has ended
             yield path.read_text(errors="replace").strip()
 
@@ -117,15 +114,15 @@ def _read_processes(file: str) -> Iterator[str]:
 def _say_container() -> None:
     _say("name", places.get_name())
     _say("definition", os.environ[places.DEFINITION_VARIABLE])
-    names = {*_read_processes("comm")}
+    names = {*_read_process_names()}
     if places.REFUSED in names:
         _say("refused")
     if STOP.exists():
         _say("held")
         if HELD in names and "postgres" not in names:
             _say("stopped")
-    for match in filter(None, map(_STARTUP.match, _read_processes("cmdline"))):
-        _say("segment", match[1])
+    if segment := places.find_startup_segment():
+        _say("segment", segment)
     with suppress(OSError):
         _say("copy_error", places.COPY_ERROR.read_text())
     with suppress(OSError):
@@ -254,13 +251,17 @@ def send(method: str, path: str, seconds: str) -> None:
         sys.stdout.write(f"{response.read().decode(errors='replace')}\n{response.status}")
 
 
-def make_hold_command() -> list[str]:
-    """It lets the poolers pause before a primary stops: see pooler.py. Clients wait for it, and psql starts fast."""
+def make_hold_command(*last: str) -> list[str]:
+    """Return a command that lets the poolers pause before a primary stops: see pooler.py.
+
+    Clients wait for it, and psql starts fast. ``last``: statements that follow.
+    """
     statements = (
         f"SET statement_timeout = '{HOLD_SECONDS}s'; SET synchronous_commit = local; SET search_path = pg_catalog",
         _END_STRANGERS,
         f"SELECT pg_notify('{HOLD_CHANNEL}', '') WHERE NOT pg_is_in_recovery()",
         f"SELECT pg_advisory_lock({HOLD_LOCK})",
+        *last,
     )
     psql = ["psql", "-Xq", f"--output={os.devnull}", *(f"--command={each}" for each in statements)]
     return ["timeout", str(HOLD_SECONDS + 1), *psql]

@@ -12,8 +12,14 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 MEMBERS = 3
-# The first two answer queries. The last has no data.
-PRIMARY, STANDBY, STARTING, STOPPED, EMPTY = "primary", "standby", "starting", "stopped", "empty"
+PRIMARY = "primary"
+STANDBY = "standby"
+WARM = "warm standby"  # its data is whole, but it answers no queries
+PROMOTING = "promoting"  # it has won, and still replays its WAL
+STARTING = "starting"
+STOPPED = "stopped"
+EMPTY = "empty"  # it has no data
+STANDBYS = (STANDBY, WARM)
 # A member that goes on alone leaves out so many numbers, because the lost ones may have used some without it.
 UNKNOWN_NUMBERS = 100
 
@@ -38,18 +44,27 @@ class Vote(NamedTuple):
     is_alone: bool = False
 
 
+class Progress(NamedTuple):
+    """How a primary gets on with its commits: see health.py. No rule of the election depends on it."""
+
+    stalled: float = 0  # seconds for which its WAL has not reached its own disk
+    waiting: float = 0  # seconds for which a commit has waited for a replica
+    is_confirmed: bool = False  # a replica keeps up with it, or at least advances
+
+
 class State(NamedTuple):
-    """What a guard says of its member. ``vote``: None on a volume that is new, or a copy of another one. ``forks``:
-    where each earlier timeline ends in the history of a primary. ``unreachable``: the members that it does not hear.
-    ``is_serving``: as a standby it streams, and as a primary it is not read-only. That is only for metrics."""
+    """What a guard says of its member. The rules of the election only read the first five fields."""
 
     name: str
-    vote: Vote | None
+    vote: Vote | None  # None on a volume that is new, or a copy of another one
     role: str
     position: Position = Position()
-    forks: tuple[Position, ...] = ()
-    unreachable: tuple[str, ...] = ()
-    is_serving: bool = False
+    forks: tuple[Position, ...] = ()  # where each earlier timeline ends in the history of a primary
+    unreachable: tuple[str, ...] = ()  # the members that it does not hear, and a primary that it has given up
+    is_serving: bool = False  # as a standby it streams, and as a primary it is not read-only
+    has_primary: bool = False  # the member that it has voted for works as the primary
+    progress: Progress = Progress()
+    oldest_lsn: int = 0  # from where on a primary still has its WAL
 
     @property
     def number(self) -> int:
@@ -83,14 +98,14 @@ def make_creators_vote(own: State, others: Sequence[State]) -> Vote | None:
 
 
 def can_vote(state: State) -> bool:
-    """A standby only answers queries when it has all that its primary had when it was copied or rewound."""
-    return state.vote is not None and (state.role == STANDBY or (state.role == EMPTY and state.vote.is_new))
+    """A server only counts as a standby when it has all that its primary had when it was copied or rewound."""
+    return state.vote is not None and (state.role in STANDBYS or (state.role == EMPTY and state.vote.is_new))
 
 
 def is_candidate(own: State) -> bool:
     """Whether it has voted for itself, and has not used that number yet."""
     is_for_itself = own.vote is not None and own.vote.member == own.name
-    return is_for_itself and own.role == STANDBY and own.number > own.position.timeline
+    return is_for_itself and own.role in STANDBYS and own.number > own.position.timeline
 
 
 def make_own_vote(own: State, others: Sequence[State]) -> Vote:

@@ -3,14 +3,17 @@
 
 from __future__ import annotations
 
+import fcntl
 import json
 import os
 import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from .election import Vote
 from .passwords import get_password
-from .places import COPY_PASSWORD, DATA, FILES, REWINDER, STREAM_PASSWORD, VOTE, get_host, get_name
+from .places import COPY_PASSWORD, DATA, FILES, REWINDER, STREAM_PASSWORD, TEMPORARY, VOTE, get_host, get_name
 
 
 def write_file(path: Path, text: str) -> None:
@@ -21,27 +24,36 @@ def write_file(path: Path, text: str) -> None:
         file.flush()
         os.fsync(file.fileno())
     partial.replace(path)
-    sync_folder(path.parent)
+    sync(path.parent)
 
 
-def sync_folder(path: Path) -> None:
-    folder = os.open(path, os.O_RDONLY)
+def sync(path: Path) -> None:
+    """Write a file or a folder to its disk."""
+    descriptor = os.open(path, os.O_RDONLY)
     try:
-        os.fsync(folder)
+        os.fsync(descriptor)
     finally:
-        os.close(folder)
+        os.close(descriptor)
+
+
+@contextmanager
+def lock_starts() -> Iterator[None]:
+    """Keep a server from starting in this block, so that what is meant for one run of it cannot reach the next."""
+    with (TEMPORARY / "start.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 def link_data() -> None:
     DATA.symlink_to(FILES.name)
-    sync_folder(DATA.parent)
+    sync(DATA.parent)
 
 
 def unlink_data() -> None:
     """From now on the member counts as empty, also if the power fails."""
     DATA.parent.mkdir(exist_ok=True)
     DATA.unlink(missing_ok=True)
-    sync_folder(DATA.parent)
+    sync(DATA.parent)
 
 
 def delete_tablespace(folder: Path) -> None:

@@ -1,11 +1,15 @@
 # Private to this collection.
 """The guard: a program beside Patroni that lets a member become the primary only with the vote of a second one.
 
-The other guards ask it on its port, where anybody may also ``GET /metrics``.
+The other guards ask it on its port. Anybody may ask these there:
+
+- ``GET /metrics``, for Prometheus.
+- ``GET /write`` and ``GET /read``, for HAProxy: the status is 200 if new clients may be sent to this member.
+
 Programs in its own container ask it on a Unix socket:
 
 - ``GET /state``: what it tells the others, with the last answers of those that it reaches in ``others``.
-- ``POST /promote``: Patroni's hook ``pre_promote``. The answer comes when this member is the primary.
+- ``POST /promote``: Patroni's hook ``pre_promote``. It starts the election, and waits until that is over.
 - ``POST /alone/NUMBER/USED``: go on without the other members, if NUMBER is that of the present vote. USED is the
   highest number with which any member has done that.
 - ``POST /cancel-switchover``.
@@ -21,7 +25,7 @@ import socket
 import socketserver
 import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from functools import lru_cache, partial
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
@@ -29,17 +33,30 @@ from io import BufferedReader, RawIOBase
 from pathlib import Path
 from typing import Any
 
-from . import election, metrics, patroni_api, tls
+from . import election, health, metrics, patroni_api, tls
 from .candidacy import Candidacy
 from .keys import Etcd
 from .member import Member
 from .passwords import choose_password
 from .peers import PROBE_SECONDS, SIGNATURE, Peers, format_state, is_signed, sign
-from .places import API_PORT, CERTIFICATE, GUARD_PORT, GUARD_SOCKET, GUARDED, MEMBER_VARIABLE, PORT, get_name
-from .server import ServerError, accepts
+from .places import (
+    API_PORT,
+    CERTIFICATE,
+    CHECK_SECONDS,
+    GUARD_PORT,
+    GUARD_SOCKET,
+    GUARDED,
+    MEMBER_VARIABLE,
+    PORT,
+    get_name,
+)
+from .session import ServerError, accepts
+from .wal_files import WalError
 
 _REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
-_STEP_SECONDS, _CERTIFICATE_SECONDS, _PASSWORD_SECONDS = 0.15, 2.0, 0.5
+_CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS = 2.0, 0.5, 2.0  # between two checks of each
+# Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
+_BUSY_SECONDS, _PRIMARY_SECONDS, _REPLICA_SECONDS = 0.08, 0.25, 1.0
 _logger = logging.getLogger(__name__)
 
 
@@ -48,6 +65,10 @@ class Guard:
         self.peers = Peers()
         self.member, self.etcd = Member(self.peers), Etcd(self.peers)
         self.candidacy = Candidacy(self.member, self.peers, self.etcd)
+        self.hooks: set[object] = set()  # the requests in which Patroni waits for a promotion
+        self._routes: Collection[str] = ()
+        self._changed = threading.Condition()
+        self._woken = threading.Condition()
         self._problems: dict[str, str] = {}
         self._shown = ""  # the certificate when Patroni and PostgreSQL were last seen to have it
 
@@ -57,7 +78,7 @@ class Guard:
             result = step(*arguments)
         except Exception as problem:
             if self._problems.get(step.__name__) != repr(problem):
-                is_expected = isinstance(problem, (OSError, ServerError))
+                is_expected = isinstance(problem, (OSError, ServerError, WalError))
                 _logger.warning("cannot %s: %s", step.__name__.replace("_", " "), problem, exc_info=not is_expected)
             self._problems[step.__name__] = repr(problem)
             return None
@@ -85,10 +106,60 @@ class Guard:
         away = self.peers.list_unreachable(self.member.failover_seconds)
         return [each for each in self.peers.list_known() if each.name not in away]
 
-    def repeat(self, step: Callable[[], None], pause: float) -> None:
+    def probe(self) -> None:
+        """Ask the other guards, and tell the proxies. This never waits, so it goes on while the disk hangs."""
+        self.peers.probe(is_calm=self.choose_pause() != _BUSY_SECONDS)
+        self._update_routes()
+
+    def adjust(self) -> None:
+        try:
+            self.member.adjust()
+        finally:
+            self._update_routes()
+
+    def seek_election(self) -> None:
+        self.candidacy.step(is_asked=bool(self.hooks))
+
+    def _update_routes(self) -> None:
+        is_cut_off = len(self.peers.list_unreachable(health.CONFIRM_SECONDS)) == election.MEMBERS - 1
+        is_cut_off = is_cut_off and not self.member.server.was_confirmed_lately()
+        with self._changed:
+            routes = health.list_routes(self.member.describe(), self.peers.list_known(), is_cut_off=is_cut_off)
+            if routes != self._routes:
+                self._routes = routes
+                self._changed.notify_all()
+
+    def await_route(self, route: str, *, was_open: bool) -> bool:
+        """Return whether this route is open, as soon as that is news to the proxy, or after a while.
+
+        So a proxy learns of a change at once, although it seldom asks.
+        """
+        with self._changed:
+            self._changed.wait_for(lambda: (route in self._routes) != was_open, CHECK_SECONDS[route])
+            return route in self._routes
+
+    def choose_pause(self) -> float:
+        """Return the seconds until the next step. A guard whose database works should cost next to nothing."""
+        own = self.member.describe()
+        if own.role == election.PRIMARY:
+            return _PRIMARY_SECONDS if own.progress.is_confirmed else _BUSY_SECONDS
+        is_heard = own.vote is not None and self.peers.count_unanswered(own.vote.member) < 1
+        return _REPLICA_SECONDS if own.has_primary and own.is_serving and is_heard else _BUSY_SECONDS
+
+    def repeat(self, step: Callable[[], None], pause: float = 0) -> None:
+        """``pause``: the seconds between two steps. By default they depend on what is going on."""
         while True:
             self.attempt(step)
-            time.sleep(pause)
+            if pause:
+                time.sleep(pause)
+            else:
+                with self._woken:
+                    self._woken.wait(self.choose_pause())
+
+    def wake(self) -> None:
+        """Take the next steps at once."""
+        with self._woken:
+            self._woken.notify_all()
 
 
 @lru_cache(maxsize=1)
@@ -144,6 +215,10 @@ class PeerHandler(Handler):
         if self.path == "/metrics":
             body = _measure(self.guard, int(time.monotonic()))
             self.answer(HTTPStatus.OK, body, {"Content-Type": metrics.CONTENT_TYPE})
+        elif self.path[1:] in CHECK_SECONDS:
+            was_open = not self.headers.get("X-Haproxy-Server-State", "").startswith("DOWN")
+            is_open = self.guard.await_route(self.path[1:], was_open=was_open)
+            self.answer(HTTPStatus.OK if is_open else HTTPStatus.SERVICE_UNAVAILABLE)
         else:
             self.answer(HTTPStatus.NOT_FOUND)
 
@@ -159,6 +234,7 @@ class PeerHandler(Handler):
             return
         if content["question"] == "vote":
             result = self.guard.attempt(member.vote, content["number"], content["candidate"])
+            self.guard.wake()
         else:
             result = format_state(member.describe())
         body = json.dumps(result).encode()
@@ -174,25 +250,29 @@ class LocalHandler(Handler):
         command, *numbers = self.path[1:].split("/")
         try:
             if command == "promote":
-                is_done = self._await_promotion()
+                self._await_promotion()
+                is_done = True  # or Patroni would give the key up. It cannot promote anyway
             elif command == "alone" and len(numbers) == 2:
                 is_done = self.guard.member.go_on_alone(*map(int, numbers))
             elif is_done := command == "cancel-switchover":
                 self.guard.etcd.delete("failover")  # Patroni's API only does that if it is scheduled
-        except (OSError, ServerError) as problem:
+        except (OSError, ServerError, WalError) as problem:
             self.answer(HTTPStatus.SERVICE_UNAVAILABLE, str(problem).encode())
         else:
             self.answer(HTTPStatus.OK if is_done else HTTPStatus.CONFLICT)
 
-    def _await_promotion(self) -> bool:
-        """Or until Patroni cancels the hook. False if PostgreSQL stops: Patroni does not start it while it waits."""
-        began, member, pause = time.monotonic(), self.guard.member, 0.0
+    def _await_promotion(self) -> None:
+        """Wait until PostgreSQL is the primary or stops, or until Patroni cancels the hook."""
         hook = select.poll()  # select() fails if strangers have opened a thousand connections
         hook.register(self.connection, select.POLLIN)
-        while member.describe().role == election.STANDBY and not hook.poll(1000 * pause):
-            self.guard.attempt(self.guard.candidacy.try_election, time.monotonic() - began)
-            pause = _STEP_SECONDS
-        return election.is_winner(member.describe())
+        self.guard.hooks.add(self)
+        self.guard.wake()
+        try:
+            while self.guard.member.describe().role in (*election.STANDBYS, election.PROMOTING):
+                if hook.poll(1000 * _BUSY_SECONDS / 2):
+                    return
+        finally:
+            self.guard.hooks.discard(self)
 
 
 class _Threads(socketserver.ThreadingMixIn, socketserver.BaseServer):
@@ -225,13 +305,14 @@ def main() -> None:
     for each in servers:
         threading.Thread(target=each.serve_forever, daemon=True).start()
     for step, pause in (
-        (guard.peers.probe, PROBE_SECONDS),
-        (guard.candidacy.watch_leader_key, _STEP_SECONDS),
+        (guard.probe, PROBE_SECONDS),
+        (guard.seek_election, 0),
+        (guard.member.server.probe_volume, _VOLUME_SECONDS),
         (guard.renew_certificate, _CERTIFICATE_SECONDS),
         (guard.choose_passwords, _PASSWORD_SECONDS),
     ):
         threading.Thread(target=guard.repeat, args=[step, pause], daemon=True).start()
-    guard.repeat(guard.member.adjust, _STEP_SECONDS)
+    guard.repeat(guard.adjust)
 
 
 if __name__ == "__main__":

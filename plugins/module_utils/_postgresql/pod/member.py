@@ -3,26 +3,38 @@
 
 from __future__ import annotations
 
+import json
 import logging
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from typing import NamedTuple
 
-from . import election, files, patroni_api, server
-from .election import EMPTY, PRIMARY, STANDBY, STARTING, STOPPED, Position, State, Vote
+from . import election, files, health, patroni_api, server, wal_files
+from .archive import SEGMENT_BYTES, get_number
+from .election import PRIMARY, PROMOTING, STANDBY, STANDBYS, STARTING, WARM, Position, Progress, State, Vote
 from .peers import Peers
-from .places import COPY_PASSWORD, DEFAULT_FAILOVER_SECONDS, STREAM_PASSWORD, TEMPORARY, get_name
-from .server import Observation, Server, ServerError
+from .places import COPY_PASSWORD, DEFAULT_FAILOVER_SECONDS, STREAM_PASSWORD, TEMPORARY, find_startup_segment, get_name
+from .server import Server
+from .session import ServerError
 
-# The number that this member has won, until it has that timeline. Like a promotion, it outlives the guard.
+# The election that this member has won, until its promotion has ended. Like a promotion, it outlives the guard.
 _WON = TEMPORARY / "won"
-_REPLAY_SECONDS = 1.0  # for one attempt to read the final position
-_HUNG_SECONDS = 5.0  # after which PostgreSQL counts as stopped if it does not answer
-_BLOCKED_SECONDS = 10.0  # after which a primary counts as unreachable if it does not let this member stream
-_RESTART_SECONDS = 12.0  # after which a standby that does not stream is restarted, once for each primary
-_STUCK_SECONDS = 30.0  # after which a standby that cannot start is copied again
+_TURN_SECONDS = 5.0  # for which one decision waits for another
+_LOOK_SECONDS = 0.5  # between two checks whether a standby may stream
+_CHORE_SECONDS = 2.0  # between two checks of a primary's roles, slots and oldest WAL
+# Without streaming or replaying, after which a standby is helped. The first is for when waiting cannot help.
+_BRIEF_SECONDS, _RESTART_SECONDS, _STUCK_SECONDS = 2.0, 12.0, 30.0
 _logger = logging.getLogger(__name__)
+
+
+class Candidate(NamedTuple):
+    """A member that has voted for itself. Its position is only true for this run of its server."""
+
+    number: int
+    position: Position
+    run: str
 
 
 class Member:
@@ -30,61 +42,74 @@ class Member:
 
     def __init__(self, peers: Peers) -> None:
         self.failover_seconds: float = DEFAULT_FAILOVER_SECONDS
-        self._peers, self._server, self._lock = peers, Server(), threading.Lock()
+        self.server = Server()
+        self._peers = peers
+        self._lock = threading.Lock()
         self._vote = files.read_vote()
-        self._observation = self._server.observe()
-        self._observed = self._streamed = self._starting = time.monotonic()
-        self._next_look, self._was_restarted = 0.0, False
+        self._seen = server.Observation(election.STOPPED)
+        self._won = _read_won()
+        self._oldest_lsn = 0
+        self._advanced = time.monotonic()  # when this standby last streamed, replayed, started, or had no primary
+        self._blocked = 0.0  # the seconds since then, as of the last observation
+        self._was_restarted = False
+        self._next_look = self._next_chore = 0.0
 
     def describe(self) -> State:
-        """Without waiting for PostgreSQL. The vote is always the present one."""
-        seen = self._observation
-        role = STOPPED if time.monotonic() - self._observed > _HUNG_SECONDS else seen.role
-        return State(
-            get_name(), self._vote, role, seen.position, seen.forks, self._list_unreachable(seen), seen.is_serving
-        )
-
-    def _list_unreachable(self, seen: Observation) -> tuple[str, ...]:
+        """Return what this guard tells others. This waits neither for PostgreSQL nor for the disk."""
+        seen = self._seen
         unreachable = {*self._peers.list_unreachable(self.failover_seconds)}
         primary = self._vote.member if self._vote else ""
-        # Without commits, a primary speaks every 2.5 s.
-        if seen.quiet is not None and seen.quiet < max(self.failover_seconds, DEFAULT_FAILOVER_SECONDS):
+        has_primary = False
+        if primary and primary != get_name():
+            said = next((each for each in self._peers.list_recent() if each.name == primary), None)
+            contact = health.Contact(said, self._peers.count_unanswered(primary), seen.quiet, seen.idle, self._blocked)
+            has_primary = health.has_primary(contact, self.failover_seconds)
             unreachable.discard(primary)
-        elif self._observed - self._streamed > max(self.failover_seconds, _BLOCKED_SECONDS):
-            unreachable.add(primary)
-        return tuple(sorted(unreachable))
+            if health.is_given_up(contact, self.failover_seconds):
+                unreachable.add(primary)
+        return State(
+            name=get_name(),
+            vote=self._vote,
+            role=self._get_role(),
+            position=seen.position,
+            forks=seen.forks,
+            unreachable=tuple(sorted(unreachable)),
+            is_serving=seen.is_serving,
+            has_primary=has_primary,
+            progress=self.server.measure_progress() if seen.role == PRIMARY else Progress(),
+            oldest_lsn=self._oldest_lsn,
+        )
+
+    def _get_role(self) -> str:
+        return PROMOTING if self._won and self._seen.role != PRIMARY else self._seen.role
 
     @contextmanager
     def _decide(self) -> Iterator[State]:
-        """One decision at a time, on a new observation. Raises ServerError while a promotion is unfinished: a member
-        that has won must not vote or follow before it."""
-        if not self._lock.acquire(timeout=_HUNG_SECONDS):
-            raise ServerError("PostgreSQL does not answer")
+        """Make one decision at a time, on a new observation."""
+        if not self._lock.acquire(timeout=_TURN_SECONDS):
+            raise ServerError("the volume or PostgreSQL does not answer")
         try:
             self._observe()
-            self._finish_promotion()
-            yield self._get_state()
+            yield State(get_name(), self._vote, self._get_role(), self._seen.position, self._seen.forks)
         finally:
             self._lock.release()
 
-    def _get_state(self) -> State:
-        """A standby has the highest timeline that it knows here, which costs less than its final position."""
-        seen = self._observation
-        timeline = server.find_highest_timeline() if seen.role == STANDBY else seen.position.timeline
-        return State(get_name(), self._vote, seen.role, Position(timeline, seen.position.lsn), seen.forks)
-
     def _observe(self) -> None:
-        self._observation = self._server.observe()
-        self._observed = time.monotonic()
-        if self._observation.role == STOPPED:
-            server.remove_unused_histories()
+        earlier = self._seen
+        self._seen = seen = self.server.observe()
+        if seen.quiet is not None or (seen.run, seen.position) != (earlier.run, earlier.position):
+            self._advanced = time.monotonic()
+        if self._won and (seen.role == PRIMARY or server.read_run()[0] != self._won.run):
+            _WON.unlink(missing_ok=True)
+            self._won = None
 
     def _cast(self, vote: Vote) -> None:
         """The passwords go first. The receiver ends before the next position is read."""
         if self._vote is None or vote[:2] != self._vote[:2]:
             files.take_passwords()
-            self._streamed = self._starting = time.monotonic()
-            self._next_look, self._was_restarted = 0.0, False
+            self._advanced = time.monotonic()
+            self._blocked = self._next_look = 0.0
+            self._was_restarted = False
             _logger.info("voting for %s as timeline %d", vote.member or "nobody", vote.number)
         if vote != self._vote:
             files.write_vote(vote)
@@ -92,132 +117,189 @@ class Member:
 
     def _read_final_position(self) -> Position | None:
         STREAM_PASSWORD.unlink(missing_ok=True)
-        return self._server.read_final_position(_REPLAY_SECONDS)
+        return server.read_final_position(self._seen)
 
     def adjust(self) -> None:
-        """To what the others say. This is called several times in a second."""
+        """Act on what the others say. This is called several times in a second."""
         with self._decide() as own:
             known, recent = self._peers.list_known(), self._peers.list_recent()
             primary = max(filter(election.is_winner, recent), key=lambda each: each.number, default=None)
-            if own.vote is None:
-                if vote := election.make_first_vote(own, known):
-                    self._cast(vote)
+            vote = primary and election.follow(own, primary)
+            if not vote:
+                self._advanced = time.monotonic()
+            self._blocked = time.monotonic() - self._advanced
+            if self._won:  # it must neither vote nor follow, or its promotion could take another timeline
+                self._finish_promotion(self._won, known)
+            elif own.vote is None:
+                if first := election.make_first_vote(own, known):
+                    self._cast(first)
             elif own.role == PRIMARY:
                 self._lead(own, own.vote, known)
-            elif primary and (vote := election.follow(own, primary)):
+            elif primary and vote:
                 self._follow(own, primary, vote)
-            self._watch_stream(may_stream=primary is not None and own.role == STANDBY and STREAM_PASSWORD.exists())
-
-    def _watch_stream(self, *, may_stream: bool) -> None:
-        if not may_stream or self._observation.quiet is not None:
-            self._streamed = time.monotonic()
-        elif time.monotonic() - self._streamed > _RESTART_SECONDS and not self._was_restarted:
-            # While it runs, it holds on to a timeline that it has heard of, also if the primary's goes another way.
-            _logger.warning("restarting this standby, because it does not stream")
-            self._was_restarted = True
-            server.stop_as_standby()
 
     def _lead(self, own: State, vote: Vote, others: list[State]) -> None:
         if election.must_step_down(own, others):
             _logger.warning("stopping the primary of timeline %d: there is a newer vote", own.position.timeline)
-            server.stop_as_standby()
+            self.server.stop_as_standby()
         elif vote.is_new:
             first = election.make_creators_vote(own, others) if vote.number == 0 else vote._replace(is_new=False)
             # Until Patroni leads, it may still restart the server or give the data up.
-            if first and patroni_api.is_leader() and self._server.prepare_database():
+            if first and patroni_api.is_leader() and self.server.prepare_database():
                 self._cast(first)
         elif vote.is_alone and any(each.number == vote.number for each in others):
             self._cast(vote._replace(is_alone=False))  # it is no longer the only one that knows the last vote
-        elif self._observation.is_locked_out:
-            self._server.allow_login()
+        elif time.monotonic() >= self._next_chore:
+            self._next_chore = time.monotonic() + _CHORE_SECONDS
+            self._oldest_lsn = wal_files.find_oldest_lsn()
+            wal_files.restore_partial_segments(own.forks)
+            self.server.repair_primary()
 
     def _follow(self, own: State, primary: State, vote: Vote) -> None:
         self._cast(vote)
         files.allow_copies(primary.name)
-        now = time.monotonic()
-        if own.role != STARTING:
-            self._starting = now
-        if own.role in (STANDBY, STARTING) and not STREAM_PASSWORD.exists() and now >= self._next_look:
-            self._next_look = now + 0.5
-            if self._may_stream(own, primary):
-                self._cast(vote._replace(is_new=False))
-                files.allow_streaming(primary.name)
-                _logger.info("allowing to stream from %s", primary.name)
+        if own.role not in (*STANDBYS, STARTING) or time.monotonic() < self._next_look:
+            return
+        self._next_look = time.monotonic() + _LOOK_SECONDS
+        if not STREAM_PASSWORD.exists() and self._may_stream(own, primary):
+            self._cast(vote._replace(is_new=False))
+            files.allow_streaming(primary.name)
+            _logger.info("allowing to stream from %s", primary.name)
+            return
+        if self._seen.quiet is None:
+            self.server.end_readers()
+        if self._blocked > _BRIEF_SECONDS:
+            self._help_to_stream(own, primary)
 
     def _may_stream(self, own: State, primary: State) -> bool:
-        if own.role == STANDBY:
-            position = self._read_final_position()
-            return position is not None and election.is_on_history(position, primary)
-        # After a rewind, PostgreSQL needs WAL before it says where it is.
-        needed = server.read_minimum_position()
-        if needed.timeline == primary.position.timeline:
-            return True
-        if not needed.timeline or server.has_record_after(needed):
-            return False  # it gets there by itself
-        if election.is_on_history(needed, primary):
-            return True
-        if time.monotonic() - self._starting > _STUCK_SECONDS:
-            _logger.warning("asking for a new copy: it waits for WAL of a former primary, which nobody has")
-            self._starting = time.monotonic()
-            patroni_api.reinitialize()
-        return False
+        if own.role == STARTING:
+            # After a copy or a rewind, PostgreSQL needs WAL before its data is whole.
+            needed = wal_files.read_control().minimum
+            if needed.timeline == primary.position.timeline:
+                return True
+            return self._waits_for_wal(needed) and election.is_on_history(needed, primary)
+        position = self._read_final_position()
+        if position is None or not election.is_on_history(position, primary):
+            return False
+        history = {primary.position.timeline, *(fork.timeline for fork in primary.forks)}
+        if wal_files.find_highest_timeline() not in history:
+            self._restart("it has heard of a timeline that is not in the history of the primary")
+            return False
+        return True
+
+    @staticmethod
+    def _waits_for_wal(needed: Position) -> bool:
+        """Check whether a server that starts may lack WAL up to this position. Otherwise it gets there by itself."""
+        return bool(needed.timeline) and not wal_files.has_record_after(needed)
+
+    def _help_to_stream(self, own: State, primary: State) -> None:
+        """Do for a member that neither streams nor replays what Patroni does not."""
+        may_stream = STREAM_PASSWORD.exists()
+        if self._blocked > _RESTART_SECONDS and may_stream and self._is_too_far_behind(own, primary):
+            self._request_copy("the primary no longer has the WAL that it needs")
+        elif own.role == STARTING:
+            is_due = self._blocked > _STUCK_SECONDS and not may_stream
+            if is_due and self._waits_for_wal(wal_files.read_control().minimum):
+                self._request_copy("it waits for WAL of a former primary, which nobody has")
+        elif own.role == WARM and not (may_stream and server.is_set_to_follow(primary.name)):
+            self._restart("Patroni neither redirects nor rewinds a server that answers no queries")
+        elif self._blocked > _RESTART_SECONDS and may_stream and not self._was_restarted:
+            self._was_restarted = True
+            self._restart("it does not stream")
+
+    def _is_too_far_behind(self, own: State, primary: State) -> bool:
+        if own.role != STARTING:
+            position = wal_files.find_end(wal_files.read_control(), own.position.lsn if own.role == STANDBY else 0)
+        elif segment := find_startup_segment():
+            position = Position(0, SEGMENT_BYTES * get_number(segment))
+        else:
+            return False
+        return health.may_copy_again(own._replace(position=position), primary, self._peers.list_recent())
+
+    def _restart(self, reason: str) -> None:
+        _logger.warning("restarting this standby: %s", reason)
+        self.server.stop_as_standby()
+
+    def _request_copy(self, reason: str) -> None:
+        _logger.warning("asking for a new copy: %s", reason)
+        self._advanced = time.monotonic()
+        patroni_api.reinitialize()
 
     def vote(self, number: int, candidate: str) -> Position | None:
-        """Its final position. None if it refuses, or does not know that yet."""
+        """Return its final position. None if it refuses, or does not know that yet."""
         with self._decide() as own:
             vote = election.grant_vote(own, number, candidate)
             # If it already follows this candidate, the request is an old one, and would only end the stream.
             if vote is None or (vote == own.vote and COPY_PASSWORD.exists()):
                 return None
             self._cast(vote)
-            return self._read_final_position() if own.role == STANDBY else Position()
+            return self._read_final_position() if own.role in STANDBYS else Position()
 
-    def stand(self) -> State | None:
-        """Vote for itself. Returns itself with its final position, None if it does not know that yet."""
+    def stand(self) -> Candidate | None:
+        """Vote for itself. Return None if it cannot be promoted yet."""
         with self._decide() as own:
-            if own.role != STANDBY or own.vote is None:
+            if own.role not in STANDBYS or own.vote is None:
                 return None
-            self._cast(election.make_own_vote(own, self._peers.list_known()))
-            position = self._read_final_position()
-            return position and own._replace(vote=self._vote, position=position)
+            self._cast(election.make_own_vote(_add_timeline(own), self._peers.list_known()))
+            return self._make_candidate()
 
-    def promote_if_elected(self, candidate: State, voter: Position) -> bool:
-        """``candidate``: from ``stand``. Its position is still true if its vote is."""
+    def _make_candidate(self) -> Candidate | None:
+        position = self._read_final_position()
+        if position is None or self._vote is None:
+            return None
+        if wal_files.find_highest_timeline() > position.timeline:
+            self._restart("it has heard of a timeline that it has not reached, and cannot be promoted with that")
+            return None
+        return Candidate(self._vote.number, position, self._seen.run)
+
+    def promote_if_elected(self, candidate: Candidate, voter: Position) -> bool:
+        """``candidate``: from ``stand``. It still counts if neither its vote nor the run of its server has changed."""
         with self._decide() as own:
             final = own._replace(position=candidate.position)
-            is_elected = election.is_candidate(own) and election.has_won(final, candidate.number, voter)
+            is_elected = candidate.run == self._seen.run and election.has_won(final, candidate.number, voter)
             if is_elected:
-                self._promote(own.number)
+                self._promote(candidate)
             return is_elected
 
     def promote_if_alone(self) -> None:
         with self._decide() as own:
-            if election.may_promote_alone(own) and self._read_final_position():
-                self._promote(own.number)
+            if election.may_promote_alone(_add_timeline(own)) and (candidate := self._make_candidate()):
+                self._promote(candidate)
 
     def go_on_alone(self, number: int, used: int) -> bool:
         """``number``: of the vote that a person has seen. Returns whether that is still the present one.
         ``used``: see ``choose_lone_number``."""
         with self._decide() as own:
-            if own.number != number or own.role not in (PRIMARY, STANDBY):
+            if own.number != number or own.role not in (PRIMARY, *STANDBYS):
                 return False
             _logger.warning("going on without the other members, as a person has accepted")
-            self._cast(election.make_lone_vote(own, used))
+            self._cast(election.make_lone_vote(_add_timeline(own), used))
             return True
 
-    def _promote(self, number: int) -> None:
-        """Patroni would do it later, when this member may have voted for another."""
-        _logger.info("elected for timeline %d", number)
-        files.write_file(_WON, str(number))
-        self._finish_promotion()
+    def _promote(self, winner: Candidate) -> None:
+        _logger.info("elected for timeline %d", winner.number)
+        files.write_file(_WON, json.dumps(winner))
+        self._won = winner
+        self._next_chore = 0.0
+        server.promote(winner.run, winner.number)
 
-    def _finish_promotion(self) -> None:
-        if not _WON.exists():
-            return
-        number = int(_WON.read_text())
-        if self._observation.role == STANDBY and server.find_highest_timeline() < number:
-            self._server.promote(number)
-            self._observe()
-        if self._observation.role != EMPTY and server.find_highest_timeline() < number:
-            raise ServerError(f"the promotion to timeline {number} is not finished")
-        _WON.unlink()
+    def _finish_promotion(self, winner: Candidate, others: Sequence[State]) -> None:
+        if any(each.number > winner.number for each in others):
+            self._restart("another election has begun before its promotion has ended")
+        else:
+            server.promote(winner.run, winner.number)  # the guard may have been killed before it has asked
+            self.server.end_readers()
+
+
+def _read_won() -> Candidate | None:
+    if not _WON.exists():
+        return None
+    number, position, run = json.loads(_WON.read_text())
+    return Candidate(number, Position(*position), run)
+
+
+def _add_timeline(own: State) -> State:
+    """Give a standby the highest timeline of which it has heard, which it must never try to win."""
+    if own.role not in STANDBYS:
+        return own
+    return own._replace(position=Position(wal_files.find_highest_timeline(), own.position.lsn))

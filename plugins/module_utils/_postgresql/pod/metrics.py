@@ -17,8 +17,8 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Any
 
-from . import places, tls
-from .election import STANDBY, State, is_winner
+from . import health, places, tls
+from .election import STANDBYS, State, is_winner
 
 CONTENT_TYPE = "text/plain; version=0.0.4"
 Sample = tuple[str, float]  # its name with its labels, and its value
@@ -48,13 +48,15 @@ def describe_archiving() -> dict[str, Any]:
 def measure_members(own: State, others: Sequence[State]) -> Iterator[Sample]:
     """``others``: those that it hears."""
     primary = max(filter(is_winner, [own, *others]), key=lambda each: each.number, default=None)
-    standbys = [each for each in (own, *others) if each.role == STANDBY]
+    standbys = [each for each in (own, *others) if each.role in STANDBYS]
     streaming = [each for each in standbys if primary and each.is_serving and each.number == primary.number]
     working = [each.name for each in (primary, *streaming) if each]
-    yield "writable", bool(primary and primary.is_serving and streaming)
+    yield "writable", bool(primary and health.is_writable(primary) and streaming)
     for name in places.list_siblings(own.name):
         yield f'member_working{{member="{name}"}}', name in working
     if primary:
+        yield "commit_wait_seconds", primary.progress.waiting
+        yield "wal_stall_seconds", primary.progress.stalled
         for each in standbys:
             yield f'member_lag_bytes{{member="{each.name}"}}', max(0, primary.position.lsn - each.position.lsn)
 

@@ -18,7 +18,7 @@ from contextlib import closing, suppress
 from http.client import HTTPConnection, HTTPException
 from typing import Any
 
-from .election import Position, State, Vote
+from .election import Position, Progress, State, Vote
 from .passwords import list_passwords
 from .places import GUARD_PORT, GUARD_SOCKET, get_host, get_name, list_siblings
 from .tls import load_member_context
@@ -51,10 +51,19 @@ def format_state(state: State) -> dict[str, Any]:
 
 
 def parse_state(content: Mapping[str, Any]) -> State:
-    vote = content["vote"] and Vote(**content["vote"])
-    forks = tuple(Position(*each) for each in content["forks"])
-    position, unreachable = Position(*content["position"]), tuple(content["unreachable"])
-    return State(content["name"], vote, content["role"], position, forks, unreachable, bool(content.get("is_serving")))
+    stalled, waiting, is_confirmed = content["progress"]
+    return State(
+        name=content["name"],
+        vote=content["vote"] and Vote(**content["vote"]),
+        role=content["role"],
+        position=Position(*content["position"]),
+        forks=tuple(Position(*each) for each in content["forks"]),
+        unreachable=tuple(content["unreachable"]),
+        is_serving=bool(content["is_serving"]),
+        has_primary=bool(content["has_primary"]),
+        progress=Progress(float(stalled), float(waiting), bool(is_confirmed)),
+        oldest_lsn=int(content["oldest_lsn"]),
+    )
 
 
 class Link:
@@ -133,11 +142,18 @@ class Peers:
         self._missed = {name: 0 for name in list_siblings(get_name()) if name != get_name()}
         self._answers: dict[str, tuple[float, State]] = {}
         self._idle: dict[str, Link] = {}
+        self._may_skip = False
         self._lock = threading.Lock()
 
-    def probe(self) -> None:
-        """A question never waits for a connection that is in use, so that a lost packet delays no other."""
+    def probe(self, *, is_calm: bool) -> None:
+        """Ask both other guards. ``is_calm``: all is well, so one that answers is only asked every second time.
+
+        A question never waits for a connection that is in use, so that a lost packet delays no other.
+        """
+        self._may_skip = is_calm and not self._may_skip
         for name in self._missed:
+            if self._may_skip and not self._missed[name]:
+                continue
             with self._lock:
                 self._missed[name] += 1
             threading.Thread(target=self._ask, args=[name], daemon=True).start()
@@ -161,4 +177,8 @@ class Peers:
         return [state for state in self.list_known() if self._missed[state.name] < _RECENT_PROBES]
 
     def list_unreachable(self, seconds: float) -> list[str]:
-        return [name for name, missed in self._missed.items() if missed * PROBE_SECONDS > seconds]
+        return [name for name in self._missed if self.count_unanswered(name) > seconds]
+
+    def count_unanswered(self, name: str) -> float:
+        """Return the seconds since this guard has last answered."""
+        return self._missed.get(name, 0) * PROBE_SECONDS

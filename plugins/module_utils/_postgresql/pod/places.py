@@ -4,6 +4,8 @@
 from __future__ import annotations
 
 import os
+import re
+from contextlib import suppress
 from pathlib import Path
 
 from .election import MEMBERS
@@ -51,9 +53,14 @@ POOL_USERS, POOL_PEERS = TEMPORARY / "users.txt", TEMPORARY / "peers.ini"
 PEERS_VARIABLE = "PEERS"  # in a pooler: the name that leads to all of them in its cluster
 # How a primary that stops lets the poolers pause, and how long it waits for their transactions. See pooler.py.
 HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS = "kubeblocks_hold", 7742356437364736613, 3
+# A primary that stops ends the commits that wait for a replica, which makes their rows visible. A retry that has
+# waited for such a row must end first, or it could find the row, and report success for it.
+END_LOCK_WAITERS = "SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL) WHERE wait_event_type = 'Lock'"
 API_USER = "patroni"
 PASSWORDS, OTHER = Path("/opt/kubeblocks/passwords"), ".other"  # a mounted Secret: see passwords.py
 GUARDED = (REWINDER, "replicator")  # Patroni only gets their passwords from the guard
+WRITE, READ = "write", "read"  # the routes of HAProxy, for which it checks each guard
+CHECK_SECONDS = {WRITE: 1.5, READ: 5.0}  # for which a guard holds such a check if it has no news
 DEFINITION_VARIABLE = "DEFINITION"  # in a member: from which its Pod was made
 FAILOVER_SECONDS = "kubeblocks_failover_seconds"  # in Patroni's dynamic configuration
 DEFAULT_FAILOVER_SECONDS = 3
@@ -100,3 +107,22 @@ def read_pid_file() -> list[str]:
 def read_server_status() -> str:
     """starting, ready, standby, stopping, or empty."""
     return "".join(read_pid_file()[7:8])
+
+
+def find_processes(kind: str) -> dict[int, str]:
+    """Return the ID and the title of each process of PostgreSQL of this kind, such as startup or walreceiver.
+
+    A session of a user with such a name is left out: its title has an address in brackets.
+    """
+    titles = {}
+    for path in Path("/proc").glob("[0-9]*/cmdline"):
+        with suppress(OSError):  # it has ended
+            title = path.read_text(errors="replace").strip("\0 ")
+            if re.fullmatch(rf"postgres: \S+ {kind}\b[\w ./]*", title):
+                titles[int(path.parent.name)] = title
+    return titles
+
+
+def find_startup_segment() -> str:
+    """Return the name of the segment that the server replays or waits for. Empty if it does neither."""
+    return "".join(re.findall("[0-9A-F]{24}", " ".join(find_processes("startup").values()))[:1])

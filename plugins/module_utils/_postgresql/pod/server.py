@@ -1,5 +1,8 @@
 # Private to this collection.
-"""What the guard asks of the PostgreSQL in its container, and does to it. Patroni starts it and configures it."""
+"""What the guard sees of the PostgreSQL in its container, and does to it. Patroni starts it and configures it.
+
+Nothing that an election needs depends on SQL, because a standby with whole data does not always answer queries.
+"""
 
 from __future__ import annotations
 
@@ -7,78 +10,80 @@ import logging
 import os
 import re
 import signal
-import subprocess
 import time
-from collections.abc import Sequence
-from contextlib import closing, suppress
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from contextlib import suppress
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
-from .archive import SEGMENT_BYTES, parse_forks
-from .election import EMPTY, PRIMARY, STANDBY, STARTING, STOPPED, Position
-from .files import write_file
-from .passwords import get_password
+from . import wal_files
+from .archive import SEGMENT_BYTES, get_number
+from .election import EMPTY, PRIMARY, STANDBY, STANDBYS, STARTING, STOPPED, WARM, Position, Progress
+from .files import lock_starts, write_file
+from .health import ProgressMeter, WalSample
 from .places import (
     DATA,
-    GUARDED,
-    PORT,
-    REWINDER,
-    TEMPORARY,
+    END_LOCK_WAITERS,
     USED_RESERVE,
+    VOLUME,
+    find_processes,
+    find_startup_segment,
     get_host,
     get_name,
-    make_standby_names,
+    list_siblings,
     read_pid_file,
-    read_server_status,
 )
+from .session import ServerError, Session
+from .wal_files import parse_lsn
 
-_WAL = DATA / "pg_wal"
-_HEADER_BYTES = 40
-_END_OF_WAL = "could not find (a valid record|file)|error in WAL record"  # as pg_waldump says it
-_UNUSED = "# No member has written this timeline, as far as this one knows.\n"
-# Planning it takes longer than running it. A receiver that the primary turns away is also streaming for a moment.
-_PREPARE = """
-PREPARE observe AS
-SELECT pg_is_in_recovery(), status = 'streaming' AND backend_start < now() - interval '1 s',
-  extract(epoch FROM clock_timestamp() - last_msg_receipt_time),
-  extract(epoch FROM current_setting('wal_receiver_timeout')::interval),
-  CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END,
-  CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_insert_lsn()), 8) END,
-  (SELECT rolcanlogin FROM pg_roles WHERE rolname = session_user)
-FROM (SELECT) AS always LEFT JOIN (pg_stat_wal_receiver JOIN pg_stat_activity USING (pid)) ON true
+T = TypeVar("T")
+_PROBE = VOLUME / "probe"
+_ANSWER_SECONDS = 1.0  # for which a query holds the guard up. Its answer may still come later
+_RECEIVER_SECONDS = 1.0  # in which a WAL receiver should end, and for which one must last to count as streaming
+_CONTROL_SECONDS = 0.5  # between two readings of the control file of a server that starts
+# Planning these takes longer than running them. They read no table, which somebody could have locked.
+_SETUP = """
+SET lock_timeout = '200ms';
+PREPARE observe_standby AS
+SELECT pg_is_in_recovery(), pg_last_wal_replay_lsn(), CASE WHEN status = 'streaming' THEN pid END, written_lsn,
+  last_msg_receipt_time::text, extract(epoch FROM clock_timestamp() - last_msg_receipt_time)::float8,
+  extract(epoch FROM current_setting('wal_receiver_timeout')::interval)::float8
+FROM pg_stat_get_wal_receiver();
+PREPARE observe_primary (text[]) AS
+SELECT left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), pg_current_wal_flush_lsn(),
+  coalesce(max(flush_lsn) FILTER (WHERE application_name = ANY ($1) AND phase IN ('streaming', 'stopping')), '0/0'),
+  coalesce(bool_or(lower(wait_event) IN
+    ('walwrite', 'walsync', 'walinitwrite', 'walinitsync', 'walinsert', 'walbufmapping')), false)
+FROM pg_stat_get_activity(NULL) LEFT JOIN (SELECT pid, state AS phase, flush_lsn FROM pg_stat_get_wal_senders())
+  AS senders USING (pid);
+SET plan_cache_mode = force_generic_plan
 """
-# pg_stat_wal_receiver lacks one that is still connecting.
-_RECEIVERS = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walreceiver'"
-_REPLAY = """
-SELECT wait_event, coalesce(pg_last_wal_receive_lsn(), '0/0'), pg_last_wal_replay_lsn()
-FROM pg_stat_activity WHERE backend_type = 'startup'
-"""
-_WAITS_FOR_WAL = ("RecoveryRetrieveRetryInterval", "RecoveryWalStream")
-_WAITS_FOR_READERS = ("RecoveryConflictSnapshot", "RecoveryConflictTablespace", "BufferPin", "relation")
 _END_READERS = """
-SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-WHERE backend_type = 'client backend' AND xact_start IS NOT NULL AND pid <> pg_backend_pid()
+SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL)
+WHERE backend_type = 'client backend' AND xact_start IS NOT NULL AND pid <> pg_backend_pid() AND EXISTS (
+  SELECT FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup'
+    AND wait_event IN ('RecoveryConflictSnapshot', 'RecoveryConflictTablespace', 'BufferPin', 'relation'))
+"""
+_FIND_DAMAGE = """
+SELECT (SELECT NOT rolcanlogin FROM pg_authid WHERE rolname = session_user), ARRAY(
+  SELECT slot_name::text FROM pg_get_replication_slots()
+  WHERE wal_status = 'lost' AND NOT active AND replace(slot_name, '_', '-') = ANY (%s))
 """
 _logger = logging.getLogger(__name__)
 
 
-class ServerError(Exception):
-    """PostgreSQL does not answer, or with an error."""
-
-
 class Observation(NamedTuple):
-    """``position``: of a standby without its timeline. ``quiet``: seconds since it has heard of its primary, None
-    unless it streams. ``is_locked_out``: on this primary, postgres may not log in any more.
-    ``is_read_only``: a primary, because its volume was full. ``patience``: the seconds of ``quiet`` after which a
-    receiver ends unless it hangs, or 0."""
+    """What the server is at one moment."""
 
     role: str
-    position: Position = Position()
-    forks: tuple[Position, ...] = ()
-    quiet: float | None = None
-    is_locked_out: bool = False
-    is_read_only: bool = False
-    patience: float = 0
+    run: str = ""  # differs for each start of the server. Empty if it does not run
+    position: Position = Position()  # of a standby without its timeline, and of a warm one only roughly
+    forks: tuple[Position, ...] = ()  # of a primary
+    is_read_only: bool = False  # a primary, because its volume was full
+    quiet: float | None = None  # seconds since a standby has heard of its primary. None unless it streams
+    idle: float = 0  # seconds since a standby has received WAL
+    patience: float = 0  # the seconds of ``quiet`` after which a receiver ends unless it hangs, or 0
 
     @property
     def is_serving(self) -> bool:
@@ -87,207 +92,226 @@ class Observation(NamedTuple):
         return self.quiet is not None and not 0 < self.patience < self.quiet
 
 
-def parse_lsn(text: str) -> int:
-    high, low = text.split("/")
-    return int(high, 16) << 32 | int(low, 16)
+class _Change:
+    """Measures for how long a value has stayed the same, without the wall clock, which can jump."""
 
+    def __init__(self) -> None:
+        self._value: object = None
+        self._changed = self._seen = time.monotonic()
 
-def _connect(**options: str) -> Any:
-    import psycopg2  # the image has it, and the Ansible host does not
-
-    own = "-c search_path=pg_catalog -c synchronous_commit=local -c statement_timeout=0 -c log_statement=none"
-    own += " -c default_transaction_read_only=off -c pg_stat_statements.track=none"  # it sets passwords
-    connection = psycopg2.connect(
-        host=str(TEMPORARY), port=PORT, user="postgres", application_name="guard", options=own, **options
-    )
-    connection.autocommit = True
-    return connection
+    def measure(self, value: object, age: float = 0) -> float:
+        """``age``: for how long the server says it has been so. That only counts as far as it is plausible."""
+        now = time.monotonic()
+        if value != self._value:
+            self._changed = min(now, max(self._seen, now - age))
+        self._value = value
+        self._seen = now
+        return now - self._changed
 
 
 class Server:
-    """Not for several threads at once. All methods raise ServerError."""
+    """Methods raise OSError, ServerError and WalError. Only ``measure_progress`` and ``probe_volume`` may be called
+    while another thread uses it."""
 
     def __init__(self) -> None:
-        self._connection: Any = None
-
-    def query(self, statement: str, *values: object) -> Sequence[Any]:
-        import psycopg2
-
-        try:
-            if self._connection is None:
-                self._connection = _connect(dbname="postgres")
-                self._connection.cursor().execute(_PREPARE)
-            cursor = self._connection.cursor()
-            cursor.execute(statement, values or None)
-            return cursor.fetchall() if cursor.description else []
-        except psycopg2.Error as problem:
-            self._connection = None
-            raise ServerError(str(problem).strip()) from problem
-
-    def close(self) -> None:
-        if self._connection is not None:
-            self._connection.close()
+        self._session = Session(_SETUP)
+        self._worker = ThreadPoolExecutor(1)  # a query can hang for ever, and the guard must not
+        self._question: tuple[str, float, Future[Sequence[Any]]] | None = None  # run, when it was asked, answer
+        self._last = Observation(STOPPED)
+        self._meter = ProgressMeter(time.monotonic())
+        self._probe_began: float | None = None
+        self._next_control = 0.0
+        self._receiver, self._message, self._received = _Change(), _Change(), _Change()
 
     def observe(self) -> Observation:
+        """Find out what the server is now. This waits at most a second for its answer."""
+        self._last = self._look()
+        return self._last
+
+    def _look(self) -> Observation:
         if not (DATA / "global/pg_control").exists():
             return Observation(EMPTY)
+        run, status = read_run()
+        if status not in ("starting", "ready"):
+            return Observation(STOPPED, run)
+        earlier = self._last if self._last.run == run else Observation(STARTING)
         # Each attempt to connect too early would be an error in its log.
-        status = read_server_status()
-        if status != "ready":
-            return Observation(STARTING if status == "starting" else STOPPED)
-        try:
-            ((is_standby, streams, quiet, patience, lsn, timeline, may_log_in),) = self.query("EXECUTE observe")
-        except ServerError:
-            return Observation(STOPPED)
-        if is_standby:
-            seconds = float(quiet) if streams else None
-            return Observation(STANDBY, Position(0, parse_lsn(lsn)), (), seconds, patience=float(patience))
-        position = Position(int(timeline, 16), parse_lsn(lsn))
-        forks = _read_forks(position.timeline)
-        return Observation(PRIMARY, position, forks, is_locked_out=not may_log_in, is_read_only=USED_RESERVE.exists())
+        row = self._ask(run, is_primary=earlier.role == PRIMARY) if status == "ready" else None
+        if row is None:
+            return earlier if earlier.role == PRIMARY else self._look_without_sql(run, status, earlier)
+        if len(row) == 4:
+            return self._describe_primary(run, row, earlier)
+        _is_standby, replayed, receiver, written, message, age, patience = row
+        # A receiver that the primary turns away is also streaming for a moment.
+        is_streaming = self._receiver.measure(receiver) >= _RECEIVER_SECONDS and receiver is not None
+        quiet = self._message.measure(message, age or 0)
+        return Observation(
+            STANDBY,
+            run,
+            Position(0, parse_lsn(replayed)),
+            quiet=quiet if is_streaming else None,
+            idle=self._received.measure(written),
+            patience=patience,
+        )
 
-    def read_final_position(self, seconds: float) -> Position | None:
-        """Of a standby without the password for streaming: after its receiver has ended, and all is replayed.
-
-        None if it does not get there in this time. Time never makes a position final.
-        """
-        end = time.monotonic() + seconds
-        # A receiver that starts later finds no password.
-        receivers = {pid for (pid,) in self.query(_RECEIVERS)}
-        for pid in receivers:
-            with suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGTERM)
-        while time.monotonic() < end:
-            has_ended = receivers.isdisjoint(pid for (pid,) in self.query(_RECEIVERS))
-            if has_ended and (position := self._read_end_of_wal()):
-                return position
-            time.sleep(0.02)
-        if any(wait in _WAITS_FOR_READERS for wait, _received, _replayed in self.query(_REPLAY)):
-            _logger.info("ending the transactions that hold up the replay")
-            self.query(_END_READERS)
+    def _ask(self, run: str, *, is_primary: bool) -> Sequence[Any] | None:
+        """Return a row of one of the two prepared statements. None if it has failed, or has not come yet."""
+        if self._question is None:
+            self._question = (run, time.monotonic(), self._worker.submit(self._query_role, is_primary=is_primary))
+        asked_run, asked, answer = self._question
+        if not wait([answer], max(0, asked + _ANSWER_SECONDS - time.monotonic())).done:
+            return None
+        self._question = None
+        with suppress(ServerError):
+            return answer.result() if asked_run == run else None
         return None
 
-    def _read_end_of_wal(self) -> Position | None:
-        rows = self.query(_REPLAY)
-        if not rows or rows[0][0] not in _WAITS_FOR_WAL:
-            return None
-        _wait, received, replayed = rows[0]
-        position = Position(read_replayed_timeline(), parse_lsn(replayed))
-        # More than was replayed can be half a record. After a restart, it does not know what it has received.
-        if not 0 < parse_lsn(received) <= position.lsn and has_record_after(position):
-            return None
-        return position if [row[2] for row in self.query(_REPLAY)] == [replayed] else None
+    def _query_role(self, *, is_primary: bool) -> Any:
+        if not is_primary:
+            (row,) = self._session.query("EXECUTE observe_standby")
+            if row[0]:
+                return row
+        return self._session.query("EXECUTE observe_primary (%s)", list_siblings(get_name()))[0]
 
-    def promote(self, number: int) -> None:
-        """To this timeline. PostgreSQL takes the first number for which there is no history."""
-        for unused in range(2, number):
-            if not _get_history(unused).exists():
-                write_file(_get_history(unused), _UNUSED)
-        self.query("SELECT pg_promote(true, 10)")
+    def _describe_primary(self, run: str, row: Sequence[Any], earlier: Observation) -> Observation:
+        timeline, flushed, confirmed, is_writing = row
+        position = Position(int(timeline, 16), parse_lsn(flushed))
+        forks = earlier.forks
+        if earlier.role != PRIMARY:
+            self._meter = ProgressMeter(time.monotonic())
+            forks = wal_files.read_forks(position.timeline)
+        self._meter.add(time.monotonic(), WalSample(position.lsn, parse_lsn(confirmed), is_writing))
+        return Observation(PRIMARY, run, position, forks, is_read_only=USED_RESERVE.exists())
 
-    def allow_login(self) -> None:
-        """Without it, no member would work after its next start, and nobody could get in to correct that."""
-        _logger.warning("letting postgres log in again: Patroni and the guard need this role")
-        self.query("ALTER ROLE postgres LOGIN")
+    def _look_without_sql(self, run: str, status: str, earlier: Observation) -> Observation:
+        """Observe a server that is no known primary by its control file, and by the titles of its processes."""
+        if earlier.role not in STANDBYS and not self._is_whole_standby():
+            return Observation(STARTING if status == "starting" else STOPPED, run)
+        receivers = [*find_processes("walreceiver").values()]
+        streamed = re.findall(r"streaming (\S+)", " ".join(receivers))
+        segment = find_startup_segment()
+        lsn = max(earlier.position.lsn, *map(parse_lsn, streamed), SEGMENT_BYTES * get_number(segment or 24 * "0"))
+        idle = self._received.measure(streamed)
+        return Observation(WARM, run, Position(0, lsn), quiet=idle if streamed else None, idle=idle)
+
+    def _is_whole_standby(self) -> bool:
+        if time.monotonic() < self._next_control or not find_processes("startup"):
+            return False
+        self._next_control = time.monotonic() + _CONTROL_SECONDS
+        return wal_files.read_control().is_whole_standby
+
+    def measure_progress(self) -> Progress:
+        """Return the progress of a primary. This never waits, so it also works while the disk hangs."""
+        return self._meter.measure(time.monotonic(), self._probe_began)
+
+    def was_confirmed_lately(self) -> bool:
+        return self._meter.was_confirmed_lately(time.monotonic())
+
+    def probe_volume(self) -> None:
+        """Sync a byte to the volume of a primary, so that a disk that hangs is also noticed while nobody commits."""
+        if self._last.role != PRIMARY:
+            return
+        self._probe_began = time.monotonic()
+        try:
+            with suppress(OSError), open(_PROBE, "wb", buffering=0, opener=_open_in_place) as file:  # it may be full
+                file.write(b"\n")
+                os.fdatasync(file.fileno())
+        finally:
+            self._probe_began = None
+
+    def _call(self, function: Callable[..., T], *arguments: object) -> T:
+        """Use the session, unless it is still busy with an earlier query."""
+        if self._question is None:
+            answer = self._worker.submit(function, *arguments)
+            if wait([answer], _ANSWER_SECONDS).done:
+                return answer.result()
+        raise ServerError("PostgreSQL does not answer")
 
     def prepare_database(self) -> bool:
-        """Set what Patroni must not know or change. False if it has to create its roles first."""
-        from psycopg2.extensions import encrypt_password
+        """See ``Session.prepare_database``. This waits for as long as it takes."""
+        return self._worker.submit(self._session.prepare_database).result()
 
-        if not self.query("SELECT 1 FROM pg_roles WHERE rolname = %s", REWINDER):
-            return False
-        for account in GUARDED:
-            password = get_password(account)
-            self.query(
-                f"ALTER ROLE {account} PASSWORD %s",
-                encrypt_password(password, account, self._connection, "scram-sha-256"),
-            )
-        # This wins over Patroni's file, in which Patroni empties it if etcd has certain keys. Copies take it along.
-        self.query("ALTER SYSTEM SET synchronous_standby_names = %s", make_standby_names(get_name()))
-        self.query("SELECT pg_reload_conf()")
-        return True
+    def repair_primary(self) -> None:
+        """Undo two things that would keep the members from working, and that no playbook could wait for."""
+        ((is_locked_out, lost_slots),) = self._call(self._session.query, _FIND_DAMAGE, list_siblings(get_name()))
+        if is_locked_out:
+            _logger.warning("letting postgres log in again: Patroni and the guard need this role")
+            self._call(self._session.query, "ALTER ROLE postgres LOGIN")
+        for slot in lost_slots:
+            # PostgreSQL 18 lets nobody stream through it. Patroni creates it again.
+            _logger.warning("dropping the slot %s, whose WAL is gone", slot)
+            self._call(self._session.query, "SELECT pg_drop_replication_slot(%s)", slot)
 
+    def end_readers(self) -> None:
+        """End the transactions on a standby if they hold up its replay."""
+        if self._last.role == STANDBY and self._call(self._session.query, _END_READERS):
+            _logger.info("ending the transactions that hold up the replay")
 
-def accepts(member: str, account: str, password: str) -> bool:
-    """Whether the server of another member lets this account in."""
-    import psycopg2
+    def stop_as_standby(self) -> None:
+        """Stop the server that was last observed. Patroni starts it again.
 
-    kind = {"dbname": "postgres"} if account == REWINDER else {"replication": "true"}
-    with suppress(psycopg2.Error):
-        psycopg2.connect(host=get_host(member), user=account, password=password, connect_timeout=2, **kind).close()
-        return True
-    return False
-
-
-def stop_as_standby() -> None:
-    """Patroni starts it again. Without the file, or after an immediate shutdown, that would be as a primary."""
-    write_file(DATA / "standby.signal", "")
-    os.kill(int(read_pid_file()[0]), signal.SIGINT)
-
-
-def read_minimum_position() -> Position:
-    """Up to where a standby must replay before it answers. Its timeline is 0 if it has none."""
-    lines = _run("pg_controldata", str(DATA)).stdout.splitlines()
-    values = {name: value.strip() for name, _colon, value in (line.partition(":") for line in lines)}
-    timeline = int(values.get("Min recovery ending loc's timeline", 0))
-    return Position(timeline, parse_lsn(values.get("Minimum recovery ending location", "0/0")))
+        Without the file ``standby.signal``, or after an immediate shutdown, that would be as a primary.
+        """
+        if self._last.role == PRIMARY:
+            with suppress(ServerError):
+                self._call(self._session.query, END_LOCK_WAITERS)
+        with lock_starts():
+            if self._last.run and read_run()[0] == self._last.run:
+                if not (DATA / "standby.signal").exists():
+                    write_file(DATA / "standby.signal", "")
+                _signal_postmaster(signal.SIGINT)
 
 
-def find_highest_timeline() -> int:
-    """Of which this member knows."""
-    return max((int(path.stem, 16) for path in _WAL.glob("????????.history")), default=1)
+def _open_in_place(path: str, _flags: int) -> int:
+    return os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
 
 
-def remove_unused_histories() -> None:
-    """Those that an interrupted promotion has left. PostgreSQL does not start if the last one is among them."""
-    for path in sorted(_WAL.glob("????????.history"), reverse=True):
-        if path.read_text() != _UNUSED:
-            return
-        path.unlink()
+def read_run() -> tuple[str, str]:
+    """Return what identifies this start of the server, and its status. Both are empty if it does not run."""
+    lines = read_pid_file()
+    with suppress(OSError):
+        if len(lines) > 2 and Path("/proc", lines[0], "comm").read_text() == "postgres\n":
+            return f"{lines[0]} {lines[2]}", "".join(lines[7:8])
+    return "", ""
 
 
-def has_record_after(position: Position) -> bool:
-    """In the files of this timeline, or of a later one that it was about to enter. Raises ServerError if in doubt."""
-    high, low = divmod(position.lsn, 2**32)
-    for first in _WAL.glob(f"????????{high:08X}{low // SEGMENT_BYTES:08X}"):
-        if int(first.name[:8], 16) < position.timeline or _is_unwritten(first):
-            continue
-        # Without these names, it takes the size of a segment from any file, and gives up if that is still unwritten.
-        last = max(_WAL.glob(first.name[:8] + 16 * "?"))
-        dump = _run("pg_waldump", f"--start={high:X}/{low:X}", "--limit=1", str(first), str(last))
-        if dump.stdout.startswith("rmgr:"):
-            return True
-        if dump.returncode and not re.search(_END_OF_WAL, dump.stderr):
-            raise ServerError(f"pg_waldump: {dump.stderr.strip()}")
-    return False
+def read_final_position(standby: Observation) -> Position | None:
+    """Return the end of the WAL of a standby that has no password for streaming, after its receiver has ended.
+
+    Returns None if the receiver does not end in time, or if this run of the server is over. Time never makes a
+    position final.
+    """
+    # A receiver that starts later finds no password.
+    receivers = {*find_processes("walreceiver")}
+    for pid in receivers:
+        with suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGTERM)
+    end = time.monotonic() + _RECEIVER_SECONDS
+    while not receivers.isdisjoint(find_processes("walreceiver")):
+        if time.monotonic() > end:
+            return None
+        time.sleep(0.01)
+    control = wal_files.read_control()
+    if not control.is_whole_standby:
+        return None
+    position = wal_files.find_end(control, standby.position.lsn if standby.role == STANDBY else 0)
+    return position if find_processes("startup") and read_run()[0] == standby.run else None
 
 
-def _is_unwritten(segment: Path) -> bool:
-    with segment.open("rb") as file:
-        return not any(file.read(_HEADER_BYTES))
+def promote(run: str, number: int) -> None:
+    """Ask this run of the server to replay all its WAL, and to begin this timeline. No other run is ever promoted."""
+    with lock_starts():
+        if read_run()[0] == run and find_processes("startup"):
+            wal_files.skip_timelines(number)
+            (DATA / "promote").touch()  # as pg_ctl does. A server that starts deletes this file
+            _signal_postmaster(signal.SIGUSR1)
 
 
-def _get_history(timeline: int) -> Path:
-    return _WAL / f"{timeline:08X}.history"
+def is_set_to_follow(primary: str) -> bool:
+    """Check whether Patroni has made this member the source of the standby."""
+    return f"host={get_host(primary)} " in (DATA / "postgresql.conf").read_text()
 
 
-def _read_forks(timeline: int) -> tuple[Position, ...]:
-    return parse_forks(_get_history(timeline).read_text() if timeline > 1 else "")
-
-
-def read_replayed_timeline() -> int:
-    """No function of SQL has it."""
-    import psycopg2
-
-    try:
-        with closing(_connect(replication="true")) as connection:
-            cursor = connection.cursor()
-            cursor.execute("IDENTIFY_SYSTEM")
-            return int(cursor.fetchone()[1])
-    except psycopg2.Error as problem:
-        raise ServerError(str(problem).strip()) from problem
-
-
-def _run(*command: str) -> subprocess.CompletedProcess[str]:
-    environment = {"PATH": os.environ["PATH"], "LC_ALL": "C"}
-    return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+def _signal_postmaster(number: signal.Signals) -> None:
+    for pid in read_pid_file()[:1]:
+        os.kill(int(pid), number)

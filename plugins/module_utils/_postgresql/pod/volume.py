@@ -3,12 +3,16 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import subprocess
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 
+from . import wal_files
+from .election import Position
 from .files import delete_data
 from .places import FILES, RESERVE, RESERVE_BYTES, STOP, USED_RESERVE, VOLUME
 
@@ -35,17 +39,33 @@ def renew_reserve() -> None:
     make_reserve()
 
 
+def say_own_transactions(history: str) -> None:
+    """Print after which position this member has transactions that a primary lacks, or ``none``.
+
+    ``history``: JSON with the timeline of that primary, and where each earlier one ends.
+    """
+    timeline, forks = json.loads(history)
+    position = wal_files.find_own_transactions(timeline, [Position(*each) for each in forks])
+    sys.stdout.write(f"{position.timeline}.{position.lsn:X}\n" if position else "none\n")
+
+
 def _is_stopped() -> bool:
     return STOP.exists() and subprocess.run(["pg_ctl", "status", "-sD", FILES], check=False).returncode != 0
 
 
-def main(command: str) -> int:
+def main(command: str, *arguments: str) -> int:
     if command != "renew-reserve" and not _is_stopped():
         sys.stdout.write("this member is not stopped\n")
         return 1
-    {"delete-data": delete_data, "use-reserve": use_reserve, "renew-reserve": renew_reserve}[command]()
+    commands: dict[str, Callable[..., None]] = {
+        "delete-data": delete_data,
+        "find-own-transactions": say_own_transactions,
+        "use-reserve": use_reserve,
+        "renew-reserve": renew_reserve,
+    }
+    commands[command](*arguments)
     return 0
 
 
 if __name__ == "__main__":
-    raise SystemExit(main(sys.argv[1]))
+    raise SystemExit(main(*sys.argv[1:]))

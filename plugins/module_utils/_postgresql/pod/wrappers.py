@@ -1,5 +1,5 @@
 # Private to this collection.
-"""What Patroni runs in place of three programs of PostgreSQL, by its setting ``bin_name``.
+"""What Patroni runs in place of four programs of PostgreSQL, by its setting ``bin_name``.
 
 A position is only worth a vote if the data is whole, and if its WAL was written by the winner of that timeline.
 Data that is being copied or rewound has no link, so nobody starts it. To delete data, Patroni only removes the link.
@@ -16,7 +16,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NoReturn
 
-from .files import delete_data, delete_tablespace, link_data, unlink_data
+from .files import delete_data, delete_tablespace, link_data, lock_starts, unlink_data
 from .places import COPY_ERROR, COPY_PASSWORD, DATA, FILES, STOP, USED_RESERVE
 
 # Otherwise they would wait for two hours if their source is lost.
@@ -47,8 +47,30 @@ def run_postgres(arguments: Sequence[str]) -> int:
         return 1
     with suppress(OSError):
         FILES.chmod(0o700)  # Kubernetes may have opened it to the group of the volume
+    if is_server:
+        _prepare_start()
     read_only = _READ_ONLY if is_server and USED_RESERVE.exists() else []
     _become("postgres", [*arguments, *read_only])
+
+
+def _prepare_start() -> None:
+    """Repair the WAL of a standby. If that fails, PostgreSQL says best what is wrong with its files."""
+    from . import wal_files  # Patroni runs this program several times before each start, and waits for it
+
+    with lock_starts():
+        try:
+            if (FILES / "standby.signal").exists():
+                wal_files.prepare_start()
+        except (OSError, wal_files.WalError) as problem:
+            sys.stderr.write(f"cannot check the WAL before the start: {problem}\n")
+
+
+def run_control(arguments: Sequence[str]) -> int:
+    """Run pg_ctl, unless it would promote. Only the guard does that, so no mistake of Patroni can make a primary."""
+    if "promote" in arguments:
+        sys.stderr.write("not run: only the guard promotes PostgreSQL\n")
+        return 1
+    _become("pg_ctl", arguments)
 
 
 def run_rewind(arguments: Sequence[str]) -> int:
@@ -87,6 +109,7 @@ def run_copy(arguments: Sequence[str]) -> int:
 
 WRAPPERS: dict[str, Callable[[Sequence[str]], int]] = {
     "postgres": run_postgres,
+    "pg_ctl": run_control,
     "pg_rewind": run_rewind,
     "pg_basebackup": run_copy,
 }

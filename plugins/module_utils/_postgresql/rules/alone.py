@@ -8,7 +8,7 @@ from typing import Any
 
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding
-from ..pod.election import EMPTY, PRIMARY, STANDBY, STARTING, STOPPED
+from ..pod.election import EMPTY, PRIMARY, STANDBYS, STARTING, STOPPED
 from .members import Report
 from .setup import ANNOTATION
 
@@ -27,7 +27,7 @@ def list_stopped(reports: Mapping[str, Report]) -> list[str]:
     They must hear those that run, and so take their next vote. Otherwise two of them could later elect each other.
     """
     guards = {pod: report.guard for pod, report in reports.items() if report.guard and not report.is_held}
-    running = {pod for pod, guard in guards.items() if guard.role in (PRIMARY, STANDBY)}
+    running = {pod for pod, guard in guards.items() if guard.role in (PRIMARY, *STANDBYS)}
     return sorted(pod for pod, each in guards.items() if each.role in (STOPPED, STARTING) and running <= {*each.heard})
 
 
@@ -69,7 +69,7 @@ def list_offers(reports: Mapping[str, Report], scope: str, used: int, given_up: 
     for pod, report in reports.items():
         if (
             report.guard
-            and report.guard.role in (PRIMARY, STANDBY)
+            and report.guard.role in (PRIMARY, *STANDBYS)
             and report.scope == scope
             and remaining in ([], [pod])
         ):

@@ -13,7 +13,8 @@ from typing import Any
 from ..._kube.networks import is_host
 from ..._kubeblocks.rules.members import ListedMember, MemberSample, MemberState, MemberView, find_missing_members
 from ..._report import format_size, shorten_list
-from ..pod.election import EMPTY, STANDBY, is_winner
+from ..pod.election import EMPTY, PROMOTING, STANDBYS, WARM, Position, Progress, is_winner
+from ..pod.health import STALL_SECONDS
 from ..pod.peers import parse_state
 from ..pod.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
 from .parameters import NEEDED_BY, SAFE_VALUES
@@ -23,17 +24,23 @@ MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other repl
 _READ_ONLY = "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
 BAD_SOURCE = "the primary has found pages with a wrong checksum, and cannot be copied"
 _WAITING = "writes wait for a replica, because none confirms them. Run failover if a cluster is dead"
+_WITHOUT_QUERIES = {
+    PROMOTING: "is elected, and replays its WAL",
+    WARM: "can vote, but answers no queries until a long transaction or a lock ends",
+}
 
 
 @dataclass(frozen=True)
 class GuardReport:
     """``number``: of its vote, None without one. ``heard``: the other members that answer it → whether they have data
-    of their own."""
+    of their own. ``progress`` and ``forks``: of a primary."""
 
     role: str
     number: int | None
     is_alone: bool = False
     heard: Mapping[str, bool] = field(default_factory=dict)
+    progress: Progress = field(default_factory=Progress)
+    forks: Sequence[Position] = ()
 
 
 @dataclass(frozen=True)
@@ -147,8 +154,10 @@ def _add_guard(report: Report, answer: Mapping[str, Any]) -> Report:
     heard = {_clean(each.name): each.role != EMPTY and each.vote is not None for each in others}
     number, is_alone = (int(own.vote.number), bool(own.vote.is_alone)) if own.vote else (None, False)
     lags = [int(each.position.lsn) - int(own.position.lsn) for each in others if is_winner(each)]
-    lag = min(max([0, *lags]), 2**64) if own.role == STANDBY else 0
-    return replace(report, guard=GuardReport(_clean(own.role), number, is_alone, heard), lag=lag)
+    lag = min(max([0, *lags]), 2**64) if own.role in STANDBYS else 0
+    forks = [Position(int(fork.timeline), int(fork.lsn)) for fork in own.forks]
+    guard = GuardReport(_clean(own.role), number, is_alone, heard, own.progress, forks)
+    return replace(report, guard=guard, lag=lag)
 
 
 def _add_server(report: Report, answer: Mapping[str, Any]) -> Report:
@@ -196,7 +205,6 @@ def make_state(report: Report) -> MemberState:
         "cannot_archive",
         "has_bad_pages",
     )
-    commits_alone = {"synchronous_commit", "synchronous_standby_names"} & {*(report.unsafe or ())}
     return {
         "cluster_id": report.system_id,
         "member_id": get_id(report.pod),
@@ -205,7 +213,7 @@ def make_state(report: Report) -> MemberState:
         "linearizable": report.is_healthy,
         "members": listed,
         "role": _describe_role(report),
-        "alarm": _WAITING if report.is_primary and not (report.confirming or commits_alone) else "",
+        "alarm": _find_alarm(report),
         "details": {
             **{name: getattr(report, name) for name in shown},
             "has_guard": report.guard is not None,
@@ -217,6 +225,20 @@ def make_state(report: Report) -> MemberState:
             "settings_id": make_settings_id(report.settings) if report.settings else "",
         },
     }
+
+
+def _find_alarm(report: Report) -> str:
+    """Return why this member completes no commit although it is the primary, or an empty string."""
+    progress = report.guard.progress if report.guard else Progress()
+    if progress.stalled >= STALL_SECONDS:
+        return f"the WAL of {report.pod} has not reached its disk for {progress.stalled:.0f} s. Check its volume"
+    if {"synchronous_commit", "synchronous_standby_names"} & {*(report.unsafe or ())}:
+        return ""  # it waits for nobody
+    if report.is_primary and not report.confirming:
+        return _WAITING
+    if progress.waiting >= STALL_SECONDS:
+        return f"writes have waited {progress.waiting:.0f} s for a replica. Check the links and the disks of both"
+    return ""
 
 
 def _list_foreign_slots(report: Report) -> list[str]:
@@ -242,7 +264,7 @@ def _describe_role(report: Report) -> str:
         return f"{'lags by' if report.lag > MAX_LAG else 'streams, lag'} {format_size(report.lag)}"
     if guard.role == EMPTY and (report.copy_error or not report.scope):
         return f"its last copy has failed ({report.copy_error})" if report.copy_error else "waits for a primary to copy"
-    return "does not stream" if report.state == "running" else report.state
+    return _WITHOUT_QUERIES.get(guard.role) or ("does not stream" if report.state == "running" else report.state)
 
 
 def parse_view(text: str) -> MemberView:

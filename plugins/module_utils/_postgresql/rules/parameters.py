@@ -65,7 +65,7 @@ _DEFAULTS = {
 # These say where the files are, whom a member follows, and how it is reached.
 _RESERVED = re.compile(
     r"synchronous_standby_names|listen_addresses|port|hot_standby|unix_socket_\w+|cluster_name|data_directory"
-    r"|ssl|ssl_(cert|key)_file"
+    r"|restart_after_crash|ssl|ssl_(cert|key)_file"
     r"|(hba|ident|config|external_pid|promote_trigger)_file|include\w*|primary_\w+|kubeblocks\..*"
     r"|(restore|recovery_end|archive_cleanup)_command|recovery_(target\w*|min_apply_delay)"
 )

@@ -18,6 +18,7 @@ from ..pod import (
     election,
     files,
     guard,
+    health,
     keys,
     launcher,
     member,
@@ -30,6 +31,7 @@ from ..pod import (
     pooler,
     recovery,
     server,
+    session,
     start_patroni,
     start_patronictl,
     store,
@@ -37,12 +39,14 @@ from ..pod import (
     trial,
     volume,
     wal,
+    wal_files,
     wrappers,
 )
 
 # Ansible only takes files along that a module imports.
 _MODULES = (
     *(candidacy, election, files, guard, keys, member, passwords, patroni_api, peers, places, server, tls),
+    *(health, session, wal_files),
     *(commands, launcher, metrics, patches, start_patroni, start_patronictl, volume, wrappers),
     *(archive, backup_commands, backups, recovery, store, wal),
 )

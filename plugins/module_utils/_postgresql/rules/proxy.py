@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The address of a PostgreSQL in each data plane: HAProxy, which asks Patroni, and PgBouncer. Pure functions."""
+"""The address of a PostgreSQL in each data plane: HAProxy, which asks the guards, and PgBouncer. Pure functions."""
 
 from __future__ import annotations
 

@@ -3,11 +3,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from ..._kubeblocks.rules.database import Database
 from ..pod.places import (
-    API_PORT,
     CA,
     CERTIFICATE,
+    CHECK_SECONDS,
+    GUARD_PORT,
     KEY,
     POOL_PEERS,
     POOL_PORT,
@@ -15,11 +18,16 @@ from ..pod.places import (
     POOLER,
     PORT,
     PROGRAMS,
+    READ,
     TEMPORARY,
+    WRITE,
 )
 
 READ_PORT, METRICS_PORT = 5433, 8404
 HAPROXY_CA = PROGRAMS / "ca.pem"  # it only reads that when it starts, so another one gives it new Pods
+# A guard holds a check until it has news, so the next one may follow at once.
+_CHECK = f"check port {GUARD_PORT} check-ssl verify required ca-file {HAPROXY_CA}"
+_CHECK += " rise 1 fall 2 fastinter 20ms downinter 200ms"
 _HAPROXY = """\
 global
   maxconn 4000
@@ -37,33 +45,39 @@ defaults
   log global
   retries 0
   timeout connect 2s
-  timeout check 2s
   timeout client 24d
   timeout server 24d
   option clitcpka
+  # A failed check ends no session. These end those of a member that is gone, if no other one takes its place.
   option srvtcpka
-  option httpchk
-  default-server check port {api_port} rise 1 fall 2 resolvers cluster init-addr libc,none
-  default-server check-ssl verify required ca-file {ca}
-  # A connection that fails only lets the next check come sooner.
-  default-server observe layer4 error-limit 1 on-error fastinter on-marked-down shutdown-sessions
-listen write
+  srvtcpka-idle 20s
+  srvtcpka-intvl 5s
+  srvtcpka-cnt 4
+  default-server resolvers cluster init-addr libc,none tcp-ut 40s
+frontend write
   bind :{port}
-  tcp-request connection reject unless {{ nbsrv(write) eq 1 }}
-  http-check send meth GET uri /primary
-  # The status is already 200 while a standby with the leader key waits for a vote.
-  http-check expect string '"role": "primary"'
-  http-check expect status 200
-  default-server inter 1s fastinter 250ms downinter 500ms
+  # While a primary that has sessions does not pass its check, new clients are held back for a moment.
+  acl has_primary nbsrv(write) eq 1
+{sessions}
+  tcp-request inspect-delay 1500ms
+  tcp-request content accept if has_primary
+  tcp-request content reject if !has_sessions
+  tcp-request content reject if WAIT_END
+{choices}
+backend write
+  option httpchk GET /{write}
+  http-check send-state
+  timeout check {write_timeout}ms
 {writers}
+{primaries}
 listen read
   bind :{read_port}
   option allbackups
   balance source  # so that a request to cancel a query reaches the same member
   tcp-request connection reject unless {{ nbsrv(read) ge 1 }}
-  http-check send meth OPTIONS uri /read-only
-  http-check expect status 200
-  default-server inter 2s fastinter 1s
+  option httpchk GET /{read}
+  http-check send-state
+  timeout check {read_timeout}ms
 {readers}
 frontend metrics
   bind :{metrics_port}
@@ -120,8 +134,38 @@ log_disconnections = 0
 
 
 def configure_haproxy(database: Database, context: str) -> str:
-    end = f"{database.namespace}.${{DOMAIN}}:{PORT}"
-    servers = {pod: f'  server {pod} "{pod}.{end}" verifyhost {pod}' for pod in database.pods}
-    readers = [line if pod in database.members_in(context) else f"{line} backup" for pod, line in servers.items()]
-    ports = {"port": PORT, "read_port": READ_PORT, "api_port": API_PORT, "metrics_port": METRICS_PORT}
-    return _HAPROXY.format(writers="\n".join(servers.values()), readers="\n".join(readers), ca=HAPROXY_CA, **ports)
+    """Return the configuration for the proxies in this data plane."""
+    pods = database.pods
+    local = database.members_in(context)
+    addresses = {pod: f'server {pod} "{pod}.{database.namespace}.${{DOMAIN}}:{PORT}"' for pod in pods}
+    checked = {pod: f"  {address} {_CHECK} verifyhost {pod}" for pod, address in addresses.items()}
+    # The interval also limits the time to connect. Only the member in this cluster can be reached when that is cut off,
+    # and its proxies must notice that before a driver cancels a commit.
+    writers = [f"{line} inter {'600ms' if pod in local else '1s'}" for pod, line in checked.items()]
+    readers = [f"{line} inter 2s{'' if pod in local else ' backup'}" for pod, line in checked.items()]
+    return _HAPROXY.format(
+        port=PORT,
+        read_port=READ_PORT,
+        metrics_port=METRICS_PORT,
+        write=WRITE,
+        read=READ,
+        write_timeout=round(1000 * (CHECK_SECONDS[WRITE] + 1)),
+        read_timeout=round(1000 * (CHECK_SECONDS[READ] + 2)),
+        sessions="\n".join(f"  acl has_sessions be_conn({pod}) gt 0" for pod in pods),
+        choices="\n".join(f"  use_backend {pod} if {{ srv_is_up(write/{pod}) }}" for pod in pods),
+        writers="\n".join(writers),
+        primaries="\n".join(_make_backend(pod, addresses) for pod in pods),
+        readers="\n".join(readers),
+    )
+
+
+def _make_backend(primary: str, addresses: Mapping[str, str]) -> str:
+    """Return the backend for the sessions of this member. They end when another member has become the primary.
+
+    HAProxy can only do that for the sessions of a backup server, so this member is the backup for the others.
+    """
+    lines = [f"backend {primary}", f"  {addresses[primary]} backup"]
+    for pod, address in addresses.items():
+        if pod != primary:
+            lines.append(f"  {address} track write/{pod} on-marked-up shutdown-backup-sessions")
+    return "\n".join(lines)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ..pod.election import EMPTY, STANDBY, STARTING, STOPPED
+from ..pod.election import EMPTY, STANDBY, STARTING, STOPPED, WARM
 from .changes import Member, Members
 
 NEW_POD, NEW_COPY, NEW_VOLUME = "a new Pod", "a new copy of the data", "a new volume"
@@ -107,7 +107,7 @@ def _is_catching_up(states: Sequence[Member]) -> bool:
     late = states[len(states) // 2 :]
     roles = {each.role for each in late}
     positions = {(each.report.lsn, each.segment) for each in late if each.report} - {(0, "")}
-    return roles <= {EMPTY, STARTING, STANDBY} and (len(positions) > 1 or (EMPTY in roles and len(roles) > 1))
+    return roles <= {EMPTY, STARTING, WARM, STANDBY} and (len(positions) > 1 or (EMPTY in roles and len(roles) > 1))
 
 
 def _find_data_problem(states: Sequence[Member], members: Members) -> str:

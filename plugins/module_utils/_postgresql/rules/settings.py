@@ -17,6 +17,7 @@ from ..pod.places import (
     CA,
     CERTIFICATE,
     DATA,
+    END_LOCK_WAITERS,
     ETCD_CA,
     ETCD_CLIENT,
     EXPORTER,
@@ -147,7 +148,6 @@ def make_configuration(version: int, pod: str) -> dict[str, Any]:
     return {
         "restapi": {
             "listen": f"0.0.0.0:{API_PORT}",
-            "request_queue_size": 64,  # all proxies may ask at once
             "certfile": str(CERTIFICATE),
             "keyfile": str(KEY),
         },
@@ -162,12 +162,13 @@ def make_configuration(version: int, pod: str) -> dict[str, Any]:
             "bin_name": WRAPPERS,
             "pgpass": str(STREAM_PASSWORD),  # without a password, Patroni only names it for the WAL receiver
             "pre_promote": shlex.join(make_guard_request("POST", "promote")),
-            "before_stop": shlex.join(make_hold_command()),
+            "before_stop": shlex.join(make_hold_command(END_LOCK_WAITERS)),
             "use_unix_socket": True,
             "use_unix_socket_repl": True,
             "parameters": {
                 "unix_socket_directories": str(TEMPORARY),
                 "synchronous_standby_names": make_standby_names(pod),
+                "restart_after_crash": "off",  # each run of the server has to begin with the wrapper
                 "ssl": "on",
                 "ssl_cert_file": str(CERTIFICATE),
                 "ssl_key_file": str(KEY),

@@ -1,0 +1,132 @@
+# Private to this collection.
+"""Whether a primary makes progress, and when a replica gives it up. No clock or file is read here.
+
+Health is progress: a server that answers is not healthy for that reason, and one that answers late is not dead. A wrong
+decision here costs seconds, never data. All times are seconds on a monotonic clock.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from . import election
+from .election import EMPTY, Progress, State
+from .places import DEFAULT_FAILOVER_SECONDS, READ, WRITE
+
+STALL_SECONDS = 10.0  # without progress, after which a primary is given up and does not count as writable
+# With the time that the proxies need, this must stay below the 2 s after which a driver may cancel a commit.
+CONFIRM_SECONDS = 0.7
+_GUARD_SECONDS = 20.0  # after which a primary is given up if only its guard is lost, as Patroni's key expires then
+
+
+class WalSample(NamedTuple):
+    """What a primary says of its WAL at one moment."""
+
+    flushed: int  # the LSN that is on its own disk
+    confirmed: int  # the highest LSN that a replica has on its disk. 0 if none streams
+    is_writing: bool  # a process writes or syncs the WAL, or waits for one that does
+
+
+class ProgressMeter:
+    """Follows the WAL of one run of a primary. It writes none, so an idle database stays idle."""
+
+    def __init__(self, now: float) -> None:
+        self._last = WalSample(0, 0, is_writing=False)
+        self._flushed = now  # when its WAL last reached its disk
+        self._unhindered = now  # when it last answered, and nothing waited for its disk
+        self._confirmed = float("-inf")  # when the replicas last advanced
+        self._is_confirming = False
+        self._pending = deque[tuple[float, int]]()  # when each LSN was first seen that no replica has yet
+        self._waiting = 0.0
+
+    def add(self, now: float, sample: WalSample) -> None:
+        """Take the next answer of the server."""
+        if sample.flushed > self._last.flushed:
+            self._flushed = now
+            self._pending.append((now, sample.flushed))
+        if not sample.is_writing:
+            self._unhindered = now
+        if sample.confirmed > self._last.confirmed:
+            self._confirmed = now
+        while self._pending and self._pending[0][1] <= sample.confirmed:
+            self._pending.popleft()
+        if not (sample.confirmed or self._pending):  # the next commit would wait
+            self._pending.append((now, sample.flushed))
+        self._waiting = now - self._pending[0][0] if self._pending else 0.0
+        is_prompt = min(self._waiting, now - self._confirmed) < CONFIRM_SECONDS
+        self._is_confirming = is_prompt and (self._is_confirming or sample.confirmed > 0)
+        self._last = sample
+
+    def measure(self, now: float, probe_began: float | None) -> Progress:
+        """``probe_began``: when the guard began a write to the volume that has not returned, if there is one."""
+        unhindered = min(self._unhindered, now if probe_began is None else probe_began)
+        return Progress(now - max(self._flushed, unhindered), self._waiting, self._is_confirming)
+
+    def was_confirmed_lately(self, now: float) -> bool:
+        return now - self._confirmed < CONFIRM_SECONDS
+
+
+class Contact(NamedTuple):
+    """What a replica knows of the member that it has voted for."""
+
+    said: State | None  # what its guard has just said. None if it has not answered
+    unanswered: float  # since its guard last answered
+    quiet: float | None  # since the WAL receiver last got a message. None if it does not stream
+    idle: float  # since the WAL receiver last got WAL
+    blocked: float  # for how long this replica has neither streamed nor replayed, although that member is the primary
+
+
+def is_given_up(contact: Contact, failover_seconds: float) -> bool:
+    """Decide whether a replica counts its primary as lost. A failover needs both replicas to say so."""
+    patience = max(failover_seconds, STALL_SECONDS)
+    if contact.said and contact.said.progress.stalled > patience and contact.idle > failover_seconds:
+        return True
+    if _is_streaming(contact, failover_seconds):
+        # The proxies ask that guard, so they let no new client in.
+        return contact.unanswered > max(failover_seconds, _GUARD_SECONDS)
+    return contact.unanswered > failover_seconds or contact.blocked > patience
+
+
+def has_primary(contact: Contact, failover_seconds: float) -> bool:
+    """Decide whether that member works as the primary. A standby also sends WAL, so the word of its guard counts."""
+    if is_given_up(contact, failover_seconds):
+        return False
+    return election.is_winner(contact.said) if contact.said else _is_streaming(contact, failover_seconds)
+
+
+def _is_streaming(contact: Contact, failover_seconds: float) -> bool:
+    """Without commits, a primary sends a message every 2.5 s."""
+    return contact.quiet is not None and contact.quiet < max(failover_seconds, DEFAULT_FAILOVER_SECONDS)
+
+
+def is_writable(primary: State) -> bool:
+    """Decide whether this primary completes commits."""
+    return primary.is_serving and max(primary.progress.stalled, primary.progress.waiting) < STALL_SECONDS
+
+
+def list_routes(own: State, others: Sequence[State], *, is_cut_off: bool) -> list[str]:
+    """Decide for what the proxies may send new clients to this member. Sessions that exist do not depend on it.
+
+    A request to cancel is a new connection too. It must not reach a commit that no replica confirms, because PostgreSQL
+    would report that commit as done. ``is_cut_off``: neither a guard nor a replica has just been heard.
+    """
+    if not election.is_winner(own) or election.must_step_down(own, others):
+        return [READ] if own.role == election.STANDBY else []
+    return [READ, WRITE] if own.progress.is_confirmed and not is_cut_off else [READ]
+
+
+def may_copy_again(own: State, primary: State, others: Sequence[State]) -> bool:
+    """Decide whether a replica should replace its data, because its primary no longer has the WAL that it needs.
+
+    The primary has all commits. If both replicas are too far behind, they take turns.
+    """
+    if own.position.lsn >= primary.oldest_lsn:
+        return False
+    for other in others:
+        is_behind = other.role == election.STANDBY and other.position.lsn < primary.oldest_lsn
+        is_copying = other.role == EMPTY and other.number == primary.number
+        if is_copying or (is_behind and not other.is_serving and other.name < own.name):
+            return False
+    return True

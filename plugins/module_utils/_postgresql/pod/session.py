@@ -1,0 +1,99 @@
+# Private to this collection.
+"""Connections of the guard and of the backups to PostgreSQL."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import closing, suppress
+from typing import Any
+
+from .passwords import get_password
+from .places import GUARDED, PORT, REWINDER, TEMPORARY, get_host, get_name, make_standby_names
+
+
+class ServerError(Exception):
+    """PostgreSQL does not answer, or with an error."""
+
+
+def _connect(**options: str) -> Any:
+    import psycopg2  # the image has it, and the Ansible host does not
+
+    own = "-c search_path=pg_catalog -c synchronous_commit=local -c statement_timeout=0 -c log_statement=none"
+    own += " -c default_transaction_read_only=off -c pg_stat_statements.track=none"  # it sets passwords
+    connection = psycopg2.connect(
+        host=str(TEMPORARY), port=PORT, user="postgres", application_name="guard", options=own, **options
+    )
+    connection.autocommit = True
+    return connection
+
+
+class Session:
+    """A session of the superuser in the server of this container, for one thread at a time.
+
+    It connects when it is first used, and again after its connection has ended. ``setup``: statements that are run
+    after each connection. All methods raise ServerError.
+    """
+
+    def __init__(self, setup: str = "") -> None:
+        self._setup = setup
+        self._connection: Any = None
+
+    def query(self, statement: str, *values: object) -> Sequence[Any]:
+        import psycopg2
+
+        try:
+            if self._connection is None or self._connection.closed:
+                connection = _connect(dbname="postgres")
+                if self._setup:
+                    connection.cursor().execute(self._setup)
+                self._connection = connection
+            cursor = self._connection.cursor()
+            cursor.execute(statement, values or None)
+            return cursor.fetchall() if cursor.description else []
+        except psycopg2.Error as problem:
+            raise ServerError(str(problem).strip()) from problem
+
+    def close(self) -> None:
+        if self._connection is not None:
+            self._connection.close()
+
+    def prepare_database(self) -> bool:
+        """Set what Patroni must not know or change. False if it has to create its roles first."""
+        from psycopg2.extensions import encrypt_password
+
+        if not self.query("SELECT 1 FROM pg_roles WHERE rolname = %s", REWINDER):
+            return False
+        for account in GUARDED:
+            password = get_password(account)
+            self.query(
+                f"ALTER ROLE {account} PASSWORD %s",
+                encrypt_password(password, account, self._connection, "scram-sha-256"),
+            )
+        # This wins over Patroni's file, in which Patroni empties it if etcd has certain keys. Copies take it along.
+        self.query("ALTER SYSTEM SET synchronous_standby_names = %s", make_standby_names(get_name()))
+        self.query("SELECT pg_reload_conf()")
+        return True
+
+
+def accepts(member: str, account: str, password: str) -> bool:
+    """Whether the server of another member lets this account in."""
+    import psycopg2
+
+    kind = {"dbname": "postgres"} if account == REWINDER else {"replication": "true"}
+    with suppress(psycopg2.Error):
+        psycopg2.connect(host=get_host(member), user=account, password=password, connect_timeout=2, **kind).close()
+        return True
+    return False
+
+
+def read_replayed_timeline() -> int:
+    """No function of SQL has it."""
+    import psycopg2
+
+    try:
+        with closing(_connect(replication="true")) as connection:
+            cursor = connection.cursor()
+            cursor.execute("IDENTIFY_SYSTEM")
+            return int(cursor.fetchone()[1])
+    except psycopg2.Error as problem:
+        raise ServerError(str(problem).strip()) from problem

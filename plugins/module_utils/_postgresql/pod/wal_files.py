@@ -1,0 +1,275 @@
+# Private to this collection.
+"""Reads and repairs the files in ``pg_wal``. None of this needs a server that answers queries.
+
+A member's position in an election comes from these files, so they must never hold less than the member has confirmed.
+Two habits of PostgreSQL work against that:
+
+- A standby fetches the segment in which a new timeline begins again from its first byte, into a file of zeros. It then
+  prefers that file to the whole one of the older timeline.
+- A standby adopts a timeline as soon as it has its history file. If it is promoted before it has reached that
+  timeline, the history that it writes is wrong.
+
+``prepare_start`` undoes both. All functions raise OSError and WalError.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Sequence
+from itertools import pairwise
+from pathlib import Path
+from typing import NamedTuple
+
+from .archive import SEGMENT_BYTES, get_number, parse_forks
+from .election import Position
+from .files import sync, write_file
+from .places import FILES
+
+_WAL = FILES / "pg_wal"
+_PAGE_BYTES, _PAGE_HEADER_BYTES, _SEGMENT_HEADER_BYTES, _ALIGNMENT = 8192, 24, 40, 8
+_PLACEHOLDER = "# No member has written this timeline, as far as this one knows.\n"
+# What pg_waldump prints.
+_NO_RECORD = "could not find a valid record"
+_LAST_RECORD = re.compile(r"error in WAL record at ([0-9A-F]+/[0-9A-F]+)")
+_RECORD = re.compile(r"rmgr: (\S+) +len \(rec/tot\): +\d+/ *(\d+),.*? desc: (\S*)")
+
+
+class WalError(Exception):
+    """The control file or the WAL cannot be read."""
+
+
+class Control(NamedTuple):
+    """The facts that the guard needs from the control file."""
+
+    checkpoint: Position
+    minimum: Position  # up to where a standby must replay before its data is consistent. Zero if there is no limit
+    is_whole_standby: bool  # it recovers as a standby, and is not waiting for the end of a copy or a rewind
+
+    @property
+    def timeline(self) -> int:
+        return max(self.checkpoint.timeline, self.minimum.timeline)
+
+
+def parse_lsn(text: str) -> int:
+    high, low = text.split("/")
+    return int(high, 16) << 32 | int(low, 16)
+
+
+def format_lsn(lsn: int) -> str:
+    return f"{lsn >> 32:X}/{lsn & 0xFFFFFFFF:X}"
+
+
+def read_control() -> Control:
+    """Run pg_controldata, and return what it says."""
+    # PostgreSQL notes a backup in the control file before it renames the label, so the label is looked at first.
+    has_label = (FILES / "backup_label").exists()
+    done = _run("pg_controldata", str(FILES))
+    if done.returncode or "WARNING" in done.stdout.upper() + done.stderr.upper():
+        raise WalError("the control file is missing or damaged")
+    values = dict(re.findall(r"(?m)^(.+?): *(.*)$", done.stdout))
+    checkpoint = int(values["Latest checkpoint's TimeLineID"]), parse_lsn(values["Latest checkpoint location"])
+    minimum = int(values["Min recovery ending loc's timeline"]), parse_lsn(values["Minimum recovery ending location"])
+    is_standby = values["Database cluster state"] == "in archive recovery" and (FILES / "standby.signal").exists()
+    is_whole = not has_label and not parse_lsn(values["Backup start location"])
+    return Control(Position(*checkpoint), Position(*minimum), is_standby and is_whole)
+
+
+def find_highest_timeline() -> int:
+    """Return the highest timeline of which this member has heard."""
+    return max(_list_histories(), default=1)
+
+
+def read_forks(timeline: int) -> tuple[Position, ...]:
+    """Return where each earlier timeline ends in the history of this one."""
+    return parse_forks(_get_history(timeline).read_text()) if timeline > 1 else ()
+
+
+def find_oldest_lsn() -> int:
+    """Return where the oldest segment begins."""
+    return SEGMENT_BYTES * min(get_number(path.name) for path in _WAL.glob(24 * "[0-9A-F]"))
+
+
+def find_end(control: Control, replayed: int = 0) -> Position:
+    """Return the end of the last whole record, which is as far as the server can replay without a primary.
+
+    ``replayed``: an LSN that the running server has replayed, if that is known. It saves reading the WAL before it.
+    """
+    beginning = _find_reached_timeline(control)
+    start = max(beginning.lsn, control.checkpoint.lsn, control.minimum.lsn, replayed)
+    known = Position(beginning.timeline, start)
+    scan = _dump(known, "--quiet")
+    if scan is None:
+        return known
+    last = _LAST_RECORD.search(scan.stderr)
+    # Only the first line of a dump can be trusted: a user can put lines into a logical message.
+    dump = last and _dump(Position(known.timeline, parse_lsn(last[1])), "--limit=1")
+    record = dump and _RECORD.match(dump.stdout)
+    if not (last and record):
+        raise WalError(f"pg_waldump: {scan.stderr.strip()}")
+    is_switch = (record[1], record[3]) == ("XLOG", "SWITCH")
+    return Position(known.timeline, find_record_end(parse_lsn(last[1]), int(record[2]), is_switch=is_switch))
+
+
+def find_record_end(start: int, length: int, *, is_switch: bool) -> int:
+    """Return the LSN after a record, as PostgreSQL counts it. ``length`` is in bytes, without headers of pages."""
+    end = start
+    left = length + -length % _ALIGNMENT
+    while left > (room := -end % _PAGE_BYTES):
+        left -= room
+        end += room
+        end += _PAGE_HEADER_BYTES if end % SEGMENT_BYTES else _SEGMENT_HEADER_BYTES
+    end += left
+    return end + -end % SEGMENT_BYTES if is_switch else end
+
+
+def has_record_after(position: Position, *options: str) -> bool:
+    """Check whether the files of this timeline have a whole record there or later. ``options`` are of pg_waldump."""
+    dump = _dump(position, "--limit=1", *options)
+    if dump and not dump.stdout and not _LAST_RECORD.search(dump.stderr):
+        raise WalError(f"pg_waldump: {dump.stderr.strip()}")
+    return bool(dump and dump.stdout)
+
+
+def find_own_transactions(timeline: int, forks: Sequence[Position]) -> Position | None:
+    """Return a position after which this member has transactions that a primary lacks, or None if it has none.
+
+    ``timeline`` and ``forks`` are the history of that primary.
+    """
+    segments = sorted(_WAL.glob(24 * "[0-9A-F]"))
+    for own in sorted({int(path.name[:8], 16) for path in segments} - {timeline}):
+        first = min(get_number(path.name) for path in segments if int(path.name[:8], 16) == own)
+        if any(fork.timeline == own for fork in forks):
+            shared = min(fork.lsn for fork in forks if fork.timeline >= own)
+        else:
+            shared = max((fork.lsn for fork in read_forks(own)), default=0)
+        position = Position(own, max(shared, first * SEGMENT_BYTES))
+        if has_record_after(position, "--rmgr=Transaction"):
+            return position
+    return None
+
+
+def prepare_start() -> None:
+    """Let a standby start with all WAL that it has, and without timelines that it has not reached.
+
+    The server must not run. It fetches such a timeline again from a primary that has it in its history.
+    """
+    control = read_control()
+    for timeline in _list_histories():
+        if timeline >= control.timeline:
+            _complete_first_segment(timeline)
+    reached = _find_reached_timeline(control).timeline
+    # The segments go first, because they would not be noticed without their history.
+    for pattern in (24 * "[0-9A-F]", "????????.history"):
+        for path in sorted(_WAL.glob(pattern), reverse=True):
+            if int(path.name[:8], 16) > reached:
+                path.unlink()
+    sync(_WAL)
+
+
+def skip_timelines(number: int) -> None:
+    """Make the next promotion take this number. PostgreSQL takes the first one for which there is no history."""
+    for unused in range(2, number):
+        if not _get_history(unused).exists():
+            write_file(_get_history(unused), _PLACEHOLDER)
+
+
+def restore_partial_segments(forks: Sequence[Position]) -> None:
+    """Give a primary back the segments in which a timeline both begins and ends.
+
+    A promotion renames the last segment of the old timeline to ``.partial``. But the WAL sender reads the end of the
+    timeline before from just that file, so a replica that is a little behind could never stream.
+    """
+    for earlier, later in pairwise(forks):
+        segment = _get_segment(later.timeline, earlier.lsn // SEGMENT_BYTES)
+        partial = segment.with_suffix(".partial")
+        if partial.exists() and not segment.exists():
+            # The mark keeps it from the archive. A link would not do: PostgreSQL would recycle both names.
+            (_WAL / "archive_status" / f"{segment.name}.done").touch()
+            copy = _WAL / "restored.tmp"
+            shutil.copy(partial, copy)
+            sync(copy)
+            copy.replace(segment)
+
+
+def _complete_first_segment(timeline: int) -> None:
+    """Copy the WAL before the fork from the older timeline, if the first segment of this one has holes there."""
+    forks = read_forks(timeline)
+    if not forks:
+        return
+    number, size = divmod(forks[-1].lsn, SEGMENT_BYTES)
+    older = _get_segment(forks[-1].timeline, number)
+    newer = _get_segment(timeline, number)
+    if not (older.exists() and newer.exists()):
+        return
+    with older.open("rb") as source, newer.open("r+b") as target:
+        whole = source.read(size)
+        fetched = target.read(size)
+        # Nothing but zeros is ever overwritten.
+        if fetched != whole and not int.from_bytes(fetched, "big") & ~int.from_bytes(whole, "big"):
+            target.seek(0)
+            target.write(whole)
+    sync(newer)
+
+
+def _find_reached_timeline(control: Control) -> Position:
+    """Return the highest timeline of which this member has a record, and an LSN at which or after which it has one."""
+    for timeline in sorted(_list_histories(), reverse=True):
+        if timeline <= control.timeline:
+            break
+        forks = read_forks(timeline)
+        if forks and has_record_after(beginning := Position(timeline, forks[-1].lsn)):
+            return beginning
+    return Position(control.timeline, 0)
+
+
+def _dump(start: Position, *options: str) -> subprocess.CompletedProcess[str] | None:
+    """Run pg_waldump from this position on. Return None if there is no whole record."""
+    first = start.lsn // SEGMENT_BYTES
+    end = first
+    while _is_written(_get_segment(start.timeline, end)):
+        end += 1
+    if end == first:
+        return None
+    # pg_waldump stumbles over unwritten files in its folder, and waits five seconds for one that is missing. So it
+    # gets a folder of its own, in which a file of zeros follows the WAL.
+    with tempfile.TemporaryDirectory() as folder:
+        links = [Path(folder, _get_segment(start.timeline, number).name) for number in range(first, end + 1)]
+        for link in links[:-1]:
+            link.symlink_to(_WAL / link.name)
+        with links[-1].open("wb") as zeros:
+            zeros.truncate(SEGMENT_BYTES)
+        done = _run("pg_waldump", f"--start={format_lsn(start.lsn)}", *options, str(links[0]), str(links[-1]))
+    return None if _NO_RECORD in done.stderr else done
+
+
+def _is_written(segment: Path) -> bool:
+    """Check that its first page belongs there. A file that is new has zeros, and a recycled one has older WAL."""
+    try:
+        with segment.open("rb") as file:
+            address = file.read(_SEGMENT_HEADER_BYTES)[8:16]
+    except FileNotFoundError:
+        return False
+    return int.from_bytes(address, sys.byteorder) == get_number(segment.name) * SEGMENT_BYTES
+
+
+def _list_histories() -> list[int]:
+    return sorted(int(path.stem, 16) for path in _WAL.glob("????????.history"))
+
+
+def _get_history(timeline: int) -> Path:
+    return _WAL / f"{timeline:08X}.history"
+
+
+def _get_segment(timeline: int, number: int) -> Path:
+    high, low = divmod(number, 256)
+    return _WAL / f"{timeline:08X}{high:08X}{low:08X}"
+
+
+def _run(*command: str) -> subprocess.CompletedProcess[str]:
+    environment = {"PATH": os.environ["PATH"], "LC_ALL": "C"}
+    return subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace", check=False)
