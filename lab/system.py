@@ -30,15 +30,16 @@ PACKAGES = {
     "runc": "/usr/sbin/runc",
     "util-linux": "/usr/bin/unshare",
 }
-POSTGRESQL, IMAGE_REGISTRY, JDBC, BROWSER = "postgresql", "registry", "jdbc", "browser"
+POSTGRESQL, IMAGE_REGISTRY, JDBC, BROWSER, FALSE_CLOCK = "postgresql", "registry", "jdbc", "browser", "false clock"
 JDBC_DRIVER = "/usr/share/java/postgresql.jar"
 _FONT = "/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf"
 _MORE_PACKAGES = {
     # Its agent compiles BPF programs and runs ipset, and its tests run Python.
     CILIUM: {"clang-19": "/usr/bin/clang-19", "ipset": "/usr/sbin/ipset", "python3": "/usr/bin/pydoc3"},
-    POSTGRESQL: {"curl": "/usr/bin/curl", "python3": "/usr/bin/pydoc3"},
+    POSTGRESQL: {"curl": "/usr/bin/curl", "e2fsprogs": "/sbin/mkfs.ext4", "python3": "/usr/bin/pydoc3"},
     JDBC: {"default-jdk-headless": "/usr/bin/javac", "libpostgresql-jdbc-java": JDBC_DRIVER},
     BROWSER: {"chromium": "/usr/bin/chromium", "chromium-driver": "/usr/bin/chromedriver", "fonts-dejavu-core": _FONT},
+    FALSE_CLOCK: {"faketime": "/usr/bin/faketime"},
     IMAGE_REGISTRY: {"docker-registry": "/usr/bin/docker-registry"},
 }
 # Debian runs this program before it starts the service of a new package.

@@ -26,7 +26,10 @@ from lab.settings import RANGE_VARIABLE, cache_root
 COLLECTION = TREE / "ansible_collections" / "kubeblocks" / "multicluster"
 REPORTS = cache_root() / "reports"  # outlives this checkout
 SHARDS = sorted({path.parent.name for path in ROOT.glob("tests/shards/*/test_*.py")})
-_OF_PROCESSES = ("archive", "backups", "calm", "faults", "mistakes", "model", "parameters", "random", "repair", "steps")
+_OF_PROCESSES = (
+    *("archive", "backups", "calm", "elections", "faults", "mistakes", "model", "parameters", "progress", "random"),
+    *("repair", "steps"),
+)
 INDEPENDENT_SHARDS = ("api", "etcd", "newest", *(f"postgresql_{name}" for name in _OF_PROCESSES))  # others are stories
 # The first checks that a lab leaves nothing on the whole machine. The sixty Pods of the second take both processors.
 SOLITARY_SHARDS = ("lab", "many_databases")

@@ -22,6 +22,8 @@ from pathlib import Path
 from typing import IO, Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.quantities import parse_size
+from helpers.disks import DEVICE, Disk
 from helpers.networks import Network
 from helpers.processes import list_children
 from helpers.waiting import wait_until
@@ -182,8 +184,8 @@ class Container:
 class Pod:
     """It is also the client of its cluster, for commands in its containers.
 
-    ``objects``: the Secrets, ConfigMaps and PersistentVolumeClaims of its namespace. Volumes are in memory,
-    unless a claim has the class ``disk``.
+    ``objects``: the Secrets, ConfigMaps and PersistentVolumeClaims of its namespace. Volumes are in memory.
+    A claim of the class ``disk`` gets a folder of this machine instead, and one of the class ``device`` a ``Disk``.
     """
 
     def __init__(self, folder: Path, context: str, network: Network, body: Body, objects: Sequence[Body]) -> None:
@@ -193,6 +195,7 @@ class Pod:
         self.objects = {(each["kind"], each["metadata"]["name"]): each for each in objects}
         (self.folder / "etc").mkdir(parents=True)
         self.set_services({})
+        self.disks: dict[str, Disk] = {}
         self.volumes = {each["name"]: self._mount(each) for each in body["spec"].get("volumes", [])}
         for spec in body["spec"].get("initContainers", []):
             assert Container(self, spec).run_once() == 0, f"{spec['name']} has failed"
@@ -216,11 +219,18 @@ class Pod:
         options = f"mode=2777,gid={group}"
         if "emptyDir" not in volume:
             claim = self._find_claim(volume)["spec"]
+            size = parse_size(claim["resources"]["requests"]["storage"])
             if claim.get("storageClassName") == "disk":
                 os.chown(path, 0, group)
                 path.chmod(0o2777)
                 return path
-            options += f",size={claim['resources']['requests']['storage'].removesuffix('i')}"
+            if claim.get("storageClassName") == DEVICE:
+                self.disks[volume["name"]] = Disk(self.network, path, size)
+                self.network.run("chgrp", str(group), str(path))
+                self.network.run("chmod", "2777", str(path))
+                self.network.run("sync", "--file-system", str(path))
+                return path
+            options += f",size={size}"
         self.network.run("mount", "-t", "tmpfs", "-o", options, "volume", str(path))
         return path
 

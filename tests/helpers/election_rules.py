@@ -21,7 +21,7 @@ RULES: dict[str, tuple[Model, str, str]] = {
     "a vote takes the password for a rewind": (replace(_LONG, vote_takes_copy_password=False), "", ""),
     "a vote is on the disk": (replace(_SHORT, vote_is_on_disk=False), "", ""),
     "one vote for each number": (_SHORT, "voter.number >= vote.number", "voter.number > vote.number"),
-    "a primary does not vote": (_SHORT, "state.role == STANDBY or", "state.role in (STANDBY, PRIMARY) or"),
+    "a primary does not vote": (_SHORT, "state.role in STANDBYS or", "state.role != EMPTY or"),
     "a member without data does not vote": (_WIPED, " and state.vote.is_new))", "))"),
     "the winner has the WAL of its voter": (_SHORT, " and own.position >= voter", ""),
     "the timeline counts before the position": (_LONG, "own.position >= voter", "own.position.lsn >= voter.lsn"),

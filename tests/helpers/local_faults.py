@@ -10,7 +10,7 @@ import shutil
 import signal
 import subprocess
 from collections.abc import Collection, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -56,8 +56,8 @@ def no_new_connections(sources: Pods, targets: Pods, port: int) -> Iterator[None
 
 
 @contextmanager
-def _filtered(sources: Pods, targets: Pods, *words: str) -> Iterator[None]:
-    rule = ["INPUT", "--source", ",".join(each.network.address for each in sources), *words]
+def _filtered(sources: Pods, targets: Pods, *words: str, table: str = "filter") -> Iterator[None]:
+    rule = ["INPUT", "--table", table, "--source", ",".join(each.network.address for each in sources), *words]
     with ExitStack() as stack:
         for target in targets:
             target.network.run("iptables", "--wait", "--append", *rule)
@@ -84,23 +84,27 @@ def cut_off(database: LocalPostgreSQL, cluster: LocalCluster, share: float = 1) 
 
 
 @contextmanager
-def far_away(database: LocalPostgreSQL, cluster: LocalCluster, round_trip: float) -> Iterator[None]:
-    """``round_trip``: seconds between this cluster and the others."""
-    others = list_other_pods(database, cluster)
-    delay = [str(program("node")), "delay", "-queue=1", f"-base={round_trip / 2}s", "-jitter=1ms"]
+def far_away(database: LocalPostgreSQL, round_trip: float, *clusters: LocalCluster) -> Iterator[None]:
+    """Put so many seconds between each of these clusters and the others. Without clusters, all are that far apart."""
+    delay = [str(program("node")), "delay", "-queue=1", f"-base={round_trip / 2}s", "-jitter=0s"]
+    far = clusters or database.clusters
     with ExitStack() as stack:
-        for pod in (*cluster.pods, *others):
-            process = stack.enter_context(subprocess.Popen(["setpriv", "--pdeathsig=KILL", *pod.network.enter, *delay]))
-            stack.callback(process.kill)
-        for sources, targets in ((others, cluster.pods), (cluster.pods, others)):
-            stack.enter_context(_filtered(sources, targets, "-j", "NFQUEUE", "--queue-num", "1", "--queue-bypass"))
+        for cluster in database.clusters:
+            for pod in cluster.pods:
+                command = ["setpriv", "--pdeathsig=KILL", *pod.network.enter, *delay]
+                stack.callback(stack.enter_context(subprocess.Popen(command)).kill)
+            others = [each for each in (database.clusters if cluster in far else far) if each is not cluster]
+            sources = [pod for each in others for pod in each.pods]
+            # In a table of its own, because a packet that was delayed skips the rest of its table.
+            queue = ("-j", "NFQUEUE", "--queue-num", "1", "--queue-bypass")
+            stack.enter_context(_filtered(sources, cluster.pods, *queue, table="mangle"))
         yield
 
 
 @contextmanager
-def slow_link(database: LocalPostgreSQL, cluster: LocalCluster) -> Iterator[None]:
-    """Its member receives 2 Mbit/s. It streams, but lags if much is written."""
-    database.etcd.switch.set_rate(cluster.member.network, "2mbit")
+def slow_link(database: LocalPostgreSQL, cluster: LocalCluster, rate: str = "2mbit") -> Iterator[None]:
+    """Its member receives no more than this. It streams, but lags if much is written."""
+    database.etcd.switch.set_rate(cluster.member.network, rate)
     try:
         yield
     finally:
@@ -124,9 +128,13 @@ def create_load_tables(primary: LocalCluster) -> None:
 
 
 @contextmanager
-def under_load(cluster: LocalCluster, clients: int) -> Iterator[None]:
-    """By pgbench, whose tables must exist, through the address in this cluster. It begins again after an error."""
-    pgbench = f"{get_programs(18)}/pgbench -h db -U postgres -n -c {clients} -T 60 postgres"
+def under_load(cluster: LocalCluster, clients: int, rate: int = 0) -> Iterator[None]:
+    """By pgbench, whose tables must exist, through the address in this cluster. It begins again after an error.
+
+    ``rate``: transactions in a second, or 0 for as many as possible.
+    """
+    limit = f"--rate={rate}" if rate else ""
+    pgbench = f"{get_programs(18)}/pgbench -h db -U postgres -n -c {clients} -T 60 {limit} postgres"
     script = f"touch load; while [ -e load ]; do {pgbench}; sleep 0.2; done"
     writer = cluster.writer.containers["writer"]
     assert writer.execute(["sh", "-c", f"cd /tmp; ({script}) >/dev/null 2>&1 &"], TIMEOUT, "") == (0, "")
@@ -149,9 +157,34 @@ def stopped(*members: Pod) -> Iterator[None]:
             member.start()
 
 
+@contextmanager
+def without_power(*members: Pod) -> Iterator[None]:
+    """They stop at once, and all that they have not synced is gone. Their volumes must be of the class device."""
+    for member in members:
+        member.disks["data"].cut_power()
+    with stopped(*members):
+        for member in members:
+            member.disks["data"].restore_power()
+        yield
+
+
+def hanging_disk(member: Pod) -> AbstractContextManager[None]:
+    """Its volume must be of the class device."""
+    return member.disks["data"].hanging()
+
+
 def restart(member: Pod) -> None:
     member.stop()
     member.start()
+
+
+def restart_and_reelect(primary: LocalCluster, replicas: Collection[LocalCluster]) -> None:
+    """Restart its container. It keeps the leader key, as on a machine that is not busy, and so is elected again."""
+    with ExitStack() as stack:
+        for each in replicas:
+            stack.enter_context(frozen(each.member, "patroni"))
+        restart(primary.member)
+        primary.await_role("standby", "primary")
 
 
 def set_leader_key(through: LocalCluster, holder: LocalCluster | None) -> None:
@@ -202,13 +235,34 @@ def frozen(pod: Pod | LocalPod, *programs: str) -> Iterator[None]:
 
 
 @contextmanager
-def frozen_child(member: Pod, title: str) -> Iterator[None]:
-    """Of PostgreSQL. ``title``: as ps shows it, such as startup or walsender."""
+def without_writers(database: LocalPostgreSQL) -> Iterator[None]:
+    with ExitStack() as stack:
+        for each in database.clusters:
+            stack.enter_context(frozen(each.writer, "python3"))
+        yield
+
+
+def find_children(member: Pod, title: str) -> set[int]:
+    """Return the processes of PostgreSQL whose titles, as ps shows them, have this text, such as startup."""
     children = set()
     for pid in member.network.list_processes("postgres"):
         with suppress(OSError):  # it has ended
             if title in Path(f"/proc/{pid}/cmdline").read_text():
                 children.add(pid)
+    return children
+
+
+def kill_child(member: Pod, title: str) -> None:
+    """Kill one process of PostgreSQL, as the kernel does when memory is short."""
+    children = sorted(find_children(member, title))
+    assert children, f"{member.name} does not run {title}"
+    _send(children[:1], signal.SIGKILL)
+
+
+@contextmanager
+def frozen_child(member: Pod, title: str) -> Iterator[None]:
+    """``title``: see ``find_children``."""
+    children = find_children(member, title)
     assert children, f"{member.name} does not run {title}"
     _send(children, signal.SIGSTOP)
     try:
@@ -223,7 +277,8 @@ def kill(pod: Pod | LocalPod, *programs: str) -> None:
 
 
 @contextmanager
-def full_disk(member: Pod) -> Iterator[None]:
+def full_disk(member: Pod, room: int = 0) -> Iterator[None]:
+    """``room``: bytes that stay free."""
     volume = member.find_volume("data")
     with (volume / "filler").open("wb", buffering=0) as filler:
         try:
@@ -231,6 +286,7 @@ def full_disk(member: Pod) -> Iterator[None]:
                 filler.write(bytes(2**20))
         except OSError as problem:
             assert problem.errno == errno.ENOSPC, problem
+        filler.truncate(filler.tell() - room)
     try:
         yield
     finally:

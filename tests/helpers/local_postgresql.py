@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
-from functools import cache, partial
+from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -174,15 +174,26 @@ class LocalCluster:
         assert state
         return state
 
+    def await_replay(self, lsn: str) -> None:
+        has_replayed = f"SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '{lsn}'"
+        wait_until(lambda: self.query(has_replayed) == "t", "the replay")
+
+    def list_wal(self, pattern: str) -> list[Path]:
+        return sorted(self.member.find_volume("data").glob(f"pgroot/files/pg_wal/{pattern}"))
+
     def read_log(self) -> str:
         """Of the guard, Patroni and PostgreSQL."""
         return self.member.containers[POSTGRESQL].log.read_text(errors="replace")
 
 
 class LocalPostgreSQL:
-    """``options``: of the module postgresql_cluster, such as ``parameters``. ``restore``: the field of its setup."""
+    """``options``: of the module postgresql_cluster, such as ``parameters``. ``restore``: the field of its setup.
+    ``has_timeouts``: its writers also have a client that cancels commits."""
 
-    def __init__(self, folder: Path, etcd: LocalPods, restore: Body | None = None, **options: Any) -> None:
+    def __init__(
+        self, folder: Path, etcd: LocalPods, restore: Body | None = None, *, has_timeouts: bool = False, **options: Any
+    ) -> None:
+        self._has_timeouts = has_timeouts
         self.folder, self.etcd, self.control = folder, etcd, LocalControlPlane(etcd.clients)
         defaults = yaml.safe_load(_DEFAULTS.read_text())
         params = {name: defaults[f"postgresql_{name}"] for name in OPTIONS if f"postgresql_{name}" in defaults}
@@ -228,7 +239,8 @@ class LocalPostgreSQL:
                 [self.secret, store, *self.rendering.config_maps, *claims, *others],
             )
 
-        pods = (make_pod(member, 10), etcd, make_pod(proxy, 20), make_pod(make_writer(name), 30))
+        writer = make_writer(name, has_timeouts=self._has_timeouts)
+        pods = (make_pod(member, 10), etcd, make_pod(proxy, 20), make_pod(writer, 30))
         return LocalCluster(context, *pods, self.setup.prefix)
 
     @property
@@ -290,7 +302,7 @@ class LocalPostgreSQL:
         names = {each: {"context": each.context, "pod": each.member.name, "error": ""} for each in states}
         return [{**state, **names[each]} for each, state in states.items() if state]
 
-    def await_healthy(self) -> list[LocalCluster]:
+    def await_healthy(self, timeout: float = TIMEOUT) -> list[LocalCluster]:
         """Until there is one primary, and both replicas confirm its commits. Returns all, the primary's first."""
 
         def is_healthy(reports: Mapping[str, Report]) -> bool:
@@ -299,7 +311,7 @@ class LocalPostgreSQL:
             return (len(healthy), confirming, len({each.timeline for each in healthy})) == (MEMBERS, [2], 1)
 
         # Each reading starts a dozen programs.
-        reports = wait_for(lambda: read_reports(self.clients, self.database), is_healthy, pause=1)
+        reports = wait_for(lambda: read_reports(self.clients, self.database), is_healthy, timeout=timeout, pause=1)
         return sorted(self.clusters, key=lambda each: not reports[each.member.name].is_primary)
 
     def await_started(self) -> None:
@@ -329,10 +341,14 @@ class LocalPostgreSQL:
             rows += parse_rows(each.context, "\n".join(lines[-last:]))
         return rows
 
-    def await_writes(self, *clusters: LocalCluster) -> None:
+    def await_writes(self, *clusters: LocalCluster, timeout: float = TIMEOUT) -> None:
         """Until HAProxy and PgBouncer acknowledge a new row in each of these clusters, by default in all."""
         since, contexts = time.time(), [each.context for each in clusters or self.clusters]
-        wait_until(lambda: have_written(self.read_rows(clusters, 30), contexts, since), f"writes in {contexts}")
+        wait_until(
+            lambda: have_written(self.read_rows(clusters, 30), contexts, since),
+            f"writes in {contexts}",
+            timeout=timeout,
+        )
 
     def check_no_writes(self, seconds: float, since: float = 0) -> None:
         """No row that is sent from now on, or ``since``, is acknowledged in this time."""
@@ -346,7 +362,7 @@ class LocalPostgreSQL:
         members = [primary] if primary else self.await_healthy()
         rows, lsn = self.read_rows(), members[0].query("SELECT pg_current_wal_flush_lsn()")
         for each in members:
-            wait_until(partial(_has_replayed, each, lsn), "the replay")
+            each.await_replay(lsn)
             check_written(rows, each.query(LIST_KEYS))
 
     def call(self, function: Callable[[Module], T], **params: Any) -> T:
@@ -362,10 +378,6 @@ class LocalPostgreSQL:
             patch.setattr(Contexts, "clients", lambda _contexts: self.clients)
             patch.setattr(Module, "client", lambda _module: self.control)
             return function(Module({**common, **params}, output=print))
-
-
-def _has_replayed(cluster: LocalCluster, lsn: str) -> bool:
-    return cluster.query(f"SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '{lsn}'") == "t"
 
 
 @contextmanager

@@ -8,13 +8,32 @@ from pathlib import Path
 
 import pytest
 
+from helpers.disks import DEVICE
+from helpers.local_faults import without_writers
 from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
 
 
 @pytest.fixture
-def unstarted(tmp_path: Path) -> Iterator[LocalPostgreSQL]:
+def quiet_machine(kept_postgresql: tuple[ExitStack, list[LocalPostgreSQL]]) -> Iterator[None]:
+    """The writers of the kept PostgreSQL pause, so that they take no processor time from another one."""
+    with ExitStack() as stack:
+        for each in kept_postgresql[1]:
+            stack.enter_context(without_writers(each))
+        yield
+
+
+@pytest.fixture
+def unstarted(tmp_path: Path, quiet_machine: None) -> Iterator[LocalPostgreSQL]:
     """A new one. Only its etcd runs."""
     with make_postgresql(tmp_path) as made:
+        yield made
+
+
+@pytest.fixture
+def on_disks(tmp_path: Path, quiet_machine: None) -> Iterator[LocalPostgreSQL]:
+    """A new one that works, with volumes that can hang and lose power."""
+    with make_postgresql(tmp_path, storage_class=DEVICE) as made:
+        made.start()
         yield made
 
 

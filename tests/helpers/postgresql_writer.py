@@ -1,6 +1,6 @@
 """Runs in a Pod: inserts rows through each of the given addresses, and prints those that were acknowledged.
 
-Arguments: the seconds between two rows, and the addresses.
+Arguments: the seconds between two rows, and the addresses. Through IMPATIENT, it cancels what takes two seconds.
 """
 
 from __future__ import annotations
@@ -10,12 +10,33 @@ import sys
 import threading
 import time
 import uuid
+from contextlib import suppress
+from typing import Any
 
 import psycopg2
 
-SECONDS = 3600
+SECONDS = 6 * 3600
+IMPATIENT = "db:5432"
 INSERT = """INSERT INTO written VALUES (%s)
 RETURNING left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), host(inet_server_addr())"""
+
+
+def cancel(connection: Any) -> None:
+    with suppress(psycopg2.Error):  # the proxy does not let it through
+        connection.cancel()
+
+
+def insert(connection: Any, key: str, *, has_timeout: bool) -> Any:
+    """Return the timeline and the address of the server."""
+    connection.notices.clear()
+    cursor, timer = connection.cursor(), threading.Timer(2, cancel, [connection])
+    if has_timeout:
+        timer.start()
+    try:
+        cursor.execute(INSERT, [key])
+    finally:
+        timer.cancel()
+    return cursor.fetchone()
 
 
 def write(address: str, pause: float) -> None:
@@ -25,13 +46,15 @@ def write(address: str, pause: float) -> None:
         try:
             connection = connection or psycopg2.connect(f"postgresql://postgres@{address}/postgres?connect_timeout=3")
             connection.autocommit = True
-            cursor = connection.cursor()
-            cursor.execute(INSERT, [key])
-            sys.stdout.write(json.dumps([address, key, began, time.time(), *cursor.fetchone(), failures]) + "\n")
+            timeline, server = insert(connection, key, has_timeout=address == IMPATIENT)
+            if any("canceling wait for synchronous replication" in each for each in connection.notices):
+                sys.stdout.write(f"CANCELLED: {key}\n")
+            else:
+                sys.stdout.write(json.dumps([address, key, began, time.time(), timeline, server, failures]) + "\n")
             failures = 0
         except psycopg2.errors.ReadOnlySqlTransaction:
             failures += 1
-            if address.startswith("db."):  # a proxy may lead to another member next time
+            if address.startswith(("db.", "db:")):  # a proxy may lead to another member next time
                 connection = None
             else:
                 time.sleep(1)

@@ -12,6 +12,8 @@ from lab.build.postgresql import IMAGES
 
 NAMESPACE = "postgresql"
 LOCAL, POOL = "db.postgresql.svc:5432", "db.postgresql.svc:6432"
+IMPATIENT = "db:5432"  # the same as LOCAL. The writer knows by this name that it is to cancel
+CANCELLED = "CANCELLED: "  # begins the line of a row that was reported as written after that
 WRITER_LABEL = "lab.invalid/writer"
 WRITER_CA = "/ca/ca.pem"
 CREATE_TABLE = "CREATE TABLE IF NOT EXISTS written (key text PRIMARY KEY)"
@@ -32,11 +34,16 @@ class Row(NamedTuple):
     failures: int = 0
 
 
-def make_writer(member: str, pause: float = 0.1) -> dict[str, Any]:
-    """A Pod. It also writes directly to the member in its cluster, so that no proxy can hide a second primary."""
+def make_writer(member: str, pause: float = 0.1, *, has_timeouts: bool = False) -> dict[str, Any]:
+    """A Pod. It also writes directly to the member in its cluster, so that no proxy can hide a second primary.
+
+    ``has_timeouts``: one more client cancels each commit that takes two seconds.
+    """
     script = Path(__file__).with_name("postgresql_writer.py").read_text()
     password = {"name": "PGPASSWORD", "valueFrom": {"secretKeyRef": {"name": "db-passwords", "key": "postgres"}}}
     command = ["python3", "-uc", script, str(pause), LOCAL, POOL, f"{member}:5432"]
+    if has_timeouts:
+        command.append(IMPATIENT)
     verified = [{"name": "PGSSLMODE", "value": "verify-full"}, {"name": "PGSSLROOTCERT", "value": WRITER_CA}]
     container: dict[str, Any] = {"name": "writer", "image": IMAGES[0].reference, "command": command}
     container |= {"env": [password, *verified], "volumeMounts": [{"name": "ca", "mountPath": "/ca"}]}
@@ -48,7 +55,8 @@ def make_writer(member: str, pause: float = 0.1) -> dict[str, Any]:
 
 def parse_rows(context: str, log: str) -> list[Row]:
     """libpq itself prints what a server says while a connection is still being set up."""
-    lines = [line for line in log.splitlines() if not line.startswith(("FATAL: ", "WARNING: ", "DETAIL: ", "HINT: "))]
+    others = ("FATAL: ", "WARNING: ", "DETAIL: ", "HINT: ", CANCELLED)
+    lines = [line for line in log.splitlines() if not line.startswith(others)]
     return [Row(context, *json.loads(line)) for line in lines]
 
 

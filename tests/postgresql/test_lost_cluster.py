@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import find_dangers
+from helpers.local_clients import PYTHON_DRIVERS, check_cancelled_commits
 from helpers.local_faults import cut_off, frozen
 from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
 from helpers.waiting import wait_until
@@ -25,6 +26,11 @@ def test_writes_go_on_and_no_row_is_lost(database: LocalPostgreSQL) -> None:
     database.await_writes()
     database.check_rows()
     assert len({row.server for row in database.read_rows() if row.began > began}) == 2
+
+
+def test_cancelled_commit_is_not_reported_and_lost(database: LocalPostgreSQL) -> None:
+    check_cancelled_commits(database, PYTHON_DRIVERS)
+    database.check_rows()
 
 
 def test_unsafe_database_fails_the_check(tmp_path: Path) -> None:

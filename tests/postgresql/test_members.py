@@ -23,6 +23,7 @@ from helpers.local_faults import (
     set_leader_key,
     stopped,
     wipe_disk,
+    without_writers,
 )
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
@@ -178,8 +179,7 @@ def test_member_that_went_on_alone_is_given_up_and_returns(unstarted: LocalPostg
     database.start()
     wiped, first, second = database.await_healthy()
     writers = ExitStack()
-    for each in database.clusters:
-        writers.enter_context(frozen(each.writer, "python3"))
+    writers.enter_context(without_writers(database))
     database.check_rows()
     with stopped(wiped.member, second.member):
         go_on_alone(database, read_offer(database))

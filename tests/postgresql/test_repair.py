@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
@@ -11,7 +13,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
-from helpers.local_faults import BROKEN_CONTROL, cut_off, lagging
+from helpers.local_changes import repair
+from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, lagging
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
@@ -55,4 +58,19 @@ def test_members_that_do_not_hear_the_last_one_are_not_given_up(database: LocalP
         for each in broken:
             each.run("mv", kept, control)
         database.await_writes(*broken)
+    database.check_rows()
+
+
+def test_wal_that_the_primary_lacks_is_kept(database: LocalPostgreSQL) -> None:
+    """A former primary has a commit that no other member has, and cannot start. Only a person may give that up."""
+    old, *others = database.await_healthy()
+    with cut_off(database, old):
+        old.query("SET synchronous_commit = local; CREATE TABLE only_here ()")
+        break_data(database, old, BROKEN_CONTROL)
+        database.await_writes(*others)
+    segments = old.list_wal("0*")
+    with pytest.raises(ModuleError, match="will not delete its data, because it has transactions that") as refusal:
+        repair(database)
+    assert segments and old.list_wal("0*") == segments
+    repair(database, *re.findall(r"\[(postgresql.own_wal=.*)\]", str(refusal.value)))
     database.check_rows()

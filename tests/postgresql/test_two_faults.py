@@ -21,6 +21,7 @@ from helpers.local_faults import (
     restart,
     set_leader_key,
     stopped,
+    without_writers,
 )
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import poll, wait_until
@@ -107,9 +108,9 @@ def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
 
 
 @contextmanager
-def without_new_wal(primary: LocalCluster) -> Iterator[None]:
-    """Besides its direct client, PostgreSQL itself writes some, every 15 seconds at least."""
-    with frozen(primary.writer, "python3"), ExitStack() as stack:
+def without_new_wal(database: LocalPostgreSQL, primary: LocalCluster) -> Iterator[None]:
+    """Besides the clients, PostgreSQL itself writes some, every 15 seconds at least."""
+    with without_writers(database), ExitStack() as stack:
         for title in ("background writer", "checkpointer", "autovacuum launcher"):
             stack.enter_context(frozen_child(primary.member, title))
         yield
@@ -117,11 +118,11 @@ def without_new_wal(primary: LocalCluster) -> Iterator[None]:
 
 @pytest.mark.parametrize("second", ["a replica has no etcd", "a link breaks", "the key is deleted"])
 def test_patroni_of_the_primary_hangs(database: LocalPostgreSQL, second: str) -> None:
-    """Its PostgreSQL goes on for the client that is connected directly, for as long as a replica confirms."""
+    """Its PostgreSQL goes on for its clients, for as long as a replica confirms."""
     old, first, other = database.await_healthy()
     with frozen(old.member, "patroni"):
         with ExitStack() as faults:
-            with without_new_wal(old):  # so that neither replica is behind in the election
+            with without_new_wal(database, old):  # so that neither replica is behind in the election
                 wait_until(lambda: time.time() - max(row.ended for row in database.read_rows(last=5)) > 1, "a pause")
                 if second != "a link breaks":
                     faults.enter_context(cut([other.member], database.etcd.pods))

@@ -65,7 +65,7 @@ def test_fault_that_lasts(database: LocalPostgreSQL, fault: str) -> None:
         transactions = "SELECT count(*) FROM pgbench_history"
         faults = {
             "30 % loss": [cut_off(database, primary, 0.3)],
-            "800 ms": [far_away(database, primary, 0.8)],
+            "800 ms": [far_away(database, 0.8, primary)],
             "one link": [cut(primary.pods, replica.pods)],
             "a replica's cluster": [cut_off(database, replica)],
             "no etcd": [frozen(each.etcd, "etcd") for each in (replica, other)],

@@ -10,7 +10,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     EMPTY,
     PRIMARY,
     STANDBY,
+    STARTING,
     STOPPED,
+    WARM,
     Position,
     State,
     Vote,
@@ -86,7 +88,7 @@ DEAF, ALSO_DEAF = (each._replace(unreachable=("m-0",)) for each in (REPLICA, OTH
 DELAYS: dict[str, tuple[State, list[State], str, float | None]] = {
     "all is well": (REPLICA, [LEADER, OTHER], "m-0", None),
     "neither hears it": (DEAF, [ALSO_DEAF], "m-0", 0),
-    "the other hears it": (DEAF, [OTHER], "m-0", None),
+    "the other hears it": (DEAF, [OTHER._replace(has_primary=True)], "m-0", None),
     "only the other does not": (REPLICA, [LEADER, ALSO_DEAF], "m-0", None),
     "nobody else": (DEAF, [], "m-0", None),
     "the other cannot vote": (DEAF, [ALSO_DEAF._replace(role=STOPPED)], "m-0", None),
@@ -94,6 +96,13 @@ DELAYS: dict[str, tuple[State, list[State], str, float | None]] = {
     "no key, but a primary": (REPLICA, [LEADER, OTHER], "", None),
     "no key": (DEAF, [OTHER], "", 6),
     "a stranger has it": (DEAF, [OTHER], "nobody", 6),
+    "it answers no queries": (DEAF._replace(role=WARM), [ALSO_DEAF._replace(role=WARM)], "m-0", 0),
+    "the holder answers, and does not win": (REPLICA, [LEADER._replace(role=STANDBY), OTHER], "m-0", 10),
+    "the holder recovers from a crash": (REPLICA, [LEADER._replace(role=STARTING), OTHER], "m-0", 10),
+    "the same, and the other has more": (REPLICA, [OTHER._replace(position=Position(4, 901))], "m-0", 11.5),
+    "the same, and nobody can vote": (REPLICA, [LEADER._replace(role=STARTING)], "m-0", None),
+    "only the holder can vote": (REPLICA, [LEADER._replace(role=STANDBY)], "m-0", 10),
+    "neither hears its guard, but this one streams": (REPLICA._replace(has_primary=True), [ALSO_DEAF], "m-0", None),
     "it has it": (DEAF, [ALSO_DEAF], "m-1", None),
 }
 

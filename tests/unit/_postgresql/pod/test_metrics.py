@@ -10,6 +10,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     PRIMARY,
     STANDBY,
     Position,
+    Progress,
     State,
     Vote,
 )
@@ -27,9 +28,20 @@ THIRD = SECOND._replace(name="db-2")
         ([FIRST], False, "0"),
         ([SECOND, THIRD], False, ""),
         ([FIRST._replace(is_serving=False), SECOND], False, "01"),
+        ([FIRST._replace(progress=Progress(stalled=10)), SECOND], False, "01"),
+        ([FIRST._replace(progress=Progress(waiting=10)), SECOND], False, "01"),
         ([FIRST, SECOND._replace(is_serving=False), THIRD._replace(vote=Vote(3, "db-2"))], False, "0"),
     ],
-    ids=["all", "one lost", "primary alone", "no primary", "read-only", "no replica follows"],
+    ids=[
+        "all",
+        "one lost",
+        "primary alone",
+        "no primary",
+        "read-only",
+        "disk hangs",
+        "commits wait",
+        "no replica follows",
+    ],
 )
 def test_members(states: list[State], is_writable: bool, working: str) -> None:
     samples = dict(metrics.measure_members(states[0], states[1:]))

@@ -1,0 +1,72 @@
+"""Only an election makes a primary, and the winner is promoted with all the WAL that it has won with."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+
+from helpers.local_clients import make_checkpoints, make_wal_statement
+from helpers.local_faults import (
+    cut_off,
+    frozen,
+    restart_and_reelect,
+    set_leader_key,
+    slow_link,
+    without_power,
+)
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.waiting import wait_until
+
+
+def test_primary_is_lost_while_the_replicas_fetch_its_first_segment(database: LocalPostgreSQL) -> None:
+    """They fetch it from its first byte, so its file hides rows that they have in the file of the older timeline."""
+    clusters = database.await_healthy()
+    old, *others = clusters
+    segment = f"{old.await_role('primary').number + 1:08X}{16 * '?'}"
+    make_checkpoints(clusters)
+    old.query("SELECT pg_switch_wal()")
+    old.query(make_wal_statement(3))
+    database.await_writes()
+    for each in others:
+        each.await_replay(old.query("SELECT pg_current_wal_flush_lsn()"))
+    with ExitStack() as lost:
+        with slow_link(database, others[0]), slow_link(database, others[1]):
+            restart_and_reelect(old, others)
+            wait_until(lambda: all(each.list_wal(segment) for each in others), "the first bytes", pause=0.01)
+            lost.enter_context(cut_off(database, old))
+        database.await_writes(*others)
+        (new,) = (each for each in others if each.query("SELECT pg_is_in_recovery()") == "f")
+        database.check_rows(new)
+    database.check_rows()
+
+
+def test_patroni_cannot_promote(database: LocalPostgreSQL) -> None:
+    """Its hook reports success without an election, as a guard with an old observation could."""
+    _primary, replica, _other = database.await_healthy()
+    curl = replica.member.volumes["programs"] / "curl"
+    attempts = "pre_promote script"
+    known = replica.read_log().count(attempts)
+    with ExitStack() as stack:
+        stack.enter_context(frozen(replica.member, "guard"))
+        curl.write_text("#!/bin/sh\n")
+        stack.callback(curl.unlink)
+        curl.chmod(0o755)
+        set_leader_key(replica, replica)
+        wait_until(
+            lambda: replica.read_log().count(attempts) > known + 1 or replica.query("SELECT pg_is_in_recovery()") == "f"
+        )
+        assert replica.query("SELECT pg_is_in_recovery()") == "t"
+    database.await_writes()
+    database.check_rows()
+
+
+def test_all_lose_power_just_after_a_promotion(on_disks: LocalPostgreSQL) -> None:
+    database = on_disks
+    old, *others = database.await_healthy()
+    unsynced = old.member.find_volume("data") / "unsynced"
+    with cut_off(database, old):
+        wait_until(lambda: any("selected new timeline" in each.read_log() for each in others), pause=0.01)
+        unsynced.write_text("this must get lost")
+        with without_power(*(each.member for each in database.clusters)):
+            assert not unsynced.exists() or not unsynced.read_text()
+        database.await_writes(*others)
+    database.check_rows()

@@ -1,0 +1,200 @@
+"""Two members with whole data always get a primary, and a replica that can stream from it."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from functools import partial
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import parse_forks
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
+from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement, start_query
+from helpers.local_faults import (
+    cut_off,
+    dropped,
+    find_children,
+    frozen,
+    frozen_child,
+    full_disk,
+    kill,
+    kill_child,
+    lagging,
+    restart,
+    restart_and_reelect,
+    slow_link,
+    stopped,
+    without_power,
+)
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.waiting import poll, wait_until
+
+# The promise of a database that needs no person. Without it, a test would pass when a fault ends by itself.
+SECONDS = 60
+
+
+def read_role(database: LocalPostgreSQL, cluster: LocalCluster) -> str:
+    """Return what status says of this member."""
+    return "".join(each["role"] for each in database.read_samples(cluster))
+
+
+def is_locked(cluster: LocalCluster) -> bool:
+    return cluster.run("sh", "-c", "timeout 3 psql -c '' || echo locked").endswith("locked")
+
+
+def test_voter_restarts_while_it_fetches_the_first_segment(database: LocalPostgreSQL) -> None:
+    clusters = database.await_healthy()
+    old, voter, winner = clusters
+    segment = f"{old.await_role('primary').number + 1:08X}{16 * '?'}"
+    make_checkpoints(clusters)
+    old.query("SELECT pg_switch_wal()")
+    old.query(make_wal_statement(8))
+    voter.await_replay(old.query("SELECT pg_current_wal_flush_lsn()"))
+    with ExitStack() as lost:
+        with slow_link(database, voter):
+            with frozen(voter.member, "patroni"):
+                lost.enter_context(cut_off(database, old))
+                winner.await_role("primary")
+            wait_until(lambda: voter.list_wal(segment), "the first bytes", pause=0.01)
+            restart(voter.member)
+        database.await_writes(voter, winner, timeout=SECONDS)
+    database.check_rows()
+
+
+def test_winner_restarts_before_its_voter_has_followed(database: LocalPostgreSQL) -> None:
+    """Two timelines begin in one segment, and the voter needs the end of the one before them."""
+    old, behind, winner = database.await_healthy()
+    old.query("SELECT pg_switch_wal()")
+    with ExitStack() as lost:
+        with dropped([behind.member], [old.member, winner.member], PORT):
+            database.await_writes(old)
+            lost.enter_context(cut_off(database, old))
+            first = winner.await_role("primary").number
+            restart_and_reelect(winner, [behind])
+            wait_until(lambda: winner.await_role("primary").number > first, "its second promotion")
+        database.await_writes(behind, winner, timeout=SECONDS)
+    assert "asking for a new copy" not in behind.read_log()
+    database.check_rows()
+
+
+def test_winner_has_heard_of_a_timeline_that_it_has_not_reached(database: LocalPostgreSQL) -> None:
+    """PostgreSQL would write a history in which that timeline ends before it begins."""
+    old, *others = database.await_healthy()
+    history = f"{old.await_role('primary').number + 1:08X}.history"
+    with ExitStack() as lost:
+        with slow_link(database, others[0]), slow_link(database, others[1], "1mbit"):
+            old.query(f"SET synchronous_commit = local; {make_wal_statement(40)}")
+            restart_and_reelect(old, others)
+            wait_until(lambda: all(each.list_wal(history) for each in others), "both have heard of it")
+            lost.enter_context(cut_off(database, old))
+        database.await_writes(*others, timeout=SECONDS)
+    ends = [fork.lsn for fork in parse_forks(others[0].list_wal("*.history")[-1].read_text())]
+    assert ends == sorted(ends)
+    database.check_rows()
+
+
+def test_replica_restarts_during_a_long_transaction(database: LocalPostgreSQL) -> None:
+    clusters = database.await_healthy()
+    old, warm, other = clusters
+    begin_savepoints(old)
+    make_checkpoints(clusters)
+    restart(warm.member)
+    wait_until(lambda: old.query("SELECT count(*) FROM pg_stat_replication") == "2" and warm.read_guard(), "it streams")
+    said = poll(lambda: read_role(database, warm), lambda role: "long transaction" in role, timeout=20)
+    with cut_off(database, old):
+        database.await_writes(warm, other, timeout=SECONDS)
+    assert "answers no queries until a long transaction" in said
+    database.check_rows()
+
+
+@pytest.mark.parametrize("does_primary_return", [True, False])
+def test_all_lose_power_during_a_long_transaction(on_disks: LocalPostgreSQL, does_primary_return: bool) -> None:
+    """None answers queries afterwards. A primary that returns late has WAL of its own, and must be rewound."""
+    database = on_disks
+    clusters = database.await_healthy()
+    old, *others = clusters
+    begin_savepoints(old)
+    make_checkpoints(clusters)
+    with ExitStack() as away:
+        if not does_primary_return:
+            away.enter_context(cut_off(database, old))
+            old.query("SET synchronous_commit = local; CREATE TABLE only_here ()")
+        with without_power(*(each.member for each in clusters)):
+            pass
+        database.await_writes(*others, timeout=SECONDS)
+    database.check_rows()
+
+
+def test_replicas_have_replayed_a_lock_on_the_roles(database: LocalPostgreSQL) -> None:
+    """As VACUUM FULL takes it. Nobody can log in to them while its transaction has no end."""
+    old, *others = database.await_healthy()
+    start_query(old, "BEGIN; LOCK pg_authid; SELECT pg_sleep(600)")
+    for each in others:
+        wait_until(partial(is_locked, each), "the lock")
+        kill(each.member, "guard")  # so that it has no session either
+    with stopped(old.member):
+        database.await_writes(*others, timeout=SECONDS)
+    database.check_rows()
+
+
+def test_holder_of_the_key_hears_nobody(database: LocalPostgreSQL) -> None:
+    """The others hear it, as with a wrong policy for its egress. That does no harm until its container restarts."""
+    old, *others = database.await_healthy()
+    with dropped([old.member], [each.member for each in others], GUARD_PORT):
+        restart_and_reelect(old, others)
+        database.await_writes(*others, timeout=SECONDS)
+    database.check_rows()
+
+
+def test_crash_recovery_of_the_primary_takes_long(database: LocalPostgreSQL) -> None:
+    old, *others = database.await_healthy()
+    taken = sum(each.read_log().count("took the leader key") for each in others)
+    old.query(make_wal_statement(60))
+    kill_child(old.member, "10.99.0.")
+    wait_until(lambda: find_children(old.member, "startup"), "its recovery", pause=0.001)
+    with frozen_child(old.member, "startup"):
+        database.await_writes(*others, timeout=SECONDS)
+    # Patroni would wait for primary_start_timeout, and then give the key up.
+    assert sum(each.read_log().count("took the leader key") for each in others) > taken
+    database.check_rows()
+
+
+def test_won_election_ends_with_the_run_of_the_server(unstarted: LocalPostgreSQL) -> None:
+    """The winner has no room for its first segment. It must not begin that timeline later, when it has room."""
+    database = unstarted
+    database.start()
+    old, *others = database.await_healthy()
+    with full_disk(old.member, room=2**21):
+        restart_and_reelect(old, others)
+        wait_until(lambda: "guard: elected for" in old.read_log(), "its election")
+        database.await_writes(*others, timeout=SECONDS)
+    database.check_rows()
+    assert not old.list_wal(f"{2:08X}{16 * '?'}") and "archive recovery complete" not in old.read_log()
+
+
+def test_voter_lacks_wal_that_nobody_has(database: LocalPostgreSQL) -> None:
+    """It was away for too long. Nothing is committed until it has a new copy."""
+    old, away, winner = database.await_healthy()
+    with ExitStack() as lost:
+        with stopped(away.member):
+            for _segment in range(20):
+                old.query(f"{make_wal_statement(1)}; SELECT pg_switch_wal()")
+            make_checkpoints([old, winner])
+            lost.enter_context(cut_off(database, old))
+        database.await_writes(away, winner, timeout=SECONDS)
+    database.check_rows()
+
+
+def test_logical_message_cannot_forge_a_position(database: LocalPostgreSQL) -> None:
+    """Each user can put lines into the output of pg_waldump. The replica that lags has such a message last."""
+    old, behind, latest = database.await_healthy()
+    line = "rmgr: XLOG len (rec/tot): 24/ 24, tx: 0, lsn: FF/28, desc: SWITCH error in WAL record at FF/28"
+    with ExitStack() as lost:
+        with frozen_child(behind.member, "startup"):
+            old.query(f"SELECT pg_logical_emit_message(true, E'\\n{line}\\n', '')")
+            with lagging(database, old, behind), frozen(latest.member, "patroni"):
+                passes = behind.read_log().count("passed the leader key")
+                lost.enter_context(cut_off(database, old))
+                wait_until(lambda: behind.read_log().count("passed the leader key") > passes, "it gives way")
+        database.await_writes(behind, latest)
+    database.check_rows()

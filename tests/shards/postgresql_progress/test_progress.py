@@ -1,0 +1,170 @@
+"""Health is progress: a primary is replaced if its own disk hangs, and keeps its sessions if it waits or is busy."""
+
+from __future__ import annotations
+
+import shutil
+import time
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from helpers.local_clients import (
+    JAVA_DRIVER,
+    check_cancelled_commits,
+    keeping_sessions,
+    make_wal_statement,
+    read_metrics,
+    start_query,
+)
+from helpers.local_faults import frozen, frozen_child, hanging_disk, restart, slow_link, without_writers
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.waiting import poll, wait_for, wait_until
+from lab import system
+
+PROMISED_SECONDS = 20  # in which a primary with a disk that hangs is replaced
+
+
+def read_alarms(database: LocalPostgreSQL) -> str:
+    return " ".join(each["alarm"] for each in database.read_samples())
+
+
+def await_writable(database: LocalPostgreSQL, value: float) -> None:
+    wait_for(lambda: {read_metrics(each)["writable"] for each in database.clusters}, {value}.__eq__, timeout=60)
+
+
+@pytest.mark.parametrize("is_idle", [False, True])
+def test_disk_of_the_primary_hangs(on_disks: LocalPostgreSQL, is_idle: bool) -> None:
+    database = on_disks
+    old, *others = database.await_healthy()
+    idle = ExitStack()
+    if is_idle:
+        idle.enter_context(without_writers(database))
+    with idle, hanging_disk(old.member):
+        wait_until(
+            lambda: any(each.query("SELECT pg_is_in_recovery()") == "f" for each in others),
+            "a new primary",
+            timeout=PROMISED_SECONDS,
+        )
+        idle.close()
+        database.await_writes()
+    database.check_rows()
+
+
+def test_all_disks_hang(on_disks: LocalPostgreSQL) -> None:
+    """Nobody can vote, so it is up to a person."""
+    database = on_disks
+    database.await_healthy()
+    with ExitStack() as stack:
+        for each in database.clusters:
+            stack.enter_context(hanging_disk(each.member))
+        await_writable(database, 0)
+        assert "has not reached its disk" in read_alarms(database)
+    database.await_writes()
+    database.check_rows()
+
+
+def test_disk_of_the_primary_stalls(on_disks: LocalPostgreSQL) -> None:
+    with keeping_sessions(on_disks):
+        primary = on_disks.await_healthy()[0]
+        for _stall in range(3):
+            with hanging_disk(primary.member):
+                time.sleep(5)
+            on_disks.await_writes()
+
+
+def test_disks_of_both_replicas_hang(on_disks: LocalPostgreSQL) -> None:
+    database = on_disks
+    with keeping_sessions(database):
+        primary, one, other = database.await_healthy()
+        with hanging_disk(one.member), hanging_disk(other.member):
+            await_writable(database, 0)
+            time.sleep(PROMISED_SECONDS)
+            assert "for a replica" in read_alarms(database)
+            assert read_metrics(primary)["commit_wait_seconds"] > PROMISED_SECONDS
+    await_writable(database, 1)
+
+
+def test_receivers_hang(database: LocalPostgreSQL) -> None:
+    with keeping_sessions(database):
+        _primary, one, other = database.await_healthy()
+        with frozen_child(one.member, "walreceiver"), frozen_child(other.member, "walreceiver"):
+            await_writable(database, 0)
+    await_writable(database, 1)
+
+
+def test_bulk_load_over_a_slow_link(database: LocalPostgreSQL) -> None:
+    """Commits wait behind it for long. The replicas advance, so new clients get in too."""
+    with keeping_sessions(database):
+        primary, one, other = database.await_healthy()
+        with slow_link(database, one), slow_link(database, other):
+            start_query(primary, make_wal_statement(30))
+            await_writable(database, 0)
+            time.sleep(PROMISED_SECONDS)
+            assert "for a replica" in read_alarms(database)
+            client = primary.writer.containers["writer"]
+            assert client.execute(["psql", "-XAth", "db", "-U", "postgres", "-c", "SELECT 1"], 60, "") == (0, "1\n")
+    await_writable(database, 1)
+
+
+def test_replicas_do_not_replay(database: LocalPostgreSQL) -> None:
+    with keeping_sessions(database):
+        primary, one, other = database.await_healthy()
+        with frozen_child(one.member, "startup"), frozen_child(other.member, "startup"):
+            primary.query(make_wal_statement(30))
+            time.sleep(PROMISED_SECONDS)
+            database.await_writes()
+
+
+@pytest.mark.parametrize("program", ["patroni", "guard"])
+def test_program_of_the_primary_is_late(database: LocalPostgreSQL, program: str) -> None:
+    with keeping_sessions(database), frozen(database.await_healthy()[0].member, program):
+        time.sleep(8)
+
+
+def test_guard_of_the_primary_hangs(database: LocalPostgreSQL) -> None:
+    """The proxies let no new client in then, so it must not stay the primary."""
+    old, *others = database.await_healthy()
+    with frozen(old.member, "guard"):
+        wait_until(lambda: any(each.query("SELECT pg_is_in_recovery()") == "f" for each in others), timeout=60)
+        database.await_writes()
+    database.check_rows()
+
+
+def test_idle_database_writes_no_wal(database: LocalPostgreSQL) -> None:
+    """So it archives nothing. PostgreSQL itself writes one more record, up to 15 seconds after the last commit."""
+    primary = database.await_healthy()[0]
+
+    def stays_idle() -> bool:
+        before = primary.query("SELECT pg_current_wal_insert_lsn()")
+        return not poll(lambda: primary.query("SELECT pg_current_wal_insert_lsn()") != before, timeout=20)
+
+    with without_writers(database):
+        wait_until(stays_idle, "20 seconds without WAL")
+        await_writable(database, 1)
+
+
+def test_cancelled_commits_of_jdbc(database: LocalPostgreSQL) -> None:
+    system.install_packages(system.JDBC)
+    check_cancelled_commits(database, JAVA_DRIVER)
+
+
+def test_clock_of_a_replica_goes_back(unstarted: LocalPostgreSQL) -> None:
+    """Only for its PostgreSQL, because libfaketime breaks the sleep of Python."""
+    system.install_packages(system.FALSE_CLOCK)
+    database = unstarted
+    database.start()
+    replica = database.await_healthy()[1]
+    programs = replica.member.volumes["programs"]
+    shutil.copy(next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1")), programs)
+    shutil.copy(Path(__file__).with_name("false_clock.sh"), programs / "postgres")
+    (programs / "postgres").chmod(0o755)
+    (programs / "offset").write_text("+0\n")
+    restart(replica.member)
+    database.await_healthy()
+    started = replica.query("SELECT pg_postmaster_start_time()")
+    (programs / "offset").write_text("-300\n")
+    wait_until(lambda: replica.query("SELECT now() < pg_postmaster_start_time()") == "t", "the jump")
+    time.sleep(PROMISED_SECONDS)
+    assert replica.query("SELECT pg_postmaster_start_time()") == started
+    assert read_metrics(replica)[f'member_working{{member="{replica.member.name}"}}']

@@ -1,0 +1,136 @@
+"""Whether a primary makes progress, and what its replicas and the proxies make of that."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import health
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import (
+    EMPTY,
+    PRIMARY,
+    STANDBY,
+    STARTING,
+    WARM,
+    Position,
+    Progress,
+    State,
+    Vote,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.health import (
+    Contact,
+    ProgressMeter,
+    WalSample,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.wal_files import find_record_end
+
+LEADER = State("m-0", Vote(4, "m-0"), PRIMARY, Position(4, 900), progress=Progress(is_confirmed=True), oldest_lsn=500)
+REPLICA = State("m-1", Vote(4, "m-0"), STANDBY, Position(4, 900))
+STALLED = LEADER._replace(progress=Progress(stalled=11))
+# The LSN on its disk, the confirmed one, and whether a process writes, by the second → the progress after 20 s.
+HISTORIES: dict[str, tuple[Callable[[int], tuple[int, int, bool]], Progress]] = {
+    "idle": (lambda _second: (100, 100, False), Progress(0, 0, True)),
+    "busy": (lambda second: (100 + second, 100 + second, True), Progress(0, 0, True)),
+    "its disk hangs": (lambda second: (100, 100, second > 5), Progress(15, 0, True)),
+    "its disk has stalled": (lambda second: (100, 100, 5 < second < 11), Progress(0, 0, True)),
+    "the replicas hang": (lambda second: (100 + min(second, 5), 100, False), Progress(0, 19, False)),
+    "the replicas advance slowly": (
+        lambda second: (900 if second else 100, 100 + second, False),
+        Progress(0, 19, True),
+    ),
+    "the replicas are gone": (lambda second: (100, 100 if second < 5 else 0, False), Progress(0, 15, False)),
+    "no replica has come yet": (lambda _second: (100, 0, False), Progress(0, 20, False)),
+}
+
+
+@pytest.mark.parametrize("case", HISTORIES)
+def test_progress(case: str) -> None:
+    history, expected = HISTORIES[case]
+    meter = ProgressMeter(0)
+    for second in range(21):
+        meter.add(second, WalSample(*history(second)))
+    assert meter.measure(20, None) == expected
+
+
+def test_new_primary_is_not_confirmed_before_a_replica_streams() -> None:
+    meter = ProgressMeter(0)
+    meter.add(0, WalSample(100, 0, is_writing=False))
+    assert not meter.measure(0, None).is_confirmed
+
+
+def test_late_answer_is_a_stall_but_closes_no_route() -> None:
+    meter = ProgressMeter(0)
+    meter.add(0, WalSample(100, 100, is_writing=False))
+    assert meter.measure(7, None) == Progress(7, 0, True)
+
+
+def test_probe_of_an_idle_volume_hangs() -> None:
+    meter = ProgressMeter(0)
+    for second in range(21):
+        meter.add(second, WalSample(100, 100, is_writing=False))
+    assert meter.measure(20, probe_began=8).stalled == 12
+
+
+CALM = Contact(LEADER, unanswered=0, quiet=2.5, idle=100, blocked=0)
+# What differs → whether the primary is given up, and whether this replica has one.
+CONTACTS: dict[str, tuple[dict[str, Any], bool, bool]] = {
+    "all is well": ({}, False, True),
+    "nothing is heard": ({"said": None, "unanswered": 3.25, "quiet": 3.1}, True, False),
+    "only its guard is late": ({"said": None, "unanswered": 19}, False, True),
+    "its guard is gone": ({"said": None, "unanswered": 21}, True, False),
+    "its disk hangs": ({"said": STALLED}, True, False),
+    "it answers its guard late, and sends WAL": ({"said": STALLED, "idle": 1}, False, True),
+    "its disk stalls": ({"said": LEADER._replace(progress=Progress(stalled=7))}, False, True),
+    "it waits for the replicas": ({"said": LEADER._replace(progress=Progress(waiting=99)), "quiet": 99}, False, True),
+    "it does not let this one stream": ({"quiet": None, "blocked": 11}, True, False),
+    "it recovers from a crash": ({"said": LEADER._replace(role=STARTING), "quiet": None}, False, False),
+    "it sends WAL as a standby": ({"said": LEADER._replace(role=STANDBY)}, False, False),
+}
+
+
+@pytest.mark.parametrize("case", CONTACTS)
+def test_contact(case: str) -> None:
+    changed, *expected = CONTACTS[case]
+    contact = CALM._replace(**changed)
+    assert [health.is_given_up(contact, 3), health.has_primary(contact, 3)] == expected
+
+
+def test_longer_failover_time_also_holds_for_a_disk() -> None:
+    assert not health.is_given_up(CALM._replace(said=STALLED), 30)
+
+
+def test_routes() -> None:
+    def list_routes(own: State, *others: State, is_cut_off: bool = False) -> list[str]:
+        return health.list_routes(own, others, is_cut_off=is_cut_off)
+
+    assert list_routes(LEADER, REPLICA) == ["read", "write"]
+    assert list_routes(LEADER, is_cut_off=True) == list_routes(STALLED) == list_routes(REPLICA) == ["read"]
+    assert list_routes(LEADER, REPLICA._replace(vote=Vote(5, "m-1"))) == []
+    assert list_routes(LEADER._replace(position=Position(5, 0))) == list_routes(REPLICA._replace(role=WARM)) == []
+
+
+def test_replicas_that_are_too_far_behind_take_turns() -> None:
+    first = REPLICA._replace(position=Position(4, 499))
+    second = first._replace(name="m-2")
+    assert not health.may_copy_again(REPLICA._replace(position=Position(4, 500)), LEADER, [])
+    assert health.may_copy_again(first, LEADER, [second]) and health.may_copy_again(second, LEADER, [REPLICA])
+    assert not health.may_copy_again(second, LEADER, [first])
+    assert not health.may_copy_again(second, LEADER, [first._replace(role=EMPTY)])
+
+
+@pytest.mark.parametrize(
+    ("start", "length", "is_switch", "end"),
+    [
+        (0x1000028, 34, False, 0x1000050),
+        (0x1001FE8, 24, False, 0x1002000),
+        (0x1001FE8, 25, False, 0x1002020),
+        (0x1FFFFE8, 32, False, 0x2000030),
+        (0x1001FF8, 8 + 8168 + 8, False, 0x1004020),
+        (0x1000028, 24, True, 0x2000000),
+        (0x1FFFFE8, 24, True, 0x2000000),
+    ],
+)
+def test_end_of_a_record(start: int, length: int, is_switch: bool, end: int) -> None:
+    assert find_record_end(start, length, is_switch=is_switch) == end
