@@ -11,7 +11,7 @@
 #: make versions  run the playbooks with all supported versions, and update docs/reference/versions.md
 #: make fault-matrix  add missing rows to docs/explanation/test-results.md (MORE="--postgresql --only FAULT --rows N --minutes M --list")
 #: make chaos   add missing days of random steps to docs/explanation/test-results.md (MORE="--postgresql --minutes M --seed N --steps K")
-#: make random-faults  break a PostgreSQL of plain processes at random (MORE="--seed N --faults K")
+#: make random-faults  break a PostgreSQL of plain processes at random (MORE="--seed N --faults K --defect NAME")
 #: make recording  draw the picture of the demo in the README, after make demo
 #: make clean   delete the virtual environment and the caches of this checkout
 SHELL := /bin/bash
@@ -139,7 +139,7 @@ chaos: setup
 	@$(RUN) -m chaos $(MORE)
 
 random-faults: setup
-	@$(RUN) -m helpers.random_faults $(MORE)
+	@$(RUN) -m random_faults $(MORE)
 
 down:
 	@lab down

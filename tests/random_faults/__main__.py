@@ -1,0 +1,62 @@
+"""Breaks a PostgreSQL of plain processes at random, until it has had enough faults or has broken a promise."""
+
+from __future__ import annotations
+
+import argparse
+import secrets
+import shutil
+import statistics
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from helpers.local_postgresql import LocalPostgreSQL
+from random_faults.defects import DEFECTS, plant, read_defect
+from random_faults.plan import draw_rounds, has_backups
+from random_faults.search import Tally, count_cancelled, play, start_database
+
+
+def summarize(database: LocalPostgreSQL, tally: Tally) -> str:
+    cancelled, lost = count_cancelled(database)
+    return (
+        f"{', '.join(f'{kind} {count}' for kind, count in tally.kinds.most_common())}\n"
+        f"{tally.kinds.total()} faults in {len(tally.recoveries)} rounds, {tally.set_off} of them set off by an event. "
+        f"{len(database.read_rows())} rows acknowledged, and each member has all. {cancelled} commits were cancelled "
+        f"and reported as done, and {lost} of those are lost. Two sound members wrote during {tally.survived} rounds. "
+        f"After the faults, writes returned in a median of {statistics.median(tally.recoveries):.1f} s, at most "
+        f"{max(tally.recoveries):.1f} s. A member needed repair after {tally.repairs} rounds."
+    )
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, default=secrets.randbelow(10**6), help="by default a new one")
+    parser.add_argument("--faults", type=int, default=100, help="about five in a minute")
+    parser.add_argument("--minutes", type=float, default=float("inf"), help="begin no round after this time")
+    parser.add_argument("--skip", type=int, default=0, help="leave out so many rounds, to get to one that has failed")
+    parser.add_argument("--defect", help=f"put one back, which it should find: {', '.join(DEFECTS)}, or a JSON file")
+    options = parser.parse_args()
+    folder = Path(tempfile.mkdtemp(prefix="random-faults-"))
+    print(f"seed {options.seed}. If it fails, the logs stay in {folder}", flush=True)
+    programs = plant(read_defect(options.defect) if options.defect else [])
+    tally, began = Tally(), time.monotonic()
+    with start_database(folder, programs, has_backups=has_backups(options.seed)) as database:
+        for number, plan in enumerate(draw_rounds(options.seed)):
+            if tally.kinds.total() >= options.faults or time.monotonic() - began > 60 * options.minutes:
+                break
+            if number < options.skip:
+                continue
+            print(time.strftime("%T"), f"round {number}:", plan.conditions, *map(tuple, plan.faults), flush=True)
+            try:
+                play(database, plan, tally)
+            except AssertionError as problem:
+                print(f"FOUND after {(time.monotonic() - began) / 60:.1f} minutes, in round {number}: {problem}")
+                return 1
+        print(summarize(database, tally))
+    shutil.rmtree(folder)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,56 @@
+"""Known defects that can be put back into the programs of the members, to measure whether the search finds them."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import read_programs
+
+
+class Change(NamedTuple):
+    file: str
+    old: str
+    new: str
+
+
+DEFECTS = {
+    # A half-fetched segment hides WAL, and a winner that restarts is promoted without it.
+    "half-segment": [
+        Change("wrappers.py", "wal_files.prepare_start()", "pass"),
+        Change("member.py", "wal_files.find_highest_timeline() > position.timeline", "False"),
+        Change("member.py", " or server.read_run()[0] != self._won.run", ""),
+        Change("server.py", "read_run()[0] == run and ", ""),
+    ],
+    "hanging-disk": [Change("health.py", "now - max(self._flushed, unhindered)", "0")],
+    "vote-needs-sql": [Change("server.py", "earlier.role not in STANDBYS and not self._is_whole_standby()", "True")],
+    "partial-segment": [Change("member.py", "wal_files.restore_partial_segments(own.forks)", "pass")],
+    # What a member has received and not replayed does not count in an election.
+    "replayed-position": [Change("wal_files.py", "if scan is None:", "if scan is None or replayed:")],
+    # A member that has voted goes on confirming the commits of the old primary.
+    "vote-keeps-stream": [
+        Change("files.py", "    STREAM_PASSWORD.unlink(missing_ok=True)\n", ""),
+        Change("member.py", "        STREAM_PASSWORD.unlink(missing_ok=True)\n", ""),
+    ],
+    # Patroni recovers a standby as a primary, which adds WAL that looks like the latest commits.
+    "single-user": [Change("wrappers.py", 'if "--single" in arguments:', "if False:")],
+    "winner-lacks-wal": [Change("election.py", " and own.position >= voter", "")],
+}
+
+
+def read_defect(name: str) -> Sequence[Change]:
+    """``name``: one of DEFECTS, or a JSON file with a list of changes, each a list of file, old text and new text."""
+    if name in DEFECTS:
+        return DEFECTS[name]
+    return [Change(*each) for each in json.loads(Path(name).read_text())]
+
+
+def plant(changes: Sequence[Change]) -> dict[str, str]:
+    """Return the programs of a member with these changes."""
+    programs = dict(read_programs())
+    for change in changes:
+        assert programs[change.file].count(change.old) == 1, f"a change does not fit {change.file}"
+        programs[change.file] = programs[change.file].replace(change.old, change.new)
+    return programs

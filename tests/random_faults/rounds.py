@@ -1,0 +1,157 @@
+"""Plays one round: sets its conditions, and causes its faults at their moments."""
+
+from __future__ import annotations
+
+import re
+import threading
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass, field
+from itertools import combinations
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
+from helpers import local_clients as clients
+from helpers import local_faults as faults
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.waiting import poll
+from lab.settings import LabError
+from random_faults.kinds import EVENTS, KINDS, RESTORE, Harm, Target
+from random_faults.plan import Conditions, Fault
+
+_EVENT_SECONDS = 9.0  # for which a fault waits for its event. Then the clock sets it off
+
+
+@contextmanager
+def under_conditions(
+    database: LocalPostgreSQL, clusters: Sequence[LocalCluster], conditions: Conditions
+) -> Iterator[None]:
+    """``clusters``: all of them, the primary's first."""
+    primary = clusters[0]
+    with ExitStack() as stack:
+        if conditions.has_savepoints:
+            clients.begin_savepoints(primary)
+            stack.callback(_end_savepoints, primary)
+        if conditions.has_checkpoint:
+            clients.make_checkpoints(clusters)
+        if conditions.segment_megabytes:
+            primary.query("SELECT pg_switch_wal()")
+            primary.query(clients.make_wal_statement(conditions.segment_megabytes))
+        if conditions.round_trip:
+            stack.enter_context(faults.far_away(database, conditions.round_trip))
+        if conditions.rate:
+            for each in clusters:
+                stack.enter_context(faults.slow_link(database, each, conditions.rate))
+        if conditions.has_load:
+            stack.enter_context(faults.under_load(clusters[1], clients=2, rate=100))
+        if conditions.bulk_megabytes:
+            clients.start_query(primary, clients.make_wal_statement(conditions.bulk_megabytes))
+        yield
+
+
+def _end_savepoints(primary: LocalCluster) -> None:
+    with suppress(AssertionError, ApiError):  # it has ended with its server
+        clients.end_savepoints(primary)
+
+
+@dataclass
+class Caused:
+    """A fault that has hit. ``was_set_off``: by its event, and not by the clock."""
+
+    kind: str
+    target: Target
+    was_set_off: bool
+    is_over: threading.Event = field(default_factory=threading.Event)
+
+
+class Faults:
+    """The faults of one round. Each has a thread, because one can block another: a disk that hangs does not let a
+    process end."""
+
+    def __init__(self, database: LocalPostgreSQL, clusters: Sequence[LocalCluster], timeline: int) -> None:
+        self.caused: list[Caused] = []
+        self._database, self._clusters = database, clusters
+        self._new_timelines = "(" + "|".join(str(timeline + step) for step in range(1, 20)) + r")\b"
+        self._logs = {each: each.member.containers[POSTGRESQL].log for each in clusters}
+        self._pool = ThreadPoolExecutor(8)
+        self._threads: list[Future[None]] = []
+        self._is_ending = threading.Event()
+
+    def cause_all(self, plan: Sequence[Fault]) -> None:
+        """Return when the last one has begun, and those with a time of their own are over."""
+        offsets = self._measure_logs()
+        for fault in plan:
+            place = self._await_event(fault.event, offsets) if fault.event else None
+            time.sleep(fault.delay)
+            order = sorted(self._clusters, key=lambda each: each is not (place or self._clusters[0]))
+            offsets = self._measure_logs()
+            self._cause(fault, Target(self._database, order[fault.one], order[fault.other]), place is not None)
+        time.sleep(max((each.seconds for each in plan[-1:]), default=0))
+
+    def _measure_logs(self) -> dict[LocalCluster, int]:
+        return {each: log.stat().st_size for each, log in self._logs.items()}
+
+    def _await_event(self, event: str, offsets: dict[LocalCluster, int]) -> LocalCluster | None:
+        line = re.compile(EVENTS[event][1].format(self._new_timelines).encode())
+
+        def find() -> LocalCluster | None:
+            for cluster, path in self._logs.items():
+                with path.open("rb") as log:
+                    log.seek(offsets[cluster])
+                    if line.search(log.read()):
+                        return cluster
+            return None
+
+        return poll(find, timeout=_EVENT_SECONDS, pause=0.01)
+
+    def _cause(self, fault: Fault, target: Target, was_set_off: bool) -> None:
+        harm = KINDS[fault.kind].harm
+        taken = [each.target.one for each in self._list_lasting(Harm.CONTAINER)]
+        is_taken = (harm is Harm.CONTAINER and target.one in taken) or (harm is Harm.EVERYTHING and taken)
+        if is_taken or (harm in (Harm.CONTAINER, Harm.EVERYTHING) and self._list_lasting(Harm.EVERYTHING)):
+            return
+        caused, has_begun = Caused(fault.kind, target, was_set_off), threading.Event()
+        self._threads.append(self._pool.submit(self._hold, caused, fault.seconds, has_begun))
+        has_begun.wait(120 if fault.kind == RESTORE else 10)
+
+    def _hold(self, caused: Caused, seconds: float, has_begun: threading.Event) -> None:
+        name = f"{caused.kind}: {caused.target.one.context}"
+        try:
+            with ExitStack() as stack:
+                self.caused.append(caused)
+                try:
+                    if lasting := KINDS[caused.kind].cause(caused.target):
+                        stack.enter_context(lasting)
+                except (AssertionError, ApiError, LabError):
+                    if caused.kind == RESTORE or KINDS[caused.kind].harm in (Harm.CONTAINER, Harm.EVERYTHING):
+                        raise
+                    self.caused.remove(caused)  # another fault has left nothing to do this to
+                    return
+                print(f"{time.strftime('%T')}   {name}{', at its event' if caused.was_set_off else ''}", flush=True)
+                has_begun.set()
+                if lasting:
+                    self._is_ending.wait(seconds or None)
+        finally:
+            caused.is_over.set()
+            has_begun.set()
+
+    def _list_lasting(self, *harms: Harm) -> list[Caused]:
+        return [each for each in self.caused if KINDS[each.kind].harm in harms and not each.is_over.is_set()]
+
+    def list_sound_pairs(self) -> list[tuple[LocalCluster, LocalCluster]]:
+        """Return the clusters that no fault touches now, and that reach each other."""
+        if self._list_lasting(Harm.EVERYTHING):
+            return []
+        broken = [each.target.one for each in self._list_lasting(Harm.CLUSTER, Harm.CONTAINER)]
+        links = [{each.target.one, each.target.other} for each in self._list_lasting(Harm.LINK)]
+        sound = [each for each in self._clusters if each not in broken]
+        return [pair for pair in combinations(sound, 2) if {*pair} not in links]
+
+    def close(self) -> None:
+        """End all faults."""
+        self._is_ending.set()
+        self._pool.shutdown()
+        for thread in self._threads:
+            thread.result()
