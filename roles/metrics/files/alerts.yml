@@ -10,6 +10,15 @@
   annotations:
     summary: "{{ $labels.kubeblocks_database }} takes no writes from this cluster. Run status."
 
+- alert: PostgreSQLCommitsWaitForReplicas
+  expr: max by (kubeblocks_database) (kubeblocks_postgresql_commit_wait_seconds) >= 10
+  for: 1m
+  labels: {severity: warning}
+  annotations:
+    summary: >-
+      Commits of {{ $labels.kubeblocks_database }} have waited {{ $value | humanizeDuration }} for a replica.
+      Check the links and the disks of both replicas.
+
 - alert: EtcdHasNoQuorum
   expr: max by (kubeblocks_database) (etcd_server_has_leader{kubeblocks_database!=""}) == 0
   for: 1m

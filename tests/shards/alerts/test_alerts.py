@@ -93,10 +93,24 @@ def renew(lab: Lab) -> None:
     apply_both(lab)
 
 
+def check_waiting_commits(lab: Lab) -> None:
+    """The WAL receivers of both replicas hang. That stops writes, so it cannot be added to the other faults."""
+    receiver = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walreceiver'"
+    with ExitStack() as stack:
+        for context in ("k8s-1", "k8s-3"):
+            pid = query(lab, context, receiver)
+            run_in_postgresql(lab, context, "kill", "-STOP", pid)
+            stack.callback(run_in_postgresql, lab, context, "kill", "-CONT", pid)
+        expected = {"PostgreSQLCommitsWaitForReplicas", "PostgreSQLCannotWrite"}
+        wait_for(lambda: list_alerts(lab, FIRING), lambda found: found == expected, pause=5)
+    await_calm(lab)
+
+
 def test_each_alert_fires_by_its_fault_and_ends_with_it(lab: Lab, store: S3Store, tmp_path: Path) -> None:
     """The faults add up, so that all wait for the same five minutes. They are cured in the opposite order."""
     move_leader(lab, "k8s-2")
     await_calm(lab)
+    check_waiting_commits(lab)
     *warnings, (critical, last) = list_faults(lab, store)
     active = set[str]()
     with ExitStack() as stack:
