@@ -1,4 +1,4 @@
-"""Measures what a commit takes, and how long PostgreSQL accepts no writes when a cluster is lost, and in a switchover.
+"""Measures what a commit takes, how long PostgreSQL accepts no writes after a fault, and what it costs while idle.
 
 Run: make bench-postgresql
 """
@@ -8,18 +8,26 @@ from __future__ import annotations
 import os
 import secrets
 import statistics
+import subprocess
 import sys
+import tempfile
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
 
 from figures import RUNS, format_median, machine, warn_if_busy
+from helpers.disks import DEVICE
 from helpers.etcd_repairs import run
 from helpers.labs import inject_faults, running
 from helpers.load_balancers import ETCD
-from helpers.playbooks import SITE
+from helpers.local_faults import far_away, hanging_disk
+from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
+from helpers.playbooks import SITE, kubectl
 from helpers.postgresql import (
     LOCAL,
     MEMBERS,
+    NAMESPACE,
     POOL,
     VARIABLES,
     await_leader,
@@ -32,22 +40,68 @@ from helpers.postgresql import (
     start_writers,
 )
 from helpers.written_rows import find_longest_gap
-from lab import faults
+from lab import faults, system
+from lab.build.programs import program
+from lab.cluster import cgroups
+from lab.cluster.network import UPLINK
 from lab.settings import Lab
 
 LAB = Lab("tpg", range=5)
-LOSS_TARGET, SWITCHOVER_TARGET = 6, 4  # seconds
+NODES = [LAB.node(context) for context in MEMBERS]
+LOSS_TARGETS = {0: 5, 40: 6}  # round trip in milliseconds → seconds
+SWITCHOVER_TARGET, DISK_TARGET = 4, 20  # seconds
+_QUEUE = 2  # of packets. The lab's fault "slow" has another one
+
+
+@contextmanager
+def apart(milliseconds: int) -> Iterator[None]:
+    """Delay each packet that enters a data plane by half of this round trip."""
+    delay = [str(program("node")), "delay", f"-queue={_QUEUE}", f"-base={milliseconds / 2}ms", "-jitter=0s"]
+    rule = ["PREROUTING", "-t", "raw", "-i", UPLINK, "-j", "NFQUEUE", f"--queue-num={_QUEUE}", "--queue-bypass"]
+    with ExitStack() as stack:
+        for node in NODES if milliseconds else ():
+            enter = ["ip", "netns", "exec", node.namespace]
+            stack.callback(stack.enter_context(subprocess.Popen([*enter, *delay])).kill)
+            system.run([*enter, "iptables", "--wait", "--append", *rule], what="delay packets")
+            stack.callback(system.run, [*enter, "iptables", "--wait", "--delete", *rule], what="end the delay")
+        yield
+
+
+def measure_round_trip() -> float:
+    """Return the average of ten pings between two data planes, in milliseconds."""
+    ping = ["ip", "netns", "exec", NODES[0].namespace, "ping", "-qc10", "-i0.1", NODES[1].address]
+    return float(subprocess.run(ping, capture_output=True, text=True, check=True).stdout.split("/")[-3])
+
+
+def measure_idle_processor() -> float:
+    """Return the percent of a core that all Pods of the PostgreSQL take together, over twenty seconds."""
+    uids = list[str]()
+    for context in MEMBERS:
+        uids += kubectl(LAB, context, "get", "pods", "-n", NAMESPACE, "-o", "jsonpath={.items[*].metadata.uid}").split()
+
+    def count_ticks() -> int:
+        ticks = 0
+        for pid in (each for node in NODES for each in cgroups.processes(node.cgroup)):
+            with suppress(OSError):  # it has ended
+                if any(uid in Path(f"/proc/{pid}/cgroup").read_text() for uid in uids):
+                    # Its own time, and that of the children which it has waited for.
+                    ticks += sum(map(int, Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]))
+        return ticks
+
+    before = count_ticks()
+    time.sleep(20)
+    return 100 * (count_ticks() - before) / os.sysconf("SC_CLK_TCK") / 20
 
 
 def measure_gap(contexts: Collection[str], since: float, address: str = LOCAL) -> float:
     return find_longest_gap(read_rows(LAB, contexts, 3000), since, address)
 
 
-def measure_commits() -> tuple[float, ...]:
-    """The median of ten seconds in milliseconds, without and with PgBouncer."""
+def measure_commits(context: str) -> tuple[float, ...]:
+    """Return the median of five seconds in this cluster in milliseconds, without and with PgBouncer."""
     began = time.time()
-    time.sleep(10)
-    rows = [row for row in read_rows(LAB, MEMBERS, 1000) if row.began > began]
+    time.sleep(5)
+    rows = [row for row in read_rows(LAB, [context], 1000) if row.began > began]
     seconds = [[row.ended - row.began for row in rows if row.address == address] for address in (LOCAL, POOL)]
     return tuple(1000 * statistics.median(each) for each in seconds)
 
@@ -78,6 +132,47 @@ def switch_over() -> tuple[float, float]:
     return measure_gap(MEMBERS, began), measure_gap(MEMBERS, began, POOL)
 
 
+def let_disk_hang(database: LocalPostgreSQL) -> float:
+    old = database.await_healthy()[0]
+    database.await_writes()
+    began = time.time()
+    with hanging_disk(old.member):
+        time.sleep(1)
+        database.await_writes()
+    return find_longest_gap(database.read_rows(), began)
+
+
+def measure_lab(milliseconds: int) -> None:
+    print(f"With {milliseconds} ms between the clusters:")
+    primary = await_leader(LAB)
+    print(format_median("a ping", [measure_round_trip() for _run in range(RUNS)], unit="ms"))
+    direct, pooled = zip(*(measure_commits(primary) for _run in range(RUNS)), strict=True)
+    print(format_median("a commit in the cluster of the primary", direct, unit="ms"))
+    print(format_median("the same through PgBouncer", pooled, unit="ms"), flush=True)
+    direct, pooled = zip(*(switch_over() for _run in range(RUNS)), strict=True)
+    print(format_median("switchover, longest gap", direct, f", target {SWITCHOVER_TARGET} s"))
+    print(format_median("the same through PgBouncer", pooled), flush=True)
+    gaps = [lose_cluster(with_leader_of_etcd=bool(number % 2)) for number in range(2 * RUNS)]
+    target = f", target {LOSS_TARGETS[milliseconds]} s"
+    print(format_median("cluster of the primary and control plane lost", gaps, target))
+    print(format_median("of these, the leader of etcd elsewhere", gaps[::2]))
+    print(format_median("of these, the leader of etcd lost too", gaps[1::2]), flush=True)
+
+
+def measure_disks(milliseconds: int) -> None:
+    """The volumes of a lab cannot hang, so these members run as plain processes."""
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        make_postgresql(Path(folder), storage_class=DEVICE) as database,
+        far_away(database, milliseconds / 1000) if milliseconds else ExitStack(),
+    ):
+        database.start()
+        gaps = [let_disk_hang(database) for _run in range(RUNS)]
+        database.check_rows()
+    name = f"disk of the primary hangs, with {milliseconds} ms between the clusters"
+    print(format_median(name, gaps, f", target {DISK_TARGET} s"), flush=True)
+
+
 def main() -> None:
     warn_if_busy()
     print(machine(), flush=True)
@@ -85,20 +180,17 @@ def main() -> None:
         site = run(LAB, SITE, **VARIABLES)
         if site.code:
             sys.exit(f"bench: site failed:\n{site.output}")
+        shares = [measure_idle_processor() for _run in range(RUNS)]
+        print(format_median("an idle PostgreSQL with its proxies", shares, " of a core", unit="%"), flush=True)
         start_writers(LAB, pause=0.1)
-        direct, pooled = zip(*(measure_commits() for _run in range(RUNS)), strict=True)
-        print(format_median("a commit", direct, unit="ms"))
-        print(format_median("the same through PgBouncer", pooled, unit="ms"), flush=True)
-        direct, pooled = zip(*(switch_over() for _run in range(RUNS)), strict=True)
-        print(format_median("switchover, longest gap", direct, f", target {SWITCHOVER_TARGET} s"))
-        print(format_median("the same through PgBouncer", pooled), flush=True)
-        gaps = [lose_cluster(with_leader_of_etcd=bool(number % 2)) for number in range(2 * RUNS)]
-        print(format_median("cluster of the primary and control plane lost", gaps, f", target {LOSS_TARGET} s"))
-        print(format_median("of these, the leader of etcd elsewhere", gaps[::2]))
-        print(format_median("of these, the leader of etcd lost too", gaps[1::2]))
+        for milliseconds in LOSS_TARGETS:
+            with apart(milliseconds):
+                measure_lab(milliseconds)
         rows = read_rows(LAB)
         print(f"{len(rows)} rows acknowledged, {len(find_lost_rows(LAB, rows))} lost")
         check_rows(LAB)
+    for milliseconds in LOSS_TARGETS:
+        measure_disks(milliseconds)
 
 
 if __name__ == "__main__":
