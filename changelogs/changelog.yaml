@@ -7,6 +7,8 @@ releases:
       major_changes:
         - PostgreSQL 14 and 18 with a member in each of three clusters. It fails over by itself when a cluster is lost. Each commit
           and each election needs two of the three members. Applications use one local address, also with PgBouncer.
+        - A primary whose disk hangs is replaced too, and one that is only busy keeps its sessions. While no replica confirms commits, the
+          proxies hold new connections back, so that a driver cannot cancel a commit and be told that it is done.
         - A running PostgreSQL gets other parameters, resources, minor versions and larger volumes from ``site``. ``repair`` cures broken
           members, changed passwords and full volumes. ``site`` first tries parameters on an empty PostgreSQL. ``restore`` goes on with
           the last member if the others are lost, or cannot start (``restore_give_up``).
@@ -31,11 +33,12 @@ releases:
         - "``uninstall`` also protects databases that only the data planes know. A new control plane only believes copies in
           ``kubeblocks_database_namespaces``."
         - "``status`` says what is wrong and what to do, ``endpoints`` shows the addresses, and ``switchover`` moves a primary or a leader."
-        - With ``metrics_enabled``, Prometheus gets the metrics of PostgreSQL, Patroni, etcd, HAProxy and the backups, and twelve alerts.
+        - With ``metrics_enabled``, Prometheus gets the metrics of PostgreSQL, Patroni, etcd, HAProxy and the backups, and thirteen alerts.
           ``status`` also writes a page with a map of the clusters (``report_html``), and JSON (``report_json``).
         - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` rehearses both.
           ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
       known_issues:
         - PostgreSQL only gets another major version by a copy, and only has full backups. Its default images were not tested.
+        - A commit that is cancelled just after its cluster is cut off, or while the replicas lag, can be reported as done and then be lost.
         - Each client of the etcd of a PostgreSQL controls that PostgreSQL. Only ``site`` renews certificates, so it must run once a year.
     release_date: "2026-12-27"
