@@ -8,7 +8,11 @@ from functools import partial
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import parse_forks
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    FILES,
+    GUARD_PORT,
+    PORT,
+)
 from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement, start_query
 from helpers.local_faults import (
     cut_off,
@@ -39,7 +43,7 @@ def read_role(database: LocalPostgreSQL, cluster: LocalCluster) -> str:
 
 
 def is_locked(cluster: LocalCluster) -> bool:
-    return cluster.run("sh", "-c", "timeout 3 psql -c '' || echo locked").endswith("locked")
+    return "locked" in cluster.run("sh", "-c", "timeout 3 psql -c '' || echo locked")
 
 
 def test_voter_restarts_while_it_fetches_the_first_segment(database: LocalPostgreSQL) -> None:
@@ -149,11 +153,13 @@ def test_holder_of_the_key_hears_nobody(database: LocalPostgreSQL) -> None:
 def test_crash_recovery_of_the_primary_takes_long(database: LocalPostgreSQL) -> None:
     old, *others = database.await_healthy()
     taken = sum(each.read_log().count("took the leader key") for each in others)
-    old.query(make_wal_statement(60))
+    pipe = str(FILES / "pg_logical/replorigin_checkpoint")  # a recovery reads this file first
+    old.run("sh", "-c", 'psql -c CHECKPOINT && rm "$0" && mkfifo "$0"', pipe)
     kill_child(old.member, "10.99.0.")
-    wait_until(lambda: find_children(old.member, "startup"), "its recovery", pause=0.001)
-    with frozen_child(old.member, "startup"):
-        database.await_writes(*others, timeout=SECONDS)
+    wait_until(lambda: find_children(old.member, "startup"), "its recovery")
+    database.await_writes(*others, timeout=SECONDS)
+    old.run("rm", "-f", pipe)
+    restart(old.member)
     # Patroni would wait for primary_start_timeout, and then give the key up.
     assert sum(each.read_log().count("took the leader key") for each in others) > taken
     database.check_rows()
