@@ -50,7 +50,8 @@ def say_own_transactions(history: str) -> None:
 
 
 def _is_stopped() -> bool:
-    return STOP.exists() and subprocess.run(["pg_ctl", "status", "-sD", FILES], check=False).returncode != 0
+    status = subprocess.run(["pg_ctl", "status", "-D", FILES], capture_output=True, check=False)
+    return STOP.exists() and status.returncode != 0
 
 
 def main(command: str, *arguments: str) -> int:
