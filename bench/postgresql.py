@@ -21,7 +21,7 @@ from helpers.disks import DEVICE
 from helpers.etcd_repairs import run
 from helpers.labs import inject_faults, running
 from helpers.load_balancers import ETCD
-from helpers.local_faults import far_away, hanging_disk
+from helpers.local_faults import delaying, far_away, hanging_disk
 from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
 from helpers.playbooks import SITE, kubectl
 from helpers.postgresql import (
@@ -41,7 +41,6 @@ from helpers.postgresql import (
 )
 from helpers.written_rows import find_longest_gap
 from lab import faults, system
-from lab.build.programs import program
 from lab.cluster import cgroups
 from lab.cluster.network import UPLINK
 from lab.settings import Lab
@@ -56,12 +55,11 @@ _QUEUE = 2  # of packets. The lab's fault "slow" has another one
 @contextmanager
 def apart(milliseconds: int) -> Iterator[None]:
     """Delay each packet that enters a data plane by half of this round trip."""
-    delay = [str(program("node")), "delay", f"-queue={_QUEUE}", f"-base={milliseconds / 2}ms", "-jitter=0s"]
     rule = ["PREROUTING", "-t", "raw", "-i", UPLINK, "-j", "NFQUEUE", f"--queue-num={_QUEUE}", "--queue-bypass"]
     with ExitStack() as stack:
         for node in NODES if milliseconds else ():
             enter = ["ip", "netns", "exec", node.namespace]
-            stack.callback(stack.enter_context(subprocess.Popen([*enter, *delay])).kill)
+            stack.enter_context(delaying(enter, _QUEUE, milliseconds / 2000))
             system.run([*enter, "iptables", "--wait", "--append", *rule], what="delay packets")
             stack.callback(system.run, [*enter, "iptables", "--wait", "--delete", *rule], what="end the delay")
         yield

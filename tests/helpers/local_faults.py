@@ -9,7 +9,7 @@ import re
 import shutil
 import signal
 import subprocess
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -84,15 +84,26 @@ def cut_off(database: LocalPostgreSQL, cluster: LocalCluster, share: float = 1) 
 
 
 @contextmanager
+def delaying(enter: Sequence[str], queue: int, seconds: float) -> Iterator[None]:
+    """Hold each packet of this netfilter queue for so long. ``enter``: the start of a command in its network."""
+    delay = [str(program("node")), "delay", f"-queue={queue}", f"-base={seconds}s", "-jitter=0s"]
+    with subprocess.Popen(["setpriv", "--pdeathsig=KILL", *enter, *delay]) as process:
+        queues = Path(f"/proc/{process.pid}/net/netfilter/nfnetlink_queue")
+        try:
+            wait_until(lambda: re.search(rf"(?m)^ *{queue} ", queues.read_text()), "the program that delays")
+            yield
+        finally:
+            process.kill()
+
+
+@contextmanager
 def far_away(database: LocalPostgreSQL, round_trip: float, *clusters: LocalCluster) -> Iterator[None]:
     """Put so many seconds between each of these clusters and the others. Without clusters, all are that far apart."""
-    delay = [str(program("node")), "delay", "-queue=1", f"-base={round_trip / 2}s", "-jitter=0s"]
     far = clusters or database.clusters
     with ExitStack() as stack:
         for cluster in database.clusters:
             for pod in cluster.pods:
-                command = ["setpriv", "--pdeathsig=KILL", *pod.network.enter, *delay]
-                stack.callback(stack.enter_context(subprocess.Popen(command)).kill)
+                stack.enter_context(delaying(pod.network.enter, 1, round_trip / 2))
             others = [each for each in (database.clusters if cluster in far else far) if each is not cluster]
             sources = [pod for each in others for pod in each.pods]
             # In a table of its own, because a packet that was delayed skips the rest of its table.

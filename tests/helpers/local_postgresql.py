@@ -89,7 +89,8 @@ def install_programs(*, with_backups: bool = False) -> None:
     with (cache_root() / ".local-postgresql.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # apt fails if another one runs
         postgresql.install(print)
-        programs.build(programs.ALL["etcd"], print)
+        for name in ("etcd", "node"):  # the second delays packets
+            programs.build(programs.ALL[name], print)
         if with_backups:
             postgresql.RCLONE.install(print)
 

@@ -112,6 +112,11 @@ KINDS = {
     WIPE: Kind(2, Harm.NOTHING, lambda t: faults.wipe_disk(t.one.member)),
     RESTORE: Kind(1, Harm.NOTHING, lambda t: faults.restore_etcd(t.database)),
 }
+# Those that lead to an election if they hit the primary, or at least to a restart of it.
+DEPOSING = (
+    *("cut it off", "drop what it sends", "freeze it", "close its WAL port", "kill its Patroni", "stop its Pod"),
+    *("cut its power", "let its disk hang", "cut the power of all", "switch over", "kill its PostgreSQL"),
+)
 # Event → how often a fault waits for it, and what a member then writes to its log.
 EVENTS = {
     "a vote": (2, "guard: voting for"),

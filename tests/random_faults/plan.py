@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from random_faults.kinds import EVENTS, KINDS, RESTORE, WIPE, Harm
+from random_faults.kinds import DEPOSING, EVENTS, KINDS, RESTORE, WIPE, Harm
 
 _ROUNDS_PER_MIXTURE = 6
 _FOR_GOOD = 0.0
 
 
 class Fault(NamedTuple):
-    """``one`` and ``other`` are clusters. 0 is where its event has happened, or else where the primary was at first."""
+    """``one`` and ``other`` are clusters. Without an event, 0 is where the primary was at first.
+
+    With one, 0 is where that has happened, and 1 is the other cluster that has heard of more timelines.
+    """
 
     kind: str
     one: int
@@ -73,18 +76,27 @@ def _draw_conditions(generator: random.Random, shares: dict[str, float]) -> Cond
 
 
 def _draw_faults(generator: random.Random, weights: dict[str, float]) -> tuple[Fault, ...]:
-    faults = list[Fault]()
-    for number in range(generator.choice([2, 3, 3, 4])):
-        # Only one volume may be lost at a time, and a restore needs all members of etcd. So these two come first.
-        kinds = [name for name in KINDS if number == 0 or name not in (WIPE, RESTORE)]
+    """Draw up to two faults by the clock, then as a rule one that deposes the primary, and then some at its events."""
+    # Only one volume may be lost at a time, and a restore needs all members of etcd. So these two can only be first.
+    later = [name for name in KINDS if name not in (WIPE, RESTORE)]
+
+    def draw(kinds: Sequence[str], clusters: Sequence[int]) -> Fault:
         (kind,) = generator.choices(kinds, [weights[name] for name in kinds])
-        one = generator.choice([0, 0, 1, 2])
+        one = generator.choice(clusters)
         other = generator.choice([each for each in range(3) if each != one])
         is_brief = KINDS[kind].harm is Harm.EVERYTHING or generator.random() < 0.5
         seconds = generator.choice([0.1, 0.1, 2, 5, 8]) if is_brief else _FOR_GOOD
-        fault = Fault(kind, one, other, delay=round(generator.uniform(0, 3), 1), seconds=seconds)
-        if number and generator.random() < 0.75:
-            (event,) = generator.choices([*EVENTS], [weight for weight, _line in EVENTS.values()])
-            fault = fault._replace(event=event, delay=generator.choice([0, 0, 0.1, 0.5]))
-        faults.append(fault)
+        return Fault(kind, one, other, delay=round(generator.uniform(0.5, 2), 1), seconds=seconds)
+
+    faults = [draw(later if number else [*KINDS], [0, 1, 1, 2, 2]) for number in range(generator.choice([0, 1, 1, 2]))]
+    if generator.random() < 0.15:
+        return (*faults, draw(later, [0, 1, 2]))
+    deposing = draw(DEPOSING, [0])
+    if KINDS[deposing.kind].harm is Harm.CLUSTER:  # it would be over before anybody notices
+        deposing = deposing._replace(seconds=_FOR_GOOD)
+    faults.append(deposing)
+    events = generator.choices([*EVENTS], [weight for weight, _line in EVENTS.values()], k=generator.choice([1, 2, 2]))
+    for event in sorted(events, key=[*EVENTS].index):
+        fault = draw(generator.choice([later, DEPOSING]), [0, 0, 1, 2])
+        faults.append(fault._replace(event=event, delay=generator.choice([0, 0, 0.1, 0.5])))
     return tuple(faults)

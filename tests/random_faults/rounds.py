@@ -21,7 +21,8 @@ from lab.settings import LabError
 from random_faults.kinds import EVENTS, KINDS, RESTORE, Harm, Target
 from random_faults.plan import Conditions, Fault
 
-_EVENT_SECONDS = 9.0  # for which a fault waits for its event. Then the clock sets it off
+_EVENT_SECONDS = 14.0  # for which a fault waits for its event. Then the clock sets it off
+_AFTER_A_RETURN, _RETURN_SECONDS = ("a rewind", "a copy"), 6.0
 
 
 @contextmanager
@@ -63,6 +64,7 @@ class Caused:
     kind: str
     target: Target
     was_set_off: bool
+    is_ending: threading.Event = field(default_factory=threading.Event)
     is_over: threading.Event = field(default_factory=threading.Event)
 
 
@@ -77,7 +79,6 @@ class Faults:
         self._logs = {each: each.member.containers[POSTGRESQL].log for each in clusters}
         self._pool = ThreadPoolExecutor(8)
         self._threads: list[Future[None]] = []
-        self._is_ending = threading.Event()
 
     def cause_all(self, plan: Sequence[Fault]) -> None:
         """Return when the last one has begun, and those with a time of their own are over."""
@@ -85,10 +86,17 @@ class Faults:
         for fault in plan:
             place = self._await_event(fault.event, offsets) if fault.event else None
             time.sleep(fault.delay)
-            order = sorted(self._clusters, key=lambda each: each is not (place or self._clusters[0]))
+            order = self._order(place)
             offsets = self._measure_logs()
             self._cause(fault, Target(self._database, order[fault.one], order[fault.other]), place is not None)
         time.sleep(max((each.seconds for each in plan[-1:]), default=0))
+
+    def _order(self, place: LocalCluster | None) -> Sequence[LocalCluster]:
+        """Return the clusters as a Fault counts them. ``place``: where its event has happened."""
+        if place is None:
+            return self._clusters
+        timelines = {each: len(each.list_wal("*.history")) for each in self._clusters}
+        return sorted(self._clusters, key=lambda each: (each is not place, -timelines[each]))
 
     def _measure_logs(self) -> dict[LocalCluster, int]:
         return {each: log.stat().st_size for each, log in self._logs.items()}
@@ -104,6 +112,10 @@ class Faults:
                         return cluster
             return None
 
+        # A rewind or a copy needs the member that was lost.
+        if event in _AFTER_A_RETURN and not poll(find, timeout=_RETURN_SECONDS, pause=0.01):
+            for each in self._list_lasting(Harm.CLUSTER, Harm.CONTAINER):
+                each.is_ending.set()
         return poll(find, timeout=_EVENT_SECONDS, pause=0.01)
 
     def _cause(self, fault: Fault, target: Target, was_set_off: bool) -> None:
@@ -113,6 +125,7 @@ class Faults:
         if is_taken or (harm in (Harm.CONTAINER, Harm.EVERYTHING) and self._list_lasting(Harm.EVERYTHING)):
             return
         caused, has_begun = Caused(fault.kind, target, was_set_off), threading.Event()
+        self.caused.append(caused)
         self._threads.append(self._pool.submit(self._hold, caused, fault.seconds, has_begun))
         has_begun.wait(120 if fault.kind == RESTORE else 10)
 
@@ -120,7 +133,6 @@ class Faults:
         name = f"{caused.kind}: {caused.target.one.context}"
         try:
             with ExitStack() as stack:
-                self.caused.append(caused)
                 try:
                     if lasting := KINDS[caused.kind].cause(caused.target):
                         stack.enter_context(lasting)
@@ -132,7 +144,7 @@ class Faults:
                 print(f"{time.strftime('%T')}   {name}{', at its event' if caused.was_set_off else ''}", flush=True)
                 has_begun.set()
                 if lasting:
-                    self._is_ending.wait(seconds or None)
+                    caused.is_ending.wait(seconds or None)
         finally:
             caused.is_over.set()
             has_begun.set()
@@ -151,7 +163,8 @@ class Faults:
 
     def close(self) -> None:
         """End all faults."""
-        self._is_ending.set()
+        for each in self.caused:
+            each.is_ending.set()
         self._pool.shutdown()
         for thread in self._threads:
             thread.result()

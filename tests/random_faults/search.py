@@ -7,6 +7,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -120,10 +121,14 @@ def _is_whole(cluster: LocalCluster) -> bool:
 @contextmanager
 def _watching_reports(database: LocalPostgreSQL) -> Iterator[None]:
     """Fail at the end if status or the metrics have called the database writable long after its last commit."""
-    is_over, lies = threading.Event(), list[str]()
+    is_over = threading.Event()
+    lies = list[str]()
+    last_commit = time.time()
 
     def count_stopped() -> float:
-        return time.time() - max(row.ended for row in database.read_rows(last=5))
+        nonlocal last_commit
+        last_commit = max([last_commit, *(row.ended for row in database.read_rows(last=30))])
+        return time.time() - last_commit
 
     def watch() -> None:
         earlier = set[str]()
@@ -133,11 +138,13 @@ def _watching_reports(database: LocalPostgreSQL) -> Iterator[None]:
             lies.extend(claims & earlier if count_stopped() > _HONEST_SECONDS else ())
             earlier = claims
 
-    threading.Thread(target=watch, daemon=True).start()
-    try:
-        yield
-    finally:
-        is_over.set()
+    with ThreadPoolExecutor(1) as pool:
+        watching = pool.submit(watch)
+        try:
+            yield
+        finally:
+            is_over.set()
+    watching.result()
     assert not lies, f"{lies[0]} said writable after {_HONEST_SECONDS} s without a commit"
 
 

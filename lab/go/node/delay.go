@@ -73,26 +73,22 @@ func configure(conn *netlink.Conn, queue uint16) error {
 	command := []byte{commandBind, 0, 0, 0}
 	parameters := []byte{0, 0, 0, 0, copyMeta}
 	flags := binary.BigEndian.AppendUint32(nil, flagFailOpen|flagGSO)
-	steps := [][]netlink.Attribute{
-		{{Type: configCommand, Data: command}},
-		{{Type: configParameters, Data: parameters}},
-		{{Type: configQueueLength, Data: binary.BigEndian.AppendUint32(nil, queueLength)}},
-		{{Type: configFlags, Data: flags}, {Type: configMask, Data: flags}},
+	// In one message, because a packet that is queued between two would be taken for the answer.
+	data, err := payload(queue, []netlink.Attribute{
+		{Type: configCommand, Data: command},
+		{Type: configParameters, Data: parameters},
+		{Type: configQueueLength, Data: binary.BigEndian.AppendUint32(nil, queueLength)},
+		{Type: configFlags, Data: flags},
+		{Type: configMask, Data: flags},
+	})
+	if err != nil {
+		return err
 	}
-	for _, attributes := range steps {
-		data, err := payload(queue, attributes)
-		if err != nil {
-			return err
-		}
-		request := netlink.Message{
-			Header: netlink.Header{Type: messageConfig, Flags: netlink.Request | netlink.Acknowledge},
-			Data:   data,
-		}
-		if _, err := conn.Execute(request); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, err = conn.Execute(netlink.Message{
+		Header: netlink.Header{Type: messageConfig, Flags: netlink.Request | netlink.Acknowledge},
+		Data:   data,
+	})
+	return err
 }
 
 func verdict(queue uint16, id uint32) netlink.Message {
