@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import shutil
+import subprocess
 import time
 from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
 from helpers.local_clients import (
     JAVA_DRIVER,
     check_cancelled_commits,
@@ -17,7 +19,7 @@ from helpers.local_clients import (
     read_metrics,
     start_query,
 )
-from helpers.local_faults import frozen, frozen_child, hanging_disk, restart, slow_link, without_writers
+from helpers.local_faults import cut, frozen, frozen_child, hanging_disk, restart, slow_link, without_writers
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import poll, wait_for, wait_until
 from lab import system
@@ -129,6 +131,19 @@ def test_guard_of_the_primary_hangs(database: LocalPostgreSQL) -> None:
         wait_until(lambda: any(each.query("SELECT pg_is_in_recovery()") == "f" for each in others), timeout=60)
         database.await_writes()
     database.check_rows()
+
+
+def test_sessions_of_a_member_that_has_vanished_end(database: LocalPostgreSQL) -> None:
+    """No other member takes its place. The writers send their next rows, which nobody acknowledges."""
+    primary, client, _other = database.await_healthy()
+
+    def count_sessions() -> int:
+        command = [*client.proxy.network.enter, "ss", "-Htn", "dst", f"{primary.member.network.address}:{PORT}"]
+        return subprocess.run(command, capture_output=True, text=True, check=True).stdout.count("ESTAB")
+
+    assert count_sessions()
+    with cut([client.proxy], [primary.member]):
+        wait_until(lambda: not count_sessions(), "the end of the sessions", timeout=60)
 
 
 def test_idle_database_writes_no_wal(database: LocalPostgreSQL) -> None:

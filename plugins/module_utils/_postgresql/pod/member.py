@@ -284,6 +284,8 @@ class Member:
         server.promote(winner.run, winner.number)
 
     def _finish_promotion(self, winner: Candidate, others: Sequence[State]) -> None:
+        if self._seen.role not in STANDBYS:
+            return  # it is stopping
         if any(each.number > winner.number for each in others):
             self._restart("another election has begun before its promotion has ended")
         else:

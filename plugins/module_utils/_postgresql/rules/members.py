@@ -231,7 +231,7 @@ def _find_alarm(report: Report) -> str:
     """Return why this member completes no commit although it is the primary, or an empty string."""
     progress = report.guard.progress if report.guard else Progress()
     if progress.stalled >= STALL_SECONDS:
-        return f"the WAL of {report.pod} has not reached its disk for {progress.stalled:.0f} s. Check its volume"
+        return f"{report.pod} hangs, or its WAL has not reached its disk for {progress.stalled:.0f} s. Check its volume"
     if {"synchronous_commit", "synchronous_standby_names"} & {*(report.unsafe or ())}:
         return ""  # it waits for nobody
     if report.is_primary and not report.confirming:

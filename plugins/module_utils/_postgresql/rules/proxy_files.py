@@ -53,7 +53,7 @@ defaults
   srvtcpka-idle 20s
   srvtcpka-intvl 5s
   srvtcpka-cnt 4
-  default-server resolvers cluster init-addr libc,none tcp-ut 40s
+  default-server resolvers cluster init-addr libc,none
 frontend write
   bind :{port}
   # While a primary that has sessions does not pass its check, new clients are held back for a moment.
@@ -137,7 +137,8 @@ def configure_haproxy(database: Database, context: str) -> str:
     """Return the configuration for the proxies in this data plane."""
     pods = database.pods
     local = database.members_in(context)
-    addresses = {pod: f'server {pod} "{pod}.{database.namespace}.${{DOMAIN}}:{PORT}"' for pod in pods}
+    # The time limit is for data that a member does not acknowledge. HAProxy ignores it without the prefix ipv4@.
+    addresses = {pod: f'server {pod} "ipv4@{pod}.{database.namespace}.${{DOMAIN}}:{PORT}" tcp-ut 40s' for pod in pods}
     checked = {pod: f"  {address} {_CHECK} verifyhost {pod}" for pod, address in addresses.items()}
     # The interval also limits the time to connect. Only the member in this cluster can be reached when that is cut off,
     # and its proxies must notice that before a driver cancels a commit.
