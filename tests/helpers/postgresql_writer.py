@@ -6,6 +6,7 @@ Arguments: the seconds between two rows, and the addresses. Through IMPATIENT, i
 from __future__ import annotations
 
 import json
+import os
 import sys
 import threading
 import time
@@ -64,5 +65,10 @@ def write(address: str, pause: float) -> None:
 
 
 if __name__ == "__main__":
+    # In a process of its own, because psycopg2 stops all threads while it cancels.
+    if IMPATIENT in sys.argv and not os.fork():
+        write(IMPATIENT, float(sys.argv[1]))
+        sys.exit()
     for each in sys.argv[2:]:
-        threading.Thread(target=write, args=[each, float(sys.argv[1])]).start()
+        if each != IMPATIENT:
+            threading.Thread(target=write, args=[each, float(sys.argv[1])]).start()

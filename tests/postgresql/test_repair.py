@@ -13,11 +13,21 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
-from helpers.local_changes import repair
 from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, lagging
-from helpers.local_postgresql import LocalPostgreSQL
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
+
+
+def delete_data(database: LocalPostgreSQL, cluster: LocalCluster, *accept: str) -> None:
+    """Take the step with which repair begins a new copy."""
+
+    def delete(module: Module) -> None:
+        roll = MemberRoll(module, database.clients, database.cluster, bool)
+        with volumes.without_own_commits(roll, cluster.member.name):
+            change_volume(database.clients[cluster.context], NAMESPACE, cluster.member.name, "delete-data")
+
+    database.call(delete, accept=accept)
 
 
 def test_data_is_kept_while_the_other_replica_lacks_commits(
@@ -25,22 +35,16 @@ def test_data_is_kept_while_the_other_replica_lacks_commits(
 ) -> None:
     primary, latest, behind = database.await_healthy()
 
-    def delete_data(module: Module) -> None:
-        with volumes.without_own_commits(
-            MemberRoll(module, database.clients, database.cluster, bool), latest.member.name
-        ):
-            change_volume(database.clients[latest.context], NAMESPACE, latest.member.name, "delete-data")
-
     with pytest.raises(ApiError, match="this member is not stopped"):
         change_volume(database.clients[latest.context], NAMESPACE, latest.member.name, "delete-data")
     copies = latest.read_log().count("replica has been created")
     with monkeypatch.context() as patch, lagging(database, primary, behind):
         patch.setattr(volumes, "_CATCH_UP_SECONDS", 3.0)
         with pytest.raises(ModuleError, match="will not delete its data"):
-            database.call(delete_data)
+            delete_data(database, latest)
     database.await_healthy()
     assert latest.read_log().count("replica has been created") == copies
-    database.call(delete_data)
+    delete_data(database, latest)
     database.check_rows()
     assert latest.read_log().count("replica has been created") == copies + 1
 
@@ -68,9 +72,10 @@ def test_wal_that_the_primary_lacks_is_kept(database: LocalPostgreSQL) -> None:
         old.query("SET synchronous_commit = local; CREATE TABLE only_here ()")
         break_data(database, old, BROKEN_CONTROL)
         database.await_writes(*others)
+    database.await_writes()
     segments = old.list_wal("0*")
     with pytest.raises(ModuleError, match="will not delete its data, because it has transactions that") as refusal:
-        repair(database)
+        delete_data(database, old)
     assert segments and old.list_wal("0*") == segments
-    repair(database, *re.findall(r"\[(postgresql.own_wal=.*)\]", str(refusal.value)))
+    delete_data(database, old, *re.findall(r"\[(postgresql.own_wal=.*)\]", str(refusal.value)))
     database.check_rows()

@@ -24,6 +24,7 @@ class Fault(NamedTuple):
     event: str = ""  # which sets it off. Without one, the fault before it does
     delay: float = 0  # seconds after that
     seconds: float = _FOR_GOOD  # for which it lasts. By default until the round ends
+    relieves: bool = False  # the faults before it end when it has begun
 
 
 class Conditions(NamedTuple):
@@ -56,10 +57,10 @@ def draw_rounds(seed: int) -> Iterator[Round]:
     generator = random.Random(seed)  # noqa: S311 - not for cryptography
     while True:
         weights = {name: kind.weight * generator.choice([0.2, 1, 3]) for name, kind in KINDS.items()}
-        shares = {name: generator.choice([0.1, 0.5, 0.9]) for name in Conditions._fields}
+        shares = {name: generator.choice([0.2, 0.6, 0.9]) for name in Conditions._fields}
         for _round in range(_ROUNDS_PER_MIXTURE):
             faults = _draw_faults(generator, weights)
-            yield Round(_draw_conditions(generator, shares), faults, generator.choice([2, 5, 8, 12, 35]))
+            yield Round(_draw_conditions(generator, shares), faults, generator.choice([1, 1, 3, 3, 6, 6, 12, 35]))
 
 
 def _draw_conditions(generator: random.Random, shares: dict[str, float]) -> Conditions:
@@ -92,11 +93,13 @@ def _draw_faults(generator: random.Random, weights: dict[str, float]) -> tuple[F
     if generator.random() < 0.15:
         return (*faults, draw(later, [0, 1, 2]))
     deposing = draw(DEPOSING, [0])
-    if KINDS[deposing.kind].harm is Harm.CLUSTER:  # it would be over before anybody notices
+    if KINDS[deposing.kind].harm is Harm.CLUSTER and deposing.seconds < 5:  # it would be over before anybody notices
         deposing = deposing._replace(seconds=_FOR_GOOD)
     faults.append(deposing)
     events = generator.choices([*EVENTS], [weight for weight, _line in EVENTS.values()], k=generator.choice([1, 2, 2]))
     for event in sorted(events, key=[*EVENTS].index):
-        fault = draw(generator.choice([later, DEPOSING]), [0, 0, 1, 2])
-        faults.append(fault._replace(event=event, delay=generator.choice([0, 0, 0.1, 0.5])))
+        fault = draw(generator.choice([later, DEPOSING, DEPOSING]), [0, 0, 1, 1, 2])
+        faults.append(
+            fault._replace(event=event, delay=generator.choice([0, 0, 0.1, 0.5]), relieves=generator.random() < 0.5)
+        )
     return tuple(faults)

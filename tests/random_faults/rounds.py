@@ -21,8 +21,8 @@ from lab.settings import LabError
 from random_faults.kinds import EVENTS, KINDS, RESTORE, Harm, Target
 from random_faults.plan import Conditions, Fault
 
-_EVENT_SECONDS = 14.0  # for which a fault waits for its event. Then the clock sets it off
-_AFTER_A_RETURN, _RETURN_SECONDS = ("a rewind", "a copy"), 6.0
+_EVENT_SECONDS = 25.0  # for which a fault waits for its event, unless writes go on. Then the clock sets it off
+_AFTER_A_RETURN = ("a rewind", "a copy")
 
 
 @contextmanager
@@ -64,6 +64,7 @@ class Caused:
     kind: str
     target: Target
     was_set_off: bool
+    is_brief: bool
     is_ending: threading.Event = field(default_factory=threading.Event)
     is_over: threading.Event = field(default_factory=threading.Event)
 
@@ -88,8 +89,13 @@ class Faults:
             time.sleep(fault.delay)
             order = self._order(place)
             offsets = self._measure_logs()
+            earlier = [*self.caused]
             self._cause(fault, Target(self._database, order[fault.one], order[fault.other]), place is not None)
-        time.sleep(max((each.seconds for each in plan[-1:]), default=0))
+            for each in earlier if fault.relieves else ():
+                each.is_ending.set()
+        for each in self.caused:
+            if each.is_brief or each.is_ending.is_set():
+                each.is_over.wait(10)  # unless another fault blocks its end
 
     def _order(self, place: LocalCluster | None) -> Sequence[LocalCluster]:
         """Return the clusters as a Fault counts them. ``place``: where its event has happened."""
@@ -112,11 +118,21 @@ class Faults:
                         return cluster
             return None
 
-        # A rewind or a copy needs the member that was lost.
-        if event in _AFTER_A_RETURN and not poll(find, timeout=_RETURN_SECONDS, pause=0.01):
-            for each in self._list_lasting(Harm.CLUSTER, Harm.CONTAINER):
-                each.is_ending.set()
-        return poll(find, timeout=_EVENT_SECONDS, pause=0.01)
+        began = time.time()
+        while not (place := poll(find, timeout=1, pause=0.01)) and time.time() - began < _EVENT_SECONDS:
+            is_over = any(row.began > began + 2 for row in self._database.read_rows(last=5))
+            lasting = self._list_lasting(Harm.CLUSTER, Harm.CONTAINER, Harm.LINK)
+            # An election needs two members, and a rewind or a copy needs the one that was lost.
+            if lasting and (not self.list_sound_pairs() or (is_over and event in _AFTER_A_RETURN)):
+                lasting[0].is_ending.set()
+                lasting[0].is_over.wait(5)
+                began = time.time()
+            elif is_over and (event not in _AFTER_A_RETURN or self._have_all_returned()):
+                break
+        return place
+
+    def _have_all_returned(self) -> bool:
+        return all((state := each.read_guard()) and state.is_serving for each in self._clusters)
 
     def _cause(self, fault: Fault, target: Target, was_set_off: bool) -> None:
         harm = KINDS[fault.kind].harm
@@ -124,7 +140,7 @@ class Faults:
         is_taken = (harm is Harm.CONTAINER and target.one in taken) or (harm is Harm.EVERYTHING and taken)
         if is_taken or (harm in (Harm.CONTAINER, Harm.EVERYTHING) and self._list_lasting(Harm.EVERYTHING)):
             return
-        caused, has_begun = Caused(fault.kind, target, was_set_off), threading.Event()
+        caused, has_begun = Caused(fault.kind, target, was_set_off, bool(fault.seconds)), threading.Event()
         self.caused.append(caused)
         self._threads.append(self._pool.submit(self._hold, caused, fault.seconds, has_begun))
         has_begun.wait(120 if fault.kind == RESTORE else 10)
