@@ -9,7 +9,10 @@ import re
 import shutil
 import signal
 import subprocess
+import threading
+import time
 from collections.abc import Collection, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -280,6 +283,32 @@ def frozen_child(member: Pod, title: str) -> Iterator[None]:
         yield
     finally:
         _send(children, signal.SIGCONT)
+
+
+@contextmanager
+def slow_replay(*members: Pod) -> Iterator[None]:
+    """They replay for a hundredth of the time, also after a restart. So megabytes take as long as gigabytes."""
+    is_over = threading.Event()
+
+    def throttle() -> None:
+        replaying = set[int]()
+        try:
+            while not is_over.wait(1 if replaying else 0.01):
+                _send(replaying, signal.SIGCONT)
+                time.sleep(0.01)
+                _send(replaying, signal.SIGSTOP)
+                replaying = {pid for member in members for pid in find_children(member, ": startup")}
+                _send(replaying, signal.SIGSTOP)
+        finally:
+            _send(replaying, signal.SIGCONT)
+
+    with ThreadPoolExecutor(1) as pool:
+        throttling = pool.submit(throttle)
+        try:
+            yield
+        finally:
+            is_over.set()
+    throttling.result()
 
 
 def kill(pod: Pod | LocalPod, *programs: str) -> None:

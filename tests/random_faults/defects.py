@@ -28,7 +28,7 @@ DEFECTS = {
     "vote-needs-sql": [Change("server.py", "earlier.role not in STANDBYS and not self._is_whole_standby()", "True")],
     "partial-segment": [Change("member.py", "wal_files.restore_partial_segments(own.forks)", "pass")],
     # What a member has received and not replayed does not count in an election.
-    "replayed-position": [Change("wal_files.py", "if scan is None:", "if scan is None or replayed:")],
+    "replayed-position": [Change("wal_files.py", "if scan is None:", "if scan is None or known:")],
     # A member that has voted goes on confirming the commits of the old primary.
     "vote-keeps-stream": [
         Change("files.py", "    STREAM_PASSWORD.unlink(missing_ok=True)\n", ""),

@@ -160,7 +160,7 @@ def test_crash_recovery_of_the_primary_takes_long(database: LocalPostgreSQL) -> 
     database.await_writes(*others, timeout=SECONDS)
     old.run("rm", "-f", pipe)
     restart(old.member)
-    # Patroni would wait for primary_start_timeout, and then give the key up.
+    # Patroni itself would never give the key up.
     assert sum(each.read_log().count("took the leader key") for each in others) > taken
     database.check_rows()
 

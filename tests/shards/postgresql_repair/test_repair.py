@@ -50,24 +50,22 @@ def test_nothing_to_do(database: LocalPostgreSQL) -> None:
 
 
 def test_replica_was_away_too_long(database: LocalPostgreSQL) -> None:
+    """Its guard asks for a new copy, so nothing is left for repair."""
     primary, away, _other = database.await_healthy()
     with stopped(away.member):
         write_wal(primary, 20)
         assert "lost" in primary.query("SELECT wal_status FROM pg_replication_slots")
-    wait_until(lambda: "can no longer access replication slot" in away.read_log(), "the refusal of its slot")
-    assert any("new copy of the data: it cannot follow" in step for step in repair(database))
     database.check_rows()
+    assert "the primary no longer has the WAL that it needs" in away.read_log()
     assert repair(database) == []
 
 
-def test_replica_was_away_too_long_and_the_other_is_lost(database: LocalPostgreSQL) -> None:
-    primary, away, lost = database.await_healthy()
-    with stopped(away.member):
-        write_wal(primary, 20)
+def test_replica_is_broken_and_the_other_is_lost(database: LocalPostgreSQL) -> None:
+    primary, broken, lost = database.await_healthy()
+    break_data(database, broken, BROKEN_CONTROL)
     with stopped(lost.member):
-        away.await_role("standby")
         repair(database, *read_offers(database, marked=lost), marked=lost)
-        database.await_writes(primary, away)
+        database.await_writes(primary, broken)
     database.check_rows()
 
 
@@ -138,8 +136,8 @@ def test_former_primary_lacks_the_wal_after_its_rewind(database: LocalPostgreSQL
         database.await_writes(*others)
         write_wal(next(each for each in others if each.await_role("primary", "standby").role == "primary"), 20)
     wait_until(lambda: "pg_rewind exit code=0" in old.read_log(), "its rewind")
-    assert any("new copy of the data: it waits in vain" in step for step in repair(database))
     database.check_rows()
+    assert old.read_log().rfind("asking for a new copy") > old.read_log().rfind("pg_rewind exit code=0")
 
 
 @pytest.mark.parametrize(

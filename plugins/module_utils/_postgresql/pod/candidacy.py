@@ -8,7 +8,7 @@ import time
 from collections.abc import Sequence
 
 from . import election, patroni_api
-from .election import STANDBYS, State, Vote
+from .election import PROMOTING, STANDBYS, State, Vote
 from .keys import Etcd, Keys
 from .member import Member
 from .peers import Peers, ask_for_votes
@@ -40,6 +40,9 @@ def choose_delay(own: State, others: Sequence[State], holder: str) -> float | No
         return _choose_courtesy(own, agreeing)
     # The holder answers, but it may never win: its server has crashed, its volume is full, or it hears nobody.
     agreeing = [each for each in voters if not each.has_primary]
+    if any(each.role == PROMOTING and each.is_replaying for each in others):
+        # That winner would lose its replay. Only two members that have nothing to replay can be faster.
+        agreeing = [each for each in agreeing if not (each.is_replaying or own.is_replaying)]
     if agreeing and not (has_primary or own.has_primary):
         return _LEADERLESS_SECONDS + _choose_courtesy(own, [each for each in agreeing if each.name != holder])
     return None

@@ -62,6 +62,7 @@ class State(NamedTuple):
     forks: tuple[Position, ...] = ()  # where each earlier timeline ends in the history of a primary
     unreachable: tuple[str, ...] = ()  # the members that it does not hear, and a primary that it has given up
     is_serving: bool = False  # as a standby it streams, and as a primary it is not read-only
+    is_replaying: bool = False  # its replay has just advanced
     has_primary: bool = False  # the member that it has voted for works as the primary
     progress: Progress = Progress()
     oldest_lsn: int = 0  # from where on a primary still has its WAL

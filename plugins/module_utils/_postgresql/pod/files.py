@@ -6,6 +6,7 @@ from __future__ import annotations
 import fcntl
 import json
 import os
+import resource
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -42,6 +43,12 @@ def lock_starts() -> Iterator[None]:
     with (TEMPORARY / "start.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
+
+
+def allow_many_files() -> None:
+    """Raise this process's limit of open files. A container can begin with 1024, and each connection needs one."""
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 2**16), most))
 
 
 def link_data() -> None:

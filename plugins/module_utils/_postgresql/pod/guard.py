@@ -35,6 +35,7 @@ from typing import Any
 
 from . import election, health, metrics, patroni_api, tls
 from .candidacy import Candidacy
+from .files import allow_many_files
 from .keys import Etcd
 from .member import Member
 from .passwords import choose_password
@@ -299,6 +300,7 @@ class LocalServer(_Threads, socketserver.UnixStreamServer):
 def main() -> None:
     Path("/proc/self/comm").write_text("guard")
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s: guard: %(message)s")
+    allow_many_files()
     Handler.guard = guard = Guard()
     GUARD_SOCKET.unlink(missing_ok=True)
     servers = [PeerServer(("", GUARD_PORT), PeerHandler), LocalServer(str(GUARD_SOCKET), LocalHandler)]

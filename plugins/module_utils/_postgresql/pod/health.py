@@ -120,13 +120,14 @@ def list_routes(own: State, others: Sequence[State], *, is_cut_off: bool) -> lis
 def may_copy_again(own: State, primary: State, others: Sequence[State]) -> bool:
     """Decide whether a replica should replace its data, because its primary no longer has the WAL that it needs.
 
-    The primary has all commits. If both replicas are too far behind, they take turns.
+    The primary has all commits. But one of the replicas has the second copy of them, so they take turns, and the one
+    with more WAL keeps its data until the other has its copy.
     """
     if own.position.lsn >= primary.oldest_lsn:
         return False
     for other in others:
-        is_behind = other.role == election.STANDBY and other.position.lsn < primary.oldest_lsn
+        is_first = (other.position.lsn, other.name) < (own.position.lsn, own.name)
         is_copying = other.role == EMPTY and other.number == primary.number
-        if is_copying or (is_behind and not other.is_serving and other.name < own.name):
+        if is_copying or (other.role == election.STANDBY and not other.is_serving and is_first):
             return False
     return True

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from . import election, files, health, patroni_api, server, wal_files
 from .archive import SEGMENT_BYTES, get_number
-from .election import PRIMARY, PROMOTING, STANDBY, STANDBYS, STARTING, WARM, Position, Progress, State, Vote
+from .election import PRIMARY, PROMOTING, STANDBY, STANDBYS, STARTING, Position, Progress, State, Vote
 from .peers import Peers
 from .places import COPY_PASSWORD, DEFAULT_FAILOVER_SECONDS, STREAM_PASSWORD, TEMPORARY, find_startup_segment, get_name
 from .server import Server
@@ -51,6 +51,7 @@ class Member:
         self._oldest_lsn = 0
         self._advanced = time.monotonic()  # when this standby last streamed, replayed, started, or had no primary
         self._blocked = 0.0  # the seconds since then, as of the last observation
+        self._replayed = float("-inf")  # when its replay last advanced
         self._was_restarted = False
         self._next_look = self._next_chore = 0.0
 
@@ -75,6 +76,7 @@ class Member:
             forks=seen.forks,
             unreachable=tuple(sorted(unreachable)),
             is_serving=seen.is_serving,
+            is_replaying=time.monotonic() - self._replayed < _BRIEF_SECONDS,
             has_primary=has_primary,
             progress=self.server.measure_progress() if seen.role == PRIMARY else Progress(),
             oldest_lsn=self._oldest_lsn,
@@ -97,7 +99,9 @@ class Member:
     def _observe(self) -> None:
         earlier = self._seen
         self._seen = seen = self.server.observe()
-        if seen.quiet is not None or (seen.run, seen.position) != (earlier.run, earlier.position):
+        if seen.replay != earlier.replay:
+            self._replayed = time.monotonic()
+        if seen.quiet is not None or (seen.run, seen.replay) != (earlier.run, earlier.replay):
             self._advanced = time.monotonic()
         if self._won and (seen.role == PRIMARY or server.read_run()[0] != self._won.run):
             _WON.unlink(missing_ok=True)
@@ -117,7 +121,7 @@ class Member:
 
     def _read_final_position(self) -> Position | None:
         STREAM_PASSWORD.unlink(missing_ok=True)
-        return server.read_final_position(self._seen)
+        return self.server.read_final_position()
 
     def adjust(self) -> None:
         """Act on what the others say. This is called several times in a second."""
@@ -197,22 +201,22 @@ class Member:
         may_stream = STREAM_PASSWORD.exists()
         if self._blocked > _RESTART_SECONDS and may_stream and self._is_too_far_behind(own, primary):
             self._request_copy("the primary no longer has the WAL that it needs")
-        elif own.role == STARTING:
-            is_due = self._blocked > _STUCK_SECONDS and not may_stream
-            if is_due and self._waits_for_wal(wal_files.read_control().minimum):
+        elif own.role == STARTING and not may_stream:
+            if self._blocked > _STUCK_SECONDS and self._waits_for_wal(wal_files.read_control().minimum):
                 self._request_copy("it waits for WAL of a former primary, which nobody has")
-        elif own.role == WARM and not (may_stream and server.is_set_to_follow(primary.name)):
+        elif own.role != STANDBY and not (may_stream and server.is_set_to_follow(primary.name)):
             self._restart("Patroni neither redirects nor rewinds a server that answers no queries")
-        elif self._blocked > _RESTART_SECONDS and may_stream and not self._was_restarted:
+        elif self._blocked > _RESTART_SECONDS and may_stream and own.role != STARTING and not self._was_restarted:
             self._was_restarted = True
             self._restart("it does not stream")
 
     def _is_too_far_behind(self, own: State, primary: State) -> bool:
+        position = None
         if own.role != STARTING:
-            position = wal_files.find_end(wal_files.read_control(), own.position.lsn if own.role == STANDBY else 0)
-        elif segment := find_startup_segment():
+            position = self.server.read_end_of_wal()
+        elif (segment := find_startup_segment()) and not wal_files.has_segment_after(segment):
             position = Position(0, SEGMENT_BYTES * get_number(segment))
-        else:
+        if position is None:
             return False
         return health.may_copy_again(own._replace(position=position), primary, self._peers.list_recent())
 

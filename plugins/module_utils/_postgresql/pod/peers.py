@@ -60,6 +60,7 @@ def parse_state(content: Mapping[str, Any]) -> State:
         forks=tuple(Position(*each) for each in content["forks"]),
         unreachable=tuple(content["unreachable"]),
         is_serving=bool(content["is_serving"]),
+        is_replaying=bool(content["is_replaying"]),
         has_primary=bool(content["has_primary"]),
         progress=Progress(float(stalled), float(waiting), bool(is_confirmed)),
         oldest_lsn=int(content["oldest_lsn"]),

@@ -8,7 +8,6 @@ It keeps a shared lock on the primary. Before that stops, it sends a notificatio
 from __future__ import annotations
 
 import os
-import resource
 import select
 import signal
 import socket
@@ -19,7 +18,7 @@ from contextlib import closing, suppress
 from ipaddress import IPv4Address
 from typing import Any
 
-from .files import write_file
+from .files import allow_many_files, write_file
 from .passwords import choose_password, get_password
 from .places import (
     CA,
@@ -39,7 +38,7 @@ from .places import (
 
 _PAUSE_SECONDS = 10.0  # at most until the primary stops, and again until there is a new one
 _LEAVE_SECONDS = 3.0  # in which the Service stops sending clients to a Pod that is being deleted
-_MAX_PEER_ID, _OPEN_FILES = 16383, 2**16
+_MAX_PEER_ID = 16383
 _IS_SUPERUSER = "SELECT FROM pg_stat_activity WHERE pid = ANY (%s) AND usename = 'postgres'"
 
 
@@ -150,8 +149,7 @@ def _reload(pgbouncer: subprocess.Popen[bytes], loaded: str) -> None:
 
 
 def main() -> int:
-    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]  # a container can begin with 1024, and each client needs one
-    resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, _OPEN_FILES), most))
+    allow_many_files()
     loaded = _update_files()
     pgbouncer = subprocess.Popen(["/usr/sbin/pgbouncer", str(PROGRAMS / "pgbouncer.ini")])
     # With this signal, PgBouncer ends when its open transactions have.

@@ -84,6 +84,7 @@ class Observation(NamedTuple):
     quiet: float | None = None  # seconds since a standby has heard of its primary. None unless it streams
     idle: float = 0  # seconds since a standby has received WAL
     patience: float = 0  # the seconds of ``quiet`` after which a receiver ends unless it hangs, or 0
+    replay: object = None  # changes while the server replays WAL
 
     @property
     def is_serving(self) -> bool:
@@ -121,6 +122,7 @@ class Server:
         self._meter = ProgressMeter(time.monotonic())
         self._probe_began: float | None = None
         self._next_control = 0.0
+        self._read = ("", 0)  # a run, and up to where its WAL has been read
         self._receiver, self._message, self._received = _Change(), _Change(), _Change()
 
     def observe(self) -> Observation:
@@ -152,6 +154,7 @@ class Server:
             quiet=quiet if is_streaming else None,
             idle=self._received.measure(written),
             patience=patience,
+            replay=replayed,
         )
 
     def _ask(self, run: str, *, is_primary: bool) -> Sequence[Any] | None:
@@ -185,20 +188,47 @@ class Server:
 
     def _look_without_sql(self, run: str, status: str, earlier: Observation) -> Observation:
         """Observe a server that is no known primary by its control file, and by the titles of its processes."""
+        segment = find_startup_segment()
+        # One segment can take long. The processor time shows progress within it, but also grows while waiting for WAL.
+        replay = (segment, _count_startup_ticks() if segment and wal_files.has_segment_after(segment) else 0)
         if earlier.role not in STANDBYS and not self._is_whole_standby():
-            return Observation(STARTING if status == "starting" else STOPPED, run)
+            return Observation(STARTING if status == "starting" else STOPPED, run, replay=replay)
         receivers = [*find_processes("walreceiver").values()]
         streamed = re.findall(r"streaming (\S+)", " ".join(receivers))
-        segment = find_startup_segment()
         lsn = max(earlier.position.lsn, *map(parse_lsn, streamed), SEGMENT_BYTES * get_number(segment or 24 * "0"))
         idle = self._received.measure(streamed)
-        return Observation(WARM, run, Position(0, lsn), quiet=idle if streamed else None, idle=idle)
+        return Observation(WARM, run, Position(0, lsn), quiet=idle if streamed else None, idle=idle, replay=replay)
 
     def _is_whole_standby(self) -> bool:
         if time.monotonic() < self._next_control or not find_processes("startup"):
             return False
         self._next_control = time.monotonic() + _CONTROL_SECONDS
         return wal_files.read_control().is_whole_standby
+
+    def read_end_of_wal(self) -> Position | None:
+        """Return where the WAL of the standby that was last observed ends. None if this run of it is over.
+
+        Reading a long backlog can take longer than a candidate waits, so the next reading goes on from there.
+        """
+        standby = self._last
+        control = wal_files.read_control()
+        if not control.is_whole_standby:
+            return None
+        run, lsn = self._read
+        known = max(lsn if run == standby.run else 0, standby.position.lsn if standby.role == STANDBY else 0)
+        position = wal_files.find_end(control, known)
+        if not find_processes("startup") or read_run()[0] != standby.run:
+            return None
+        self._read = (standby.run, position.lsn)
+        return position
+
+    def read_final_position(self) -> Position | None:
+        """Return the end of the WAL of a standby that has no password for streaming, after its receiver has ended.
+
+        A receiver that starts later finds no password. Returns None if the receiver does not end in time: time never
+        makes a position final.
+        """
+        return self.read_end_of_wal() if _end_receivers() else None
 
     def measure_progress(self) -> Progress:
         """Return the progress of a primary. This never waits, so it also works while the disk hangs."""
@@ -262,6 +292,15 @@ class Server:
                 _signal_postmaster(signal.SIGINT)
 
 
+def _count_startup_ticks() -> int:
+    """Return the processor time of the process that replays."""
+    for pid in find_processes("startup"):
+        with suppress(OSError):  # it has ended
+            user, system = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+            return int(user) + int(system)
+    return 0
+
+
 def _open_in_place(path: str, _flags: int) -> int:
     return os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
 
@@ -275,13 +314,8 @@ def read_run() -> tuple[str, str]:
     return "", ""
 
 
-def read_final_position(standby: Observation) -> Position | None:
-    """Return the end of the WAL of a standby that has no password for streaming, after its receiver has ended.
-
-    Returns None if the receiver does not end in time, or if this run of the server is over. Time never makes a
-    position final.
-    """
-    # A receiver that starts later finds no password.
+def _end_receivers() -> bool:
+    """End the WAL receivers that exist now. Return False if one does not end in time."""
     receivers = {*find_processes("walreceiver")}
     for pid in receivers:
         with suppress(ProcessLookupError):
@@ -289,13 +323,9 @@ def read_final_position(standby: Observation) -> Position | None:
     end = time.monotonic() + _RECEIVER_SECONDS
     while not receivers.isdisjoint(find_processes("walreceiver")):
         if time.monotonic() > end:
-            return None
+            return False
         time.sleep(0.01)
-    control = wal_files.read_control()
-    if not control.is_whole_standby:
-        return None
-    position = wal_files.find_end(control, standby.position.lsn if standby.role == STANDBY else 0)
-    return position if find_processes("startup") and read_run()[0] == standby.run else None
+    return True
 
 
 def promote(run: str, number: int) -> None:

@@ -94,25 +94,31 @@ def find_oldest_lsn() -> int:
     return SEGMENT_BYTES * min(get_number(path.name) for path in _WAL.glob(24 * "[0-9A-F]"))
 
 
-def find_end(control: Control, replayed: int = 0) -> Position:
+def has_segment_after(name: str) -> bool:
+    """Check whether the segment that follows this one has WAL too."""
+    return _is_written(_get_segment(int(name[:8], 16), get_number(name) + 1))
+
+
+def find_end(control: Control, known: int = 0) -> Position:
     """Return the end of the last whole record, which is as far as the server can replay without a primary.
 
-    ``replayed``: an LSN that the running server has replayed, if that is known. It saves reading the WAL before it.
+    ``known``: the end of a record that the running server has replayed or can replay, or 0.
+    It saves reading the WAL before it.
     """
     beginning = _find_reached_timeline(control)
-    start = max(beginning.lsn, control.checkpoint.lsn, control.minimum.lsn, replayed)
-    known = Position(beginning.timeline, start)
-    scan = _dump(known, "--quiet")
+    start = max(beginning.lsn, control.checkpoint.lsn, control.minimum.lsn, known)
+    timeline = beginning.timeline
+    scan = _dump(Position(timeline, start), "--quiet")
     if scan is None:
-        return known
+        return Position(timeline, start)
     last = _LAST_RECORD.search(scan.stderr)
     # Only the first line of a dump can be trusted: a user can put lines into a logical message.
-    dump = last and _dump(Position(known.timeline, parse_lsn(last[1])), "--limit=1")
+    dump = last and _dump(Position(timeline, parse_lsn(last[1])), "--limit=1")
     record = dump and _RECORD.match(dump.stdout)
     if not (last and record):
         raise WalError(f"pg_waldump: {scan.stderr.strip()}")
     is_switch = (record[1], record[3]) == ("XLOG", "SWITCH")
-    return Position(known.timeline, find_record_end(parse_lsn(last[1]), int(record[2]), is_switch=is_switch))
+    return Position(timeline, find_record_end(parse_lsn(last[1]), int(record[2]), is_switch=is_switch))
 
 
 def find_record_end(start: int, length: int, *, is_switch: bool) -> int:
@@ -140,16 +146,21 @@ def find_own_transactions(timeline: int, forks: Sequence[Position]) -> Position 
 
     ``timeline`` and ``forks`` are the history of that primary.
     """
-    segments = sorted(_WAL.glob(24 * "[0-9A-F]"))
-    for own in sorted({int(path.name[:8], 16) for path in segments} - {timeline}):
-        first = min(get_number(path.name) for path in segments if int(path.name[:8], 16) == own)
+    segments = [path.name for path in _WAL.glob(24 * "[0-9A-F]") if _is_written(path)]
+    for own in sorted({int(name[:8], 16) for name in segments}, reverse=True):
+        first = SEGMENT_BYTES * min(get_number(name) for name in segments if int(name[:8], 16) == own)
+        earlier = read_forks(own) if _get_history(own).exists() else ()
+        beginning = max(first, earlier[-1].lsn if earlier else 0)
+        if not has_record_after(Position(own, beginning)):
+            continue  # it has only begun to fetch this timeline
+        # Only the timeline that it is on counts. What a rewind has left of older ones was given up then.
+        if own == timeline:
+            return None
+        shared = 0
         if any(fork.timeline == own for fork in forks):
             shared = min(fork.lsn for fork in forks if fork.timeline >= own)
-        else:
-            shared = max((fork.lsn for fork in read_forks(own)), default=0)
-        position = Position(own, max(shared, first * SEGMENT_BYTES))
-        if has_record_after(position, "--rmgr=Transaction"):
-            return position
+        position = Position(own, max(beginning, shared))
+        return position if has_record_after(position, "--rmgr=Transaction") else None
     return None
 
 

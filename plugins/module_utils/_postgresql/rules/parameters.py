@@ -100,9 +100,11 @@ def make_parameters(
     requested: Mapping[str, Any], volume: int, memory: int, extensions: Collection[str] = ()
 ) -> dict[str, str]:
     """All that the members get. ``volume`` and ``memory``: in bytes."""
+    between_checkpoints = min(volume // 8, 16 * 2**30)
     sizes = {
-        "max_wal_size": min(volume // 8, 16 * 2**30),
-        "wal_keep_size": min(volume // 32, 128 * _MIB),
+        "max_wal_size": between_checkpoints,
+        # To rewind a former primary, pg_rewind reads its WAL back to the last checkpoint before the failover.
+        "wal_keep_size": between_checkpoints,
         "max_slot_wal_keep_size": volume // 4,  # without a limit, a member that is away fills the volumes of the others
     }
     if memory:

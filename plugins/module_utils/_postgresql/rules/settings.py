@@ -55,7 +55,8 @@ def make_settings(parameters: Mapping[str, str], failover_seconds: int) -> dict[
         "ttl": 20,  # the shortest that Patroni allows
         "loop_wait": 2,
         "retry_timeout": 5,
-        "primary_start_timeout": 20,
+        # The guards replace a primary that does not come up. Patroni would also kill a winner that still replays.
+        "primary_start_timeout": DAY,
         # The guard compares the members. With the default, none would stand during a large import.
         "maximum_lag_on_failover": 2**50,
         "member_slots_ttl": 30 * DAY,  # by default, a member cannot catch up after half an hour

@@ -9,6 +9,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import (
     EMPTY,
     PRIMARY,
+    PROMOTING,
     STANDBY,
     STARTING,
     STOPPED,
@@ -84,6 +85,7 @@ def test_copied_volume_gets_no_vote() -> None:
 
 
 DEAF, ALSO_DEAF = (each._replace(unreachable=("m-0",)) for each in (REPLICA, OTHER))
+WINNER = LEADER._replace(role=PROMOTING, is_replaying=True)
 # This member, the others and the holder → seconds until it takes the leader key.
 DELAYS: dict[str, tuple[State, list[State], str, float | None]] = {
     "all is well": (REPLICA, [LEADER, OTHER], "m-0", None),
@@ -103,6 +105,10 @@ DELAYS: dict[str, tuple[State, list[State], str, float | None]] = {
     "the same, and nobody can vote": (REPLICA, [LEADER._replace(role=STARTING)], "m-0", None),
     "only the holder can vote": (REPLICA, [LEADER._replace(role=STANDBY)], "m-0", 10),
     "neither hears its guard, but this one streams": (REPLICA._replace(has_primary=True), [ALSO_DEAF], "m-0", None),
+    "a winner replays, and so does this one": (REPLICA._replace(is_replaying=True), [WINNER, OTHER], "m-0", None),
+    "a winner replays, and so does the other": (REPLICA, [WINNER, OTHER._replace(is_replaying=True)], "m-0", None),
+    "only the winner replays": (REPLICA, [WINNER, OTHER], "m-0", 10),
+    "the winner hangs": (REPLICA._replace(is_replaying=True), [LEADER._replace(role=PROMOTING), OTHER], "m-0", 10),
     "it has it": (DEAF, [ALSO_DEAF], "m-1", None),
 }
 

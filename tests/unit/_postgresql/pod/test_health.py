@@ -117,6 +117,7 @@ def test_replicas_that_are_too_far_behind_take_turns() -> None:
     assert not health.may_copy_again(REPLICA._replace(position=Position(4, 500)), LEADER, [])
     assert health.may_copy_again(first, LEADER, [second]) and health.may_copy_again(second, LEADER, [REPLICA])
     assert not health.may_copy_again(second, LEADER, [first])
+    assert not health.may_copy_again(first, LEADER, [second._replace(position=Position(4, 498))])
     assert not health.may_copy_again(second, LEADER, [first._replace(role=EMPTY)])
 
 
