@@ -48,14 +48,15 @@ def connect_impatient(
 
 
 def check_cancelled_commits(database: LocalPostgreSQL, driver: Sequence[str]) -> None:
-    """Fail if these clients, in the cluster of a primary that is cut off, are told of a row that is lost then."""
+    """Fail if these clients, in the cluster of a primary that is cut off, report a row that is lost then."""
     old, *others = database.await_healthy()
     with connect_impatient(database, old, driver) as write:
         assert len(write()) >= 4, "the clients do not work"
     with connect_impatient(database, old, driver) as write, cut_off(database, old):
         reported = write()
         database.await_writes(*others)
-    assert {*reported} - {*database.await_healthy()[0].query(LIST_KEYS).split()} == set()
+    lost = {*reported} - {*database.await_healthy()[0].query(LIST_KEYS).split()}
+    assert not lost, f"reported as written, and lost: {sorted(lost)}"
 
 
 def start_query(cluster: LocalCluster, statement: str, name: str = "background") -> None:

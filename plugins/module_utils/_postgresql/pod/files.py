@@ -40,7 +40,7 @@ def sync(path: Path) -> None:
 @contextmanager
 def lock_starts() -> Iterator[None]:
     """Keep a server from starting in this block, so that what is meant for one run of it cannot reach the next."""
-    with (TEMPORARY / "start.lock").open("w") as lock:
+    with (TEMPORARY / "start-lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 

@@ -201,7 +201,7 @@ def restore_partial_segments(forks: Sequence[Position]) -> None:
         if partial.exists() and not segment.exists():
             # The mark keeps it from the archive. A link would not do: PostgreSQL would recycle both names.
             (_WAL / "archive_status" / f"{segment.name}.done").touch()
-            copy = _WAL / "restored.tmp"
+            copy = _WAL / "restored-segment"
             shutil.copy(partial, copy)
             sync(copy)
             copy.replace(segment)
