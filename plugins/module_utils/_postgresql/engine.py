@@ -70,7 +70,9 @@ def _inspect_member(client: Client, namespace: str, pod: str, timeout: float) ->
 def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
     details = {each["context"]: each["details"] for each in samples if not each["error"]}
     doubtful = {name: each for name, each in clients.items() if name not in details or details[name]["closed_ports"]}
-    failures = find_dangers(samples) + find_read_only(samples) + find_closed_addresses(doubtful, database)
+    failures = find_dangers(samples) + find_read_only(samples)
+    if not any(each.get("alarm") for each in samples):  # then the proxies are right to let nobody in
+        failures += find_closed_addresses(doubtful, database)
     failures += find_foreign_settings(samples)
     archiving = {each["pod"]: each["details"]["archiving"] for each in samples if each["linearizable"]}
     of_backups, lines = check_backups({pod: Archiving(**each) for pod, each in archiving.items() if each})

@@ -75,8 +75,6 @@ class Candidacy:
         pause = _CALM_SECONDS if delay is None else min(delay, _READ_SECONDS)
         if time.monotonic() - self._read < pause:
             return
-        if is_asked:
-            self._member.promote_if_alone()  # which needs no etcd
         self._read_keys()
         if self._keys.holder == own.name:
             if is_asked or (self._is_due() and patroni_api.is_alive()):

@@ -11,11 +11,11 @@ import os
 import re
 import signal
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import NamedTuple, TypeVar
 
 from . import wal_files
 from .archive import SEGMENT_BYTES, get_number
@@ -93,6 +93,27 @@ class Observation(NamedTuple):
         return self.quiet is not None and not 0 < self.patience < self.quiet
 
 
+class _StandbyRow(NamedTuple):
+    """The answer to the statement observe_standby."""
+
+    is_in_recovery: bool
+    replayed: str
+    receiver: int | None  # its process, if it streams
+    written: str | None
+    message: str | None  # when its last message came, by the wall clock
+    age: float | None  # the seconds since then
+    patience: float
+
+
+class _PrimaryRow(NamedTuple):
+    """The answer to the statement observe_primary."""
+
+    timeline: str
+    flushed: str
+    confirmed: str
+    is_writing: bool
+
+
 class _Change:
     """Measures for how long a value has stayed the same, without the wall clock, which can jump."""
 
@@ -111,13 +132,14 @@ class _Change:
 
 
 class Server:
-    """Methods raise OSError, ServerError and WalError. Only ``measure_progress`` and ``probe_volume`` may be called
-    while another thread uses it."""
+    """Methods raise OSError, ServerError and WalError. While one thread uses it, others may only call
+    ``measure_progress``, ``was_confirmed_lately`` and ``probe_volume``."""
 
     def __init__(self) -> None:
         self._session = Session(_SETUP)
         self._worker = ThreadPoolExecutor(1)  # a query can hang for ever, and the guard must not
-        self._question: tuple[str, float, Future[Sequence[Any]]] | None = None  # run, when it was asked, answer
+        # The run that was asked, when that was, and its answer.
+        self._question: tuple[str, float, Future[_StandbyRow | _PrimaryRow]] | None = None
         self._last = Observation(STOPPED)
         self._meter = ProgressMeter(time.monotonic())
         self._probe_began: float | None = None
@@ -141,24 +163,12 @@ class Server:
         row = self._ask(run, is_primary=earlier.role == PRIMARY) if status == "ready" else None
         if row is None:
             return earlier if earlier.role == PRIMARY else self._look_without_sql(run, status, earlier)
-        if len(row) == 4:
+        if isinstance(row, _PrimaryRow):
             return self._describe_primary(run, row, earlier)
-        _is_standby, replayed, receiver, written, message, age, patience = row
-        # A receiver that the primary turns away is also streaming for a moment.
-        is_streaming = self._receiver.measure(receiver) >= _RECEIVER_SECONDS and receiver is not None
-        quiet = self._message.measure(message, age or 0)
-        return Observation(
-            STANDBY,
-            run,
-            Position(0, parse_lsn(replayed)),
-            quiet=quiet if is_streaming else None,
-            idle=self._received.measure(written),
-            patience=patience,
-            replay=replayed,
-        )
+        return self._describe_standby(run, row)
 
-    def _ask(self, run: str, *, is_primary: bool) -> Sequence[Any] | None:
-        """Return a row of one of the two prepared statements. None if it has failed, or has not come yet."""
+    def _ask(self, run: str, *, is_primary: bool) -> _StandbyRow | _PrimaryRow | None:
+        """Return the answer of the server. None if it has failed, or has not come yet."""
         if self._question is None:
             self._question = (run, time.monotonic(), self._worker.submit(self._query_role, is_primary=is_primary))
         asked_run, asked, answer = self._question
@@ -169,21 +179,34 @@ class Server:
             return answer.result() if asked_run == run else None
         return None
 
-    def _query_role(self, *, is_primary: bool) -> Any:
+    def _query_role(self, *, is_primary: bool) -> _StandbyRow | _PrimaryRow:
         if not is_primary:
-            (row,) = self._session.query("EXECUTE observe_standby")
-            if row[0]:
+            row = _StandbyRow(*self._session.query("EXECUTE observe_standby")[0])
+            if row.is_in_recovery:
                 return row
-        return self._session.query("EXECUTE observe_primary (%s)", list_siblings(get_name()))[0]
+        return _PrimaryRow(*self._session.query("EXECUTE observe_primary (%s)", list_siblings(get_name()))[0])
 
-    def _describe_primary(self, run: str, row: Sequence[Any], earlier: Observation) -> Observation:
-        timeline, flushed, confirmed, is_writing = row
-        position = Position(int(timeline, 16), parse_lsn(flushed))
+    def _describe_standby(self, run: str, row: _StandbyRow) -> Observation:
+        # A receiver that the primary turns away is also streaming for a moment.
+        is_streaming = self._receiver.measure(row.receiver) >= _RECEIVER_SECONDS and row.receiver is not None
+        quiet = self._message.measure(row.message, row.age or 0)
+        return Observation(
+            STANDBY,
+            run,
+            Position(0, parse_lsn(row.replayed)),
+            quiet=quiet if is_streaming else None,
+            idle=self._received.measure(row.written),
+            patience=row.patience,
+            replay=row.replayed,
+        )
+
+    def _describe_primary(self, run: str, row: _PrimaryRow, earlier: Observation) -> Observation:
+        position = Position(int(row.timeline, 16), parse_lsn(row.flushed))
         forks = earlier.forks
         if earlier.role != PRIMARY:
             self._meter = ProgressMeter(time.monotonic())
             forks = wal_files.read_forks(position.timeline)
-        self._meter.add(time.monotonic(), WalSample(position.lsn, parse_lsn(confirmed), is_writing))
+        self._meter.add(time.monotonic(), WalSample(position.lsn, parse_lsn(row.confirmed), row.is_writing))
         return Observation(PRIMARY, run, position, forks, is_read_only=USED_RESERVE.exists())
 
     def _look_without_sql(self, run: str, status: str, earlier: Observation) -> Observation:
