@@ -32,6 +32,7 @@ class Conditions(NamedTuple):
 
     round_trip: float = 0  # seconds between any two clusters
     rate: str = ""  # of the links to the members, if they are slow
+    has_laggard: bool = False  # the link to the first replica is much slower
     segment_megabytes: int = 0  # how full the present segment of the WAL is made
     bulk_megabytes: int = 0  # that a client writes while the faults begin
     has_savepoints: bool = False  # a long transaction with many of them is open
@@ -67,6 +68,7 @@ def _draw_conditions(generator: random.Random, shares: dict[str, float]) -> Cond
     harsh = Conditions(
         round_trip=generator.choice([0.01, 0.04, 0.08]),
         rate=generator.choice(["8mbit", "16mbit", "50mbit"]),
+        has_laggard=True,
         segment_megabytes=generator.choice([6, 12, 15]),
         bulk_megabytes=generator.choice([4, 20]),
         has_savepoints=True,

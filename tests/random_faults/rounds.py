@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
@@ -22,14 +22,15 @@ from random_faults.kinds import EVENTS, KINDS, RESTORE, Harm, Target
 from random_faults.plan import Conditions, Fault
 
 _EVENT_SECONDS = 25.0  # for which a fault waits for its event, unless writes go on. Then the clock sets it off
+_LAGGARD_RATE = "2mbit"
 _AFTER_A_RETURN = ("a rewind", "a copy")
 
 
 @contextmanager
 def under_conditions(
     database: LocalPostgreSQL, clusters: Sequence[LocalCluster], conditions: Conditions
-) -> Iterator[None]:
-    """``clusters``: all of them, the primary's first."""
+) -> Iterator[ExitStack]:
+    """``clusters``: all of them, the primary's first. Closing the result makes the slow links fast again."""
     primary = clusters[0]
     with ExitStack() as stack:
         if conditions.has_savepoints:
@@ -42,14 +43,16 @@ def under_conditions(
             primary.query(clients.make_wal_statement(conditions.segment_megabytes))
         if conditions.round_trip:
             stack.enter_context(faults.far_away(database, conditions.round_trip))
-        if conditions.rate:
-            for each in clusters:
-                stack.enter_context(faults.slow_link(database, each, conditions.rate))
+        links = stack.enter_context(ExitStack())
+        for each in clusters:
+            rate = _LAGGARD_RATE if conditions.has_laggard and each is clusters[1] else conditions.rate
+            if rate:
+                links.enter_context(faults.slow_link(database, each, rate))
         if conditions.has_load:
             stack.enter_context(faults.under_load(clusters[1], clients=2, rate=100))
         if conditions.bulk_megabytes:
             clients.start_query(primary, clients.make_wal_statement(conditions.bulk_megabytes))
-        yield
+        yield links
 
 
 def _end_savepoints(primary: LocalCluster) -> None:
@@ -81,18 +84,24 @@ class Faults:
         self._pool = ThreadPoolExecutor(8)
         self._threads: list[Future[None]] = []
 
-    def cause_all(self, plan: Sequence[Fault]) -> None:
-        """Return when the last one has begun, and those with a time of their own are over."""
+    def cause_all(self, plan: Sequence[Fault], check: Callable[[], object]) -> None:
+        """Return when the last one has begun, and those with a time of their own are over.
+
+        ``check``: is called when an event has not come, so that the next fault cannot hide the reason.
+        """
         offsets = self._measure_logs()
         for fault in plan:
             place = self._await_event(fault.event, offsets) if fault.event else None
+            if fault.event and place is None:
+                check()
             time.sleep(fault.delay)
             order = self._order(place)
             offsets = self._measure_logs()
             earlier = [*self.caused]
             self._cause(fault, Target(self._database, order[fault.one], order[fault.other]), place is not None)
-            for each in earlier if fault.relieves else ():
-                each.is_ending.set()
+            if fault.relieves:
+                for each in earlier:
+                    each.is_ending.set()
         for each in self.caused:
             if each.is_brief or each.is_ending.is_set():
                 each.is_over.wait(10)  # unless another fault blocks its end

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -30,6 +31,7 @@ from random_faults.plan import Round
 from random_faults.rounds import Faults, under_conditions
 
 RETURN_SECONDS = 60  # in which writes must return without a person
+_SLOW_SECONDS = 9  # of those, for which links may be slow
 _HONEST_SECONDS = 25  # without a commit, after which nothing may call the database writable
 
 
@@ -70,12 +72,13 @@ def play(database: LocalPostgreSQL, plan: Round, tally: Tally) -> None:
         faults.back_up_etcd(database)
     timeline = clusters[0].await_role("primary").number
     with (
-        under_conditions(database, clusters, plan.conditions),
+        under_conditions(database, clusters, plan.conditions) as links,
         _watching_reports(database),
         closing(Faults(database, clusters, timeline)) as caused,
     ):
-        caused.cause_all(plan.faults)
-        if _require_writes_of_sound_members(database, caused):
+        check = partial(_require_writes_of_sound_members, database, caused, links)
+        caused.cause_all(plan.faults, check)
+        if check():
             tally.survived += 1
         else:
             time.sleep(plan.seconds)
@@ -87,23 +90,25 @@ def play(database: LocalPostgreSQL, plan: Round, tally: Tally) -> None:
     _check_members(database, tally)
 
 
-def _require_writes_of_sound_members(database: LocalPostgreSQL, caused: Faults) -> bool:
-    """Fail unless two members that no fault touches take writes. Return False if there are no such two."""
-    pairs, since = caused.list_sound_pairs(), time.time()
+def _require_writes_of_sound_members(database: LocalPostgreSQL, caused: Faults, links: ExitStack) -> bool:
+    """Fail unless two members that no fault touches take writes. Return False if there are no such two.
+
+    ``links``: the slow ones. They are made fast after a while, because nothing can promise a time for a backlog.
+    """
+    pairs = caused.list_sound_pairs()
     sound = {each for pair in pairs for each in pair}
+    since = time.time()
 
     def has_written() -> bool:
         return any(row.address == LOCAL and row.began > since for row in database.read_rows(sound, 30))
 
-    def are_whole() -> bool:
-        return any(all(map(_is_whole, pair)) for pair in pairs)
-
-    whole_since = time.monotonic()
     while pairs and not poll(has_written, timeout=3):
-        if not are_whole():  # a copy or a rewind has lost its source, or is slow
+        if not any(all(map(_is_whole, pair)) for pair in pairs):  # a copy or a rewind has lost its source, or is slow
             return False
+        if time.time() - since > _SLOW_SECONDS:
+            links.close()
         names = sorted(each.context for each in sound)
-        assert time.monotonic() - whole_since < RETURN_SECONDS, f"no writes for {RETURN_SECONDS} s in sound {names}"
+        assert time.time() - since < RETURN_SECONDS, f"no writes for {RETURN_SECONDS} s in the sound clusters {names}"
     return bool(pairs)
 
 
