@@ -109,10 +109,11 @@ def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
 
 @contextmanager
 def without_new_wal(database: LocalPostgreSQL, primary: LocalCluster) -> Iterator[None]:
-    """Besides the clients, PostgreSQL itself writes some, every 15 seconds at least."""
+    """Keep both replicas level for an election. Besides the clients, PostgreSQL itself writes WAL every 15 seconds."""
     with without_writers(database), ExitStack() as stack:
         for title in ("background writer", "checkpointer", "autovacuum launcher"):
             stack.enter_context(frozen_child(primary.member, title))
+        wait_until(lambda: time.time() - max(row.ended for row in database.read_rows(last=5)) > 1, "a pause")
         yield
 
 
@@ -122,8 +123,7 @@ def test_patroni_of_the_primary_hangs(database: LocalPostgreSQL, second: str) ->
     old, first, other = database.await_healthy()
     with frozen(old.member, "patroni"):
         with ExitStack() as faults:
-            with without_new_wal(database, old):  # so that neither replica is behind in the election
-                wait_until(lambda: time.time() - max(row.ended for row in database.read_rows(last=5)) > 1, "a pause")
+            with without_new_wal(database, old):
                 if second != "a link breaks":
                     faults.enter_context(cut([other.member], database.etcd.pods))
                 if second != "a replica has no etcd":
@@ -142,8 +142,9 @@ def test_new_primary_is_cut_off_before_its_voter_follows(database: LocalPostgreS
     old, elected, voter = database.await_healthy()
     with ExitStack() as away:
         with frozen(old.member, "patroni", "guard"), dropped([voter.member], [elected.member], PORT):
-            set_leader_key(voter, elected)
-            wait_until(lambda: is_primary(elected), "the promotion")
+            with without_new_wal(database, old):
+                set_leader_key(voter, elected)
+                wait_until(lambda: is_primary(elected), "the promotion")
             away.enter_context(cut_off(database, elected))
             wait_until(lambda: database.etcd.can_read(voter.etcd), "etcd")
             set_leader_key(voter, old)
