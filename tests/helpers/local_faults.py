@@ -69,6 +69,18 @@ def _filtered(sources: Pods, targets: Pods, *words: str, table: str = "filter") 
 
 
 @contextmanager
+def diverted(source: Pod, target: Pod, stranger: Pod, ports: Collection[int]) -> Iterator[None]:
+    """The stranger gets the connections that the source opens to these ports of the target."""
+    match = ["-d", target.network.address, "-p", "tcp", "-m", "multiport", "--dports", ",".join(map(str, ports))]
+    rule = ["OUTPUT", "--table", "nat", *match, "-j", "DNAT", "--to-destination", stranger.network.address]
+    source.network.run("iptables", "--wait", "--append", *rule)
+    try:
+        yield
+    finally:
+        source.network.run("iptables", "--wait", "--delete", *rule)
+
+
+@contextmanager
 def cut(these: Pods, those: Pods, share: float = 1) -> Iterator[None]:
     """Packets get lost in both directions."""
     with dropped(those, these, share=share), dropped(these, those, share=share):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import json
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
 from functools import partial
 
 import pytest
@@ -24,7 +23,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.tls import list_names
 from helpers.attacks import INTRUDER, get_server_pem, make_input
 from helpers.capture import capturing
-from helpers.local_faults import dropped, request_new_copy
+from helpers.local_faults import diverted, request_new_copy
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_until
 from helpers.written_rows import NAMESPACE
@@ -83,17 +82,12 @@ def test_stranger_under_the_name_of_a_member(database: LocalPostgreSQL, owner: s
     """It listens on every port, with a certificate of this owner. The last owner shows that the attack would work."""
     primary, replica, other = database.await_healthy()
     ports = [*PORTS.values()]
-    hosts = primary.run("cat", "/etc/hosts")
-    false_hosts = hosts.replace(f"{replica.member.network.address} ", f"{other.writer.network.address} ")
     switchover = {"leader": primary.member.name, "candidate": replica.member.name}
     client = database.clients[primary.context]
-    with ThreadPoolExecutor(1) as pool, ExitStack() as stack:
+    # Not by a false name in the DNS, because Patroni and the guard remember the address of a name.
+    with ThreadPoolExecutor(1) as pool, diverted(primary.member, replica.member, other.writer, ports):
         request = make_input("pretend_to_be_member", make_pem(database, owner), ports=ports)
         attack = pool.submit(run_as_client, other, *INTRUDER, stdin=request)
-        primary.member.containers["postgresql"].write_file("/etc/hosts", false_hosts)
-        stack.callback(primary.member.containers["postgresql"].write_file, "/etc/hosts", hosts)
-        # A guard only looks a name up again when its address does not answer.
-        stack.enter_context(dropped([primary.member], [replica.member], GUARD_PORT))
         while not attack.done():
             assert not may_copy(client, NAMESPACE, primary.member.name, replica.member.name)
             with pytest.raises(ApiError, match="no good candidates"):  # Patroni asks the candidate first
