@@ -204,13 +204,13 @@ def restart(member: Pod) -> None:
     member.start()
 
 
-def restart_and_reelect(primary: LocalCluster, replicas: Collection[LocalCluster]) -> None:
-    """Restart its container. It keeps the leader key, as on a machine that is not busy, and so is elected again."""
+def restart_with_key(primary: LocalCluster, replicas: Collection[LocalCluster], *roles: str) -> None:
+    """Restart its container. It keeps the leader key until it has one of these roles, however busy the machine is."""
     with ExitStack() as stack:
         for each in replicas:
             stack.enter_context(frozen(each.member, "patroni"))
         restart(primary.member)
-        primary.await_role("standby", "primary")
+        primary.await_role(*roles)
 
 
 def set_leader_key(through: LocalCluster, holder: LocalCluster | None) -> None:

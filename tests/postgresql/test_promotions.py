@@ -8,7 +8,7 @@ from helpers.local_clients import make_checkpoints, make_wal_statement
 from helpers.local_faults import (
     cut_off,
     frozen,
-    restart_and_reelect,
+    restart_with_key,
     set_leader_key,
     slow_link,
     without_power,
@@ -30,7 +30,7 @@ def test_primary_is_lost_while_the_replicas_fetch_its_first_segment(database: Lo
         each.await_replay(old.query("SELECT pg_current_wal_flush_lsn()"))
     with ExitStack() as lost:
         with slow_link(database, others[0]), slow_link(database, others[1]):
-            restart_and_reelect(old, others)
+            restart_with_key(old, others, "primary")
             wait_until(lambda: all(each.list_wal(segment) for each in others), "the first bytes", pause=0.01)
             lost.enter_context(cut_off(database, old))
         database.await_writes(*others)

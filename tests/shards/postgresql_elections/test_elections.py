@@ -25,7 +25,7 @@ from helpers.local_faults import (
     kill_child,
     lagging,
     restart,
-    restart_and_reelect,
+    restart_with_key,
     slow_link,
     stopped,
     without_power,
@@ -74,8 +74,8 @@ def test_winner_restarts_before_its_voter_has_followed(database: LocalPostgreSQL
             database.await_writes(old)
             lost.enter_context(cut_off(database, old))
             first = winner.await_role("primary").number
-            restart_and_reelect(winner, [behind])
-            wait_until(lambda: winner.await_role("primary").number > first, "its second promotion")
+            restart_with_key(winner, [behind], "primary")
+            assert winner.await_role("primary").number > first
         database.await_writes(behind, winner, timeout=SECONDS)
     assert "asking for a new copy" not in behind.read_log()
     database.check_rows()
@@ -88,7 +88,7 @@ def test_winner_has_heard_of_a_timeline_that_it_has_not_reached(database: LocalP
     with ExitStack() as lost:
         with slow_link(database, others[0]), slow_link(database, others[1], "1mbit"):
             old.query(f"SET synchronous_commit = local; {make_wal_statement(40)}")
-            restart_and_reelect(old, others)
+            restart_with_key(old, others, "primary")
             wait_until(lambda: all(each.list_wal(history) for each in others), "both have heard of it")
             lost.enter_context(cut_off(database, old))
         database.await_writes(*others, timeout=SECONDS)
@@ -145,7 +145,7 @@ def test_holder_of_the_key_hears_nobody(database: LocalPostgreSQL) -> None:
     """The others hear it, as with a wrong policy for its egress. That does no harm until its container restarts."""
     old, *others = database.await_healthy()
     with dropped([old.member], [each.member for each in others], GUARD_PORT):
-        restart_and_reelect(old, others)
+        restart_with_key(old, others, "standby")
         database.await_writes(*others, timeout=SECONDS)
     database.check_rows()
 
@@ -171,8 +171,9 @@ def test_won_election_ends_with_the_run_of_the_server(unstarted: LocalPostgreSQL
     database.start()
     old, *others = database.await_healthy()
     with full_disk(old.member, room=2**21):
-        restart_and_reelect(old, others)
-        wait_until(lambda: "guard: elected for" in old.read_log(), "its election")
+        with frozen(others[0].member, "patroni"), frozen(others[1].member, "patroni"):
+            restart(old.member)
+            wait_until(lambda: "guard: elected for" in old.read_log(), "its election")
         database.await_writes(*others, timeout=SECONDS)
     database.check_rows()
     assert not old.list_wal(f"{2:08X}{16 * '?'}") and "archive recovery complete" not in old.read_log()
