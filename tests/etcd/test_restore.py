@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -35,6 +35,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.interrupted_runs import RESTORE_CHANGES
 from helpers.local_control_plane import CLUSTER_UID, NAMESPACE, LocalControlPlane
+from helpers.local_faults import frozen
 from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each, killed_after, run_etcd
 from helpers.waiting import TIMEOUT, wait_until
 
@@ -100,6 +101,19 @@ def connect_others(etcd: LocalPods, *, are_connected: bool) -> None:
     wait_until(lambda: etcd.can_read(survivor) is are_connected, "the quorum has changed")
 
 
+@contextmanager
+def running_on_renamed_data(pod: LocalPod) -> Iterator[None]:
+    """Leave this member as a run does that is killed between renaming the data and restarting etcd.
+
+    Every 30 seconds, etcd looks for old files, and ends if its folder is gone. So it is frozen until it has been seen.
+    """
+    with ExitStack() as stack:
+        stack.enter_context(frozen(pod, "etcd"))
+        pod.data.rename(pod.folder / "default.etcd.before-x")
+        pod.on_command = lambda command: stack.close() if "/proc/1/fd" in command else None
+        yield
+
+
 def read_all(pod: LocalPod, *options: str) -> list[str]:
     return pod.etcdctl(*options, "get", "", "--prefix", "--keys-only", "--consistency=s").split()
 
@@ -136,10 +150,9 @@ def test_two_of_three_members_are_lost_and_return(start: Start, module: str) -> 
         Observer(etcd.clients, etcd.database, ()).observe()
     assert Observer(etcd.clients, etcd.database, (), cluster_id=new_id).observe().survivor == survivor.name
     target = make_target(etcd, control)
-    # As if an earlier run had been killed between renaming the data and restarting etcd.
-    lost[0].data.rename(lost[0].folder / "default.etcd.before-x")
     returning = [pod.context for pod in lost]
-    assert len(set_old_data_aside(target.module, target.control_plane, target.clients, returning=returning)) == 2
+    with running_on_renamed_data(lost[0]):
+        assert len(set_old_data_aside(target.module, target.control_plane, target.clients, returning=returning)) == 2
     assert not any(etcd.can_read(pod) for pod in lost)
     restarts = lost[0].restarts
     while lost[0].restarts < restarts + 3:  # at each moment of a start without data
