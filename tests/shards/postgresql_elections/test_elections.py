@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import time
 from contextlib import ExitStack
 from functools import partial
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import parse_forks
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
     FILES,
@@ -15,6 +17,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement, start_query
 from helpers.local_faults import (
+    cut,
     cut_off,
     dropped,
     find_children,
@@ -32,6 +35,7 @@ from helpers.local_faults import (
 )
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import poll, wait_until
+from helpers.written_rows import NAMESPACE
 
 # The promise of a database that needs no person. Without it, a test would pass when a fault ends by itself.
 SECONDS = 60
@@ -44,6 +48,13 @@ def read_role(database: LocalPostgreSQL, cluster: LocalCluster) -> str:
 
 def is_locked(cluster: LocalCluster) -> bool:
     return "locked" in cluster.run("sh", "-c", "timeout 3 psql -c '' || echo locked")
+
+
+def recycle_wal(primary: LocalCluster, replica: LocalCluster) -> None:
+    """Write so much that neither has the present segment any more."""
+    for _segment in range(20):
+        primary.query(f"{make_wal_statement(1)}; SELECT pg_switch_wal()")
+    make_checkpoints([primary, replica])
 
 
 def test_voter_restarts_while_it_fetches_the_first_segment(database: LocalPostgreSQL) -> None:
@@ -184,11 +195,29 @@ def test_voter_lacks_wal_that_nobody_has(database: LocalPostgreSQL) -> None:
     old, away, winner = database.await_healthy()
     with ExitStack() as lost:
         with stopped(away.member):
-            for _segment in range(20):
-                old.query(f"{make_wal_statement(1)}; SELECT pg_switch_wal()")
-            make_checkpoints([old, winner])
+            recycle_wal(old, winner)
             lost.enter_context(cut_off(database, old))
         database.await_writes(away, winner, timeout=SECONDS)
+    database.check_rows()
+
+
+def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL) -> None:
+    primary, away, other = database.await_healthy()
+
+    def pause(is_paused: bool) -> None:
+        send(database.clients[primary.context], NAMESPACE, primary.member.name, "PATCH config", {"pause": is_paused})
+
+    copies = away.read_log().count("asking for a new copy")
+    with cut([away.member], [primary.member]):
+        wait_until(lambda: primary.query("SELECT count(*) FROM pg_stat_replication") == "1", "the end of its stream")
+        recycle_wal(primary, other)
+        pause(True)
+        time.sleep(5)  # in which each guard reads that
+    try:
+        wait_until(lambda: "has already been removed" in away.read_log(), "it asks in vain")
+        assert not poll(lambda: away.read_log().count("asking for a new copy") > copies, timeout=20)
+    finally:
+        pause(False)
     database.check_rows()
 
 

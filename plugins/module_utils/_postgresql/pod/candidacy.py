@@ -88,12 +88,13 @@ class Candidacy:
         self._read = time.monotonic()
         self._keys = self._etcd.read()
         self._set_failover_seconds(self._keys.settings.get(FAILOVER_SECONDS))
+        self._member.is_paused = bool(self._keys.settings.get("pause"))
         if self._keys.holder != holder:
             self._content = time.monotonic()
 
     def _is_due(self) -> bool:
         delay = self._choose_delay()
-        if delay is None or self._keys.settings.get("pause") or self._member.describe().vote != self._vote:
+        if delay is None or self._member.is_paused or self._member.describe().vote != self._vote:
             return False
         return time.monotonic() - self._content >= delay
 

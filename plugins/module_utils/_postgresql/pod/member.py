@@ -38,15 +38,18 @@ class Candidate(NamedTuple):
 
 
 class Member:
-    """For several threads. ``failover_seconds``: without a response, after which it gives up a primary."""
+    """For several threads.
+
+    ``failover_seconds``: without a response, after which it gives up a primary. ``is_paused``: Patroni is.
+    """
 
     def __init__(self, peers: Peers) -> None:
         self.failover_seconds: float = DEFAULT_FAILOVER_SECONDS
+        self.is_paused = False
         self.server = Server()
         self._peers = peers
         self._lock = threading.Lock()
         self._vote = files.read_vote()
-        self._seen = server.Observation(election.STOPPED)
         self._won = _read_won()
         self._oldest_lsn = 0
         self._advanced = time.monotonic()  # when this standby last streamed, replayed, started, or had no primary
@@ -57,7 +60,7 @@ class Member:
 
     def describe(self) -> State:
         """Return what this guard tells others. This waits neither for PostgreSQL nor for the disk."""
-        seen = self._seen
+        seen = self.server.seen
         unreachable = {*self._peers.list_unreachable(self.failover_seconds)}
         primary = self._vote.member if self._vote else ""
         has_primary = False
@@ -83,7 +86,7 @@ class Member:
         )
 
     def _get_role(self) -> str:
-        return PROMOTING if self._won and self._seen.role != PRIMARY else self._seen.role
+        return PROMOTING if self._won and self.server.seen.role != PRIMARY else self.server.seen.role
 
     @contextmanager
     def _decide(self) -> Iterator[State]:
@@ -92,13 +95,13 @@ class Member:
             raise ServerError("the volume or PostgreSQL does not answer")
         try:
             self._observe()
-            yield State(get_name(), self._vote, self._get_role(), self._seen.position, self._seen.forks)
+            yield State(get_name(), self._vote, self._get_role(), self.server.seen.position, self.server.seen.forks)
         finally:
             self._lock.release()
 
     def _observe(self) -> None:
-        earlier = self._seen
-        self._seen = seen = self.server.observe()
+        earlier = self.server.seen
+        seen = self.server.observe()
         if seen.replay != earlier.replay:
             self._replayed = time.monotonic()
         if seen.quiet is not None or (seen.run, seen.replay) != (earlier.run, earlier.replay):
@@ -170,9 +173,10 @@ class Member:
             files.allow_streaming(primary.name)
             _logger.info("allowing to stream from %s", primary.name)
             return
-        if self._seen.quiet is None:
+        if self.server.seen.quiet is None:
             self.server.end_readers()
-        if self._blocked > _BRIEF_SECONDS:
+        # A person who has paused Patroni may be working on this data, and Patroni would not start the server again.
+        if self._blocked > _BRIEF_SECONDS and not self.is_paused:
             self._help_to_stream(own, primary)
 
     def _may_stream(self, own: State, primary: State) -> bool:
@@ -254,13 +258,13 @@ class Member:
         if wal_files.find_highest_timeline() > position.timeline:
             self._restart("it has heard of a timeline that it has not reached, and cannot be promoted with that")
             return None
-        return Candidate(self._vote.number, position, self._seen.run)
+        return Candidate(self._vote.number, position, self.server.seen.run)
 
     def promote_if_elected(self, candidate: Candidate, voter: Position) -> bool:
         """``candidate``: from ``stand``. It still counts if neither its vote nor the run of its server has changed."""
         with self._decide() as own:
             final = own._replace(position=candidate.position)
-            is_elected = candidate.run == self._seen.run and election.has_won(final, candidate.number, voter)
+            is_elected = candidate.run == self.server.seen.run and election.has_won(final, candidate.number, voter)
             if is_elected:
                 self._promote(candidate)
             return is_elected
@@ -288,7 +292,7 @@ class Member:
         server.promote(winner.run, winner.number)
 
     def _finish_promotion(self, winner: Candidate, others: Sequence[State]) -> None:
-        if self._seen.role not in STANDBYS:
+        if self.server.seen.role not in STANDBYS:
             return  # it is stopping
         if any(each.number > winner.number for each in others):
             self._restart("another election has begun before its promotion has ended")

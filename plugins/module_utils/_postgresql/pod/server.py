@@ -11,11 +11,11 @@ import os
 import re
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import suppress
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from . import wal_files
 from .archive import SEGMENT_BYTES, get_number
@@ -37,7 +37,6 @@ from .places import (
 from .session import ServerError, Session
 from .wal_files import parse_lsn
 
-T = TypeVar("T")
 _PROBE = VOLUME / "probe"
 _ANSWER_SECONDS = 1.0  # for which a query holds the guard up. Its answer may still come later
 _RECEIVER_SECONDS = 1.0  # in which a WAL receiver should end, and for which one must last to count as streaming
@@ -132,15 +131,15 @@ class _Change:
 
 
 class Server:
-    """Methods raise OSError, ServerError and WalError. While one thread uses it, others may only call
-    ``measure_progress``, ``was_confirmed_lately`` and ``probe_volume``."""
+    """Methods raise OSError, ServerError and WalError. While one thread uses it, others may only read ``seen``, and
+    call ``measure_progress``, ``was_confirmed_lately`` and ``probe_volume``."""
 
     def __init__(self) -> None:
+        self.seen = Observation(STOPPED)  # the last observation
         self._session = Session(_SETUP)
         self._worker = ThreadPoolExecutor(1)  # a query can hang for ever, and the guard must not
         # The run that was asked, when that was, and its answer.
         self._question: tuple[str, float, Future[_StandbyRow | _PrimaryRow]] | None = None
-        self._last = Observation(STOPPED)
         self._meter = ProgressMeter(time.monotonic())
         self._probe_began: float | None = None
         self._next_control = 0.0
@@ -149,8 +148,8 @@ class Server:
 
     def observe(self) -> Observation:
         """Find out what the server is now. This waits at most a second for its answer."""
-        self._last = self._look()
-        return self._last
+        self.seen = self._look()
+        return self.seen
 
     def _look(self) -> Observation:
         if not (DATA / "global/pg_control").exists():
@@ -158,7 +157,7 @@ class Server:
         run, status = read_run()
         if status not in ("starting", "ready"):
             return Observation(STOPPED, run)
-        earlier = self._last if self._last.run == run else Observation(STARTING)
+        earlier = self.seen if self.seen.run == run else Observation(STARTING)
         # Each attempt to connect too early would be an error in its log.
         row = self._ask(run, is_primary=earlier.role == PRIMARY) if status == "ready" else None
         if row is None:
@@ -233,7 +232,7 @@ class Server:
 
         Reading a long backlog can take longer than a candidate waits, so the next reading goes on from there.
         """
-        standby = self._last
+        standby = self.seen
         control = wal_files.read_control()
         if not control.is_whole_standby:
             return None
@@ -262,7 +261,7 @@ class Server:
 
     def probe_volume(self) -> None:
         """Sync a byte to the volume of a primary, so that a disk that hangs is also noticed while nobody commits."""
-        if self._last.role != PRIMARY:
+        if self.seen.role != PRIMARY:
             return
         self._probe_began = time.monotonic()
         try:
@@ -272,10 +271,10 @@ class Server:
         finally:
             self._probe_began = None
 
-    def _call(self, function: Callable[..., T], *arguments: object) -> T:
-        """Use the session, unless it is still busy with an earlier query."""
+    def _query(self, statement: str, *values: object) -> Sequence[Any]:
+        """Run a statement, unless the session is still busy with an earlier one."""
         if self._question is None:
-            answer = self._worker.submit(function, *arguments)
+            answer = self._worker.submit(self._session.query, statement, *values)
             if wait([answer], _ANSWER_SECONDS).done:
                 return answer.result()
         raise ServerError("PostgreSQL does not answer")
@@ -286,18 +285,18 @@ class Server:
 
     def repair_primary(self) -> None:
         """Undo two things that would keep the members from working, and that no playbook could wait for."""
-        ((is_locked_out, lost_slots),) = self._call(self._session.query, _FIND_DAMAGE, list_siblings(get_name()))
+        ((is_locked_out, lost_slots),) = self._query(_FIND_DAMAGE, list_siblings(get_name()))
         if is_locked_out:
             _logger.warning("letting postgres log in again: Patroni and the guard need this role")
-            self._call(self._session.query, "ALTER ROLE postgres LOGIN")
+            self._query("ALTER ROLE postgres LOGIN")
         for slot in lost_slots:
             # PostgreSQL 18 lets nobody stream through it. Patroni creates it again.
             _logger.warning("dropping the slot %s, whose WAL is gone", slot)
-            self._call(self._session.query, "SELECT pg_drop_replication_slot(%s)", slot)
+            self._query("SELECT pg_drop_replication_slot(%s)", slot)
 
     def end_readers(self) -> None:
         """End the transactions on a standby if they hold up its replay."""
-        if self._last.role == STANDBY and self._call(self._session.query, _END_READERS):
+        if self.seen.role == STANDBY and self._query(_END_READERS):
             _logger.info("ending the transactions that hold up the replay")
 
     def stop_as_standby(self) -> None:
@@ -305,11 +304,11 @@ class Server:
 
         Without the file ``standby.signal``, or after an immediate shutdown, that would be as a primary.
         """
-        if self._last.role == PRIMARY:
+        if self.seen.role == PRIMARY:
             with suppress(ServerError):
-                self._call(self._session.query, END_LOCK_WAITERS)
+                self._query(END_LOCK_WAITERS)
         with lock_starts():
-            if self._last.run and read_run()[0] == self._last.run:
+            if self.seen.run and read_run()[0] == self.seen.run:
                 if not (DATA / "standby.signal").exists():
                     write_file(DATA / "standby.signal", "")
                 _signal_postmaster(signal.SIGINT)

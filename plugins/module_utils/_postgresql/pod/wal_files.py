@@ -31,6 +31,7 @@ from .files import sync, write_file
 from .places import FILES
 
 _WAL = FILES / "pg_wal"
+_SEGMENTS, _HISTORIES = 24 * "[0-9A-F]", "????????.history"  # patterns for the names of files
 _PAGE_BYTES, _PAGE_HEADER_BYTES, _SEGMENT_HEADER_BYTES, _ALIGNMENT = 8192, 24, 40, 8
 _PLACEHOLDER = "# No member has written this timeline, as far as this one knows.\n"
 # What pg_waldump prints.
@@ -91,7 +92,7 @@ def read_forks(timeline: int) -> tuple[Position, ...]:
 
 def find_oldest_lsn() -> int:
     """Return where the oldest segment begins."""
-    return SEGMENT_BYTES * min(get_number(path.name) for path in _WAL.glob(24 * "[0-9A-F]"))
+    return SEGMENT_BYTES * min(get_number(path.name) for path in _WAL.glob(_SEGMENTS))
 
 
 def has_segment_after(name: str) -> bool:
@@ -146,7 +147,7 @@ def find_own_transactions(timeline: int, forks: Sequence[Position]) -> Position 
 
     ``timeline`` and ``forks`` are the history of that primary.
     """
-    segments = [path.name for path in _WAL.glob(24 * "[0-9A-F]") if _is_written(path)]
+    segments = [path.name for path in _WAL.glob(_SEGMENTS) if _is_written(path)]
     for own in sorted({int(name[:8], 16) for name in segments}, reverse=True):
         first = SEGMENT_BYTES * min(get_number(name) for name in segments if int(name[:8], 16) == own)
         earlier = read_forks(own) if _get_history(own).exists() else ()
@@ -175,7 +176,7 @@ def prepare_start() -> None:
             _complete_first_segment(timeline)
     reached = _find_reached_timeline(control).timeline
     # The segments go first, because they would not be noticed without their history.
-    for pattern in (24 * "[0-9A-F]", "????????.history"):
+    for pattern in (_SEGMENTS, _HISTORIES):
         for path in sorted(_WAL.glob(pattern), reverse=True):
             if int(path.name[:8], 16) > reached:
                 path.unlink()
@@ -269,7 +270,7 @@ def _is_written(segment: Path) -> bool:
 
 
 def _list_histories() -> list[int]:
-    return sorted(int(path.stem, 16) for path in _WAL.glob("????????.history"))
+    return sorted(int(path.stem, 16) for path in _WAL.glob(_HISTORIES))
 
 
 def _get_history(timeline: int) -> Path:
