@@ -166,6 +166,11 @@ class LocalCluster:
         answer = self.member.containers[POSTGRESQL].execute([*make_guard_request("GET", "state"), "-m5"], TIMEOUT, "")
         return parse_state(json.loads(answer[1])) if answer and not answer[0] else None
 
+    def is_serving(self) -> bool:
+        """Ask its guard whether it streams, or runs as a primary that is not read-only."""
+        state = self.read_guard()
+        return state is not None and state.is_serving
+
     def read_leader_key(self) -> str:
         """Or an error, if its etcd member does not answer."""
         return self.etcd.try_etcdctl("get", f"{self.prefix}leader", "--print-value-only").strip()
@@ -311,8 +316,11 @@ class LocalPostgreSQL:
             confirming = [len(each.confirming) for each in healthy if each.is_primary]
             return (len(healthy), confirming, len({each.timeline for each in healthy})) == (MEMBERS, [2], 1)
 
-        # Each reading starts a dozen programs.
-        reports = wait_for(lambda: read_reports(self.clients, self.database), is_healthy, timeout=timeout, pause=1)
+        # The guards are asked first, because a report takes much more of the processor.
+        end = time.monotonic() + timeout
+        poll(lambda: all(each.is_serving() for each in self.clusters), timeout=timeout, pause=0.3)
+        left = end - time.monotonic()
+        reports = wait_for(lambda: read_reports(self.clients, self.database), is_healthy, timeout=left, pause=1)
         return sorted(self.clusters, key=lambda each: not reports[each.member.name].is_primary)
 
     def await_started(self) -> None:
@@ -357,10 +365,12 @@ class LocalPostgreSQL:
         rows = poll(lambda: [row for row in self.read_rows(last=30) if row.began > since], timeout=seconds, pause=1)
         assert not rows, f"{rows[0].server} has acknowledged a commit"
 
-    def check_rows(self, primary: LocalCluster | None = None) -> None:
-        """This member has every acknowledged row, and there were never two primaries. By default it waits until all
-        members work, and checks each."""
-        members = [primary] if primary else self.await_healthy()
+    def check_rows(self, *clusters: LocalCluster) -> None:
+        """Fail if one of these members lacks an acknowledged row, or if there were ever two primaries.
+
+        The first one must be the primary. By default this waits until all members work, and checks each.
+        """
+        members = clusters or self.await_healthy()
         rows, lsn = self.read_rows(), members[0].query("SELECT pg_current_wal_flush_lsn()")
         for each in members:
             each.await_replay(lsn)

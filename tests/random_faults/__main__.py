@@ -13,8 +13,12 @@ from pathlib import Path
 
 from helpers.local_postgresql import LocalPostgreSQL
 from random_faults.defects import DEFECTS, plant, read_defect
-from random_faults.plan import draw_rounds, has_backups
+from random_faults.plan import Conditions, draw_rounds, has_backups
 from random_faults.search import Tally, count_cancelled, play, start_database
+
+
+def describe_conditions(conditions: Conditions) -> str:
+    return ", ".join(f"{name} {value}" for name, value in conditions._asdict().items() if value)
 
 
 def summarize(database: LocalPostgreSQL, tally: Tally) -> str:
@@ -25,14 +29,14 @@ def summarize(database: LocalPostgreSQL, tally: Tally) -> str:
         f"{len(database.read_rows())} rows acknowledged, and each member has all. {cancelled} commits were cancelled "
         f"and reported as done, and {lost} of those are lost. Two sound members wrote during {tally.survived} rounds. "
         f"After the faults, writes returned in a median of {statistics.median(tally.recoveries):.1f} s, at most "
-        f"{max(tally.recoveries):.1f} s. A member needed repair after {tally.repairs} rounds."
+        f"{max(tally.recoveries):.1f} s."
     )
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=secrets.randbelow(10**6), help="by default a new one")
-    parser.add_argument("--faults", type=int, default=100, help="about five in a minute")
+    parser.add_argument("--faults", type=int, default=100, help="about eight in a minute")
     parser.add_argument("--minutes", type=float, default=float("inf"), help="begin no round after this time")
     parser.add_argument("--skip", type=int, default=0, help="leave out so many rounds, to get to one that has failed")
     parser.add_argument("--defect", help=f"put one back, which it should find: {', '.join(DEFECTS)}, or a JSON file")
@@ -47,7 +51,7 @@ def main() -> int:
                 break
             if number < options.skip:
                 continue
-            print(time.strftime("%T"), f"round {number}:", plan.conditions, *map(tuple, plan.faults), flush=True)
+            print(time.strftime("%T"), f"round {number}:", describe_conditions(plan.conditions), flush=True)
             try:
                 play(database, plan, tally)
             except AssertionError as problem:

@@ -74,7 +74,7 @@ def _cut_all_power(target: Target) -> AbstractContextManager[None]:
     return faults.without_power(*(each.member for each in target.database.clusters))
 
 
-WIPE, RESTORE = "wipe its volume", "restore etcd"
+WIPE, RESTORE, GIVE_KEY = "wipe its volume", "restore etcd", "give it the leader key"
 KINDS = {
     "cut it off": Kind(10, Harm.CLUSTER, lambda t: faults.cut_off(t.database, t.one)),
     "drop what it sends": Kind(1, Harm.CLUSTER, lambda t: faults.dropped(t.one.pods, t.rest)),
@@ -91,6 +91,7 @@ KINDS = {
     "freeze it": Kind(2, Harm.CLUSTER, _freeze(*faults.MEMBER_PROGRAMS)),
     "freeze its guard": Kind(2, Harm.CLUSTER, _freeze("guard")),
     "freeze its Patroni": Kind(2, Harm.CLUSTER, _freeze("patroni")),
+    "freeze its guard and its Patroni": Kind(5, Harm.CLUSTER, _freeze("guard", "patroni")),
     "freeze its PostgreSQL": Kind(1, Harm.CLUSTER, _freeze("postgres")),
     "freeze its replay": Kind(3, Harm.CLUSTER, _freeze_child("startup")),
     "freeze its WAL receiver": Kind(2, Harm.CLUSTER, _freeze_child("walreceiver")),
@@ -107,22 +108,42 @@ KINDS = {
     "let its disk hang": Kind(4, Harm.CONTAINER, lambda t: faults.hanging_disk(t.one.member)),
     "cut the power of all": Kind(3, Harm.EVERYTHING, _cut_all_power),
     "delete the leader key": Kind(1, Harm.NOTHING, lambda t: faults.set_leader_key(t.one, None)),
-    "give it the leader key": Kind(4, Harm.NOTHING, lambda t: faults.set_leader_key(t.one, t.one)),
+    GIVE_KEY: Kind(2, Harm.NOTHING, lambda t: faults.set_leader_key(t.one, t.one)),
     "switch over": Kind(2, Harm.NOTHING, lambda t: faults.request_switchover(t.one, t.other)),
     WIPE: Kind(2, Harm.NOTHING, lambda t: faults.wipe_disk(t.one.member)),
     RESTORE: Kind(1, Harm.NOTHING, lambda t: faults.restore_etcd(t.database)),
 }
-# Those that lead to an election if they hit the primary, or at least to a restart of it.
-DEPOSING = (
-    *("cut it off", "drop what it sends", "freeze it", "close its WAL port", "kill its Patroni", "stop its Pod"),
-    *("cut its power", "let its disk hang", "cut the power of all", "switch over", "kill its PostgreSQL"),
-)
-# Event → how often a fault waits for it, and what a member then writes to its log.
-EVENTS = {
-    "a vote": (2, "guard: voting for"),
-    "an election": (2, "guard: elected for"),
-    "a promotion": (4, "selected new timeline ID"),
-    "the first WAL of a new timeline": (5, "started .*streaming.* on timeline {}"),
-    "a rewind": (2, "running pg_rewind from dbname"),
-    "a copy": (1, "trying to bootstrap from leader|replica has been created"),
+# Kinds with the same effect. A round gets the effect first, or those that few kinds have would be rare.
+RESTARTING = ("stop its Pod", "cut its power", "kill its Patroni", "kill its PostgreSQL", "kill one of its backends")
+CUTTING = ("cut it off", "drop what it sends", "freeze it", "stop its Pod", "cut its power")
+NOT_SENDING = ("close its WAL port", "freeze its PostgreSQL", "freeze its WAL senders")
+UNWATCHING = ("freeze its guard and its Patroni", "freeze its Patroni", "cut it from etcd")  # its server goes on
+NOT_RECEIVING = ("close all WAL ports to it",)
+NOT_FOLLOWING = ("freeze its Patroni", "cut it from etcd")  # a replica does not learn who has the key
+NOT_REPLAYING = ("freeze its replay",)
+NOT_WRITING = ("let its disk hang",)
+BLACKOUT = ("cut the power of all",)
+# Only one volume may be lost at a time, and a restore needs all members of etcd. So these two can only be first.
+ANY = tuple(name for name in KINDS if name not in (WIPE, RESTORE))
+
+
+class Event(NamedTuple):
+    """``weight``: how often a fault waits for it. ``line``: a pattern for what a member then writes to its log."""
+
+    weight: int
+    line: str
+
+
+ELECTION = "an election"
+OF_ELECTIONS = {
+    "a vote": Event(2, "guard: voting for"),
+    ELECTION: Event(2, "guard: elected for"),
+    "a promotion": Event(4, "archive recovery complete"),
+    "the first WAL of a new timeline": Event(5, "started .*streaming.* on timeline {}"),
 }
+OF_REWINDS = {"a rewind": Event(1, "running pg_rewind from dbname"), "the end of a rewind": Event(1, "pg_rewind: Done")}
+OF_COPIES = {
+    "a copy": Event(1, "trying to bootstrap from leader"),
+    "the end of a copy": Event(2, "replica has been created"),
+}
+EVENTS = OF_ELECTIONS | OF_REWINDS | OF_COPIES

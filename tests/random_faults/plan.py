@@ -3,13 +3,33 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import permutations
+from typing import NamedTuple, TypeVar
 
-from random_faults.kinds import DEPOSING, EVENTS, KINDS, RESTORE, WIPE, Harm
+from random_faults import kinds
+from random_faults.kinds import KINDS, Event, Harm
 
-_ROUNDS_PER_MIXTURE = 6
+T = TypeVar("T")
+Effect = Sequence[str]  # the kinds that have it
+_ROUNDS_PER_MIXTURE = 4
 _FOR_GOOD = 0.0
+_HANDICAP_SECONDS = 16.0  # at most. Some primaries are only given up after ten
+_STATES: Sequence[Effect] = (kinds.NOT_RECEIVING, kinds.NOT_REPLAYING, kinds.RESTARTING)
+# These are decks, in which an effect is as often as it is to be dealt. The first: what happens to one replica, and then
+# to the other.
+_HANDICAPS: Sequence[Sequence[Effect]] = (
+    (),
+    *((each,) for each in (*_STATES, kinds.ANY)),
+    *permutations(_STATES, 2),
+    (kinds.NOT_RECEIVING, kinds.ANY),
+)
+_DEPOSING: Sequence[Effect] = (
+    *(4 * [kinds.CUTTING]),
+    *(2 * [kinds.RESTARTING, kinds.NOT_WRITING, kinds.UNWATCHING]),
+    *(kinds.NOT_SENDING, kinds.BLACKOUT, kinds.ANY, ("switch over",)),
+)
+_AT_EVENTS: Sequence[Effect] = (*(6 * [kinds.RESTARTING]), *(2 * [kinds.CUTTING, kinds.ANY]), kinds.BLACKOUT)
 
 
 class Fault(NamedTuple):
@@ -24,6 +44,7 @@ class Fault(NamedTuple):
     event: str = ""  # which sets it off. Without one, the fault before it does
     delay: float = 0  # seconds after that
     seconds: float = _FOR_GOOD  # for which it lasts. By default until the round ends
+    until: str = ""  # an event that ends it sooner
     relieves: bool = False  # the faults before it end when it has begun
 
 
@@ -56,12 +77,13 @@ def draw_rounds(seed: int) -> Iterator[Round]:
     A defect that needs three things at once is met sooner so than if all were equally likely in each round.
     """
     generator = random.Random(seed)  # noqa: S311 - not for cryptography
+    dealer = _Dealer(generator)
     while True:
-        weights = {name: kind.weight * generator.choice([0.2, 1, 3]) for name, kind in KINDS.items()}
-        shares = {name: generator.choice([0.2, 0.6, 0.9]) for name in Conditions._fields}
+        dealer.weights = {name: kind.weight * generator.choice([0.3, 1, 3]) for name, kind in KINDS.items()}
+        shares = {name: generator.choice([0.4, 0.6, 0.9]) for name in Conditions._fields}
         for _round in range(_ROUNDS_PER_MIXTURE):
-            faults = _draw_faults(generator, weights)
-            yield Round(_draw_conditions(generator, shares), faults, generator.choice([1, 1, 3, 3, 6, 6, 12, 35]))
+            seconds = generator.choice([1, 1, 1, 1, 3, 3, 3, 6, 12, 25])
+            yield Round(_draw_conditions(generator, shares), dealer.draw_faults(), seconds)
 
 
 def _draw_conditions(generator: random.Random, shares: dict[str, float]) -> Conditions:
@@ -70,7 +92,7 @@ def _draw_conditions(generator: random.Random, shares: dict[str, float]) -> Cond
         rate=generator.choice(["8mbit", "16mbit", "50mbit"]),
         has_laggard=True,
         segment_megabytes=generator.choice([6, 12, 15]),
-        bulk_megabytes=generator.choice([4, 20]),
+        bulk_megabytes=generator.choice([1, 1, 1, 4, 4, 20]),
         has_savepoints=True,
         has_checkpoint=True,
         has_load=True,
@@ -78,30 +100,72 @@ def _draw_conditions(generator: random.Random, shares: dict[str, float]) -> Cond
     return Conditions(**{name: value for name, value in harsh._asdict().items() if generator.random() < shares[name]})
 
 
-def _draw_faults(generator: random.Random, weights: dict[str, float]) -> tuple[Fault, ...]:
-    """Draw up to two faults by the clock, then as a rule one that deposes the primary, and then some at its events."""
-    # Only one volume may be lost at a time, and a restore needs all members of etcd. So these two can only be first.
-    later = [name for name in KINDS if name not in (WIPE, RESTORE)]
+def _deal(generator: random.Random, deck: Sequence[T]) -> Iterator[T]:
+    """Yield all cards in a random order, again and again. Unlike with dice, none stays away for long."""
+    while True:
+        yield from generator.sample(deck, len(deck))
 
-    def draw(kinds: Sequence[str], clusters: Sequence[int]) -> Fault:
-        (kind,) = generator.choices(kinds, [weights[name] for name in kinds])
+
+def _list_events(events: Mapping[str, Event]) -> list[str]:
+    return [name for name, event in events.items() for _card in range(event.weight)]
+
+
+class _Dealer:
+    """Deals the effects of faults and their events from decks. ``weights``: of the kinds that have the same effect."""
+
+    def __init__(self, generator: random.Random) -> None:
+        self.weights: Mapping[str, float] = {}
+        self._generator = generator
+        self._has_copy = _deal(generator, [True, *(6 * [False])])
+        self._handicaps = _deal(generator, _HANDICAPS)
+        self._deposing = _deal(generator, _DEPOSING)
+        self._at_events = _deal(generator, _AT_EVENTS)
+        self._of_elections = _deal(generator, _list_events(kinds.OF_ELECTIONS))
+        self._of_rewinds = _deal(generator, _list_events(kinds.OF_REWINDS))
+        self._of_copies = _deal(generator, _list_events(kinds.OF_COPIES))
+
+    def draw_faults(self) -> tuple[Fault, ...]:
+        return tuple(self._disturb_copy() if next(self._has_copy) else self._disturb_election())
+
+    def _disturb_copy(self) -> Iterator[Fault]:
+        yield self._draw([kinds.WIPE], [0, 1, 2])
+        for _fault in range(2):
+            yield self._draw_at(next(self._of_copies))
+
+    def _disturb_election(self) -> Iterator[Fault]:
+        """Give the replicas handicaps, because an election is only hard if they differ. Then depose the primary."""
+        if self._happens(0.03):
+            yield Fault(kinds.RESTORE, 0, 1)
+        replicas = self._generator.sample([1, 2], 2)
+        for effect, replica in zip(next(self._handicaps), replicas, strict=False):
+            handicap = self._draw(effect, [replica], [6] if effect is kinds.ANY else [_HANDICAP_SECONDS])
+            yield handicap._replace(until=kinds.ELECTION)
+        if self._happens(0.4):
+            replicas = self._generator.sample(replicas, 2)
+            yield self._draw(kinds.NOT_FOLLOWING, [replicas.pop()], [6])._replace(delay=0)
+        effect = next(self._deposing)
+        yield self._draw(effect, [0], [_FOR_GOOD, _FOR_GOOD, 8] if effect is kinds.CUTTING else [_FOR_GOOD])
+        # No commit may depend on who has the key. Without this, a server that goes on would stay for twenty seconds.
+        if effect is kinds.UNWATCHING or self._happens(0.4):
+            yield self._draw([kinds.GIVE_KEY], replicas)._replace(delay=0)
+        for _fault in range(self._generator.choice([1, 2, 2, 3])):
+            yield self._draw_at(next(self._of_elections))
+        if self._happens(0.15):
+            yield self._draw_at(next(self._of_rewinds))
+
+    def _draw_at(self, event: str) -> Fault:
+        fault = self._draw(next(self._at_events), [0, 0, 0, 0, 0, 1, 1, 2], [3, 6, _FOR_GOOD, _FOR_GOOD])
+        delay = self._generator.choice([0, 0, 0, 0.1, 0.5])
+        return fault._replace(event=event, delay=delay, relieves=self._happens(0.25))
+
+    def _draw(self, effect: Effect, clusters: Sequence[int], durations: Sequence[float] = (_FOR_GOOD,)) -> Fault:
+        generator = self._generator
+        (kind,) = generator.choices(effect, [self.weights[name] for name in effect])
         one = generator.choice(clusters)
         other = generator.choice([each for each in range(3) if each != one])
-        is_brief = KINDS[kind].harm is Harm.EVERYTHING or generator.random() < 0.5
-        seconds = generator.choice([0.1, 0.1, 2, 5, 8]) if is_brief else _FOR_GOOD
-        return Fault(kind, one, other, delay=round(generator.uniform(0.5, 2), 1), seconds=seconds)
+        is_restart = effect is kinds.RESTARTING or KINDS[kind].harm is Harm.EVERYTHING
+        seconds = generator.choice([0.1, 0.1, 2] if is_restart else durations)
+        return Fault(kind, one, other, delay=round(generator.uniform(0.5, 1.5), 1), seconds=seconds)
 
-    faults = [draw(later if number else [*KINDS], [0, 1, 1, 2, 2]) for number in range(generator.choice([0, 1, 1, 2]))]
-    if generator.random() < 0.15:
-        return (*faults, draw(later, [0, 1, 2]))
-    deposing = draw(DEPOSING, [0])
-    if KINDS[deposing.kind].harm is Harm.CLUSTER and deposing.seconds < 5:  # it would be over before anybody notices
-        deposing = deposing._replace(seconds=_FOR_GOOD)
-    faults.append(deposing)
-    events = generator.choices([*EVENTS], [weight for weight, _line in EVENTS.values()], k=generator.choice([1, 2, 2]))
-    for event in sorted(events, key=[*EVENTS].index):
-        fault = draw(generator.choice([later, DEPOSING, DEPOSING]), [0, 0, 1, 1, 2])
-        faults.append(
-            fault._replace(event=event, delay=generator.choice([0, 0, 0.1, 0.5]), relieves=generator.random() < 0.5)
-        )
-    return tuple(faults)
+    def _happens(self, probability: float) -> bool:
+        return self._generator.random() < probability

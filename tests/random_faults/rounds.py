@@ -9,21 +9,24 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import combinations
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import DATA
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers import local_clients as clients
 from helpers import local_faults as faults
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import poll
 from lab.settings import LabError
-from random_faults.kinds import EVENTS, KINDS, RESTORE, Harm, Target
+from random_faults.kinds import EVENTS, KINDS, OF_ELECTIONS, RESTORE, Harm, Target
 from random_faults.plan import Conditions, Fault
 
-_EVENT_SECONDS = 25.0  # for which a fault waits for its event, unless writes go on. Then the clock sets it off
+Offsets = dict[LocalCluster, int]  # the sizes of the logs of the members
+_EVENT_SECONDS = 20.0  # for which a fault waits for its event, unless writes go on. Then the clock sets it off
+SLOW_SECONDS = 8.0  # of any waiting, after which slow links are made fast: nothing promises a time for a backlog
 _LAGGARD_RATE = "2mbit"
-_AFTER_A_RETURN = ("a rewind", "a copy")
 
 
 @contextmanager
@@ -60,13 +63,24 @@ def _end_savepoints(primary: LocalCluster) -> None:
         clients.end_savepoints(primary)
 
 
+def _is_whole(cluster: LocalCluster) -> bool:
+    """Ask its files, and not its guard, which is on trial."""
+    data = cluster.member.find_volume("data") / DATA.parent.name / DATA.name
+    if not data.exists() or (data / "backup_label").exists():
+        return False
+    try:
+        return bool(re.search(r"Backup start location: +0/0\n", cluster.run("pg_controldata", str(DATA))))
+    except (AssertionError, ApiError):  # its container restarts
+        return True
+
+
 @dataclass
 class Caused:
-    """A fault that has hit. ``was_set_off``: by its event, and not by the clock."""
+    """A fault that has hit. ``event``: which has set it off, or empty if the clock has."""
 
     kind: str
     target: Target
-    was_set_off: bool
+    event: str
     is_brief: bool
     is_ending: threading.Event = field(default_factory=threading.Event)
     is_over: threading.Event = field(default_factory=threading.Event)
@@ -74,9 +88,12 @@ class Caused:
 
 class Faults:
     """The faults of one round. Each has a thread, because one can block another: a disk that hangs does not let a
-    process end."""
+    process end. ``links``: from ``under_conditions``."""
 
-    def __init__(self, database: LocalPostgreSQL, clusters: Sequence[LocalCluster], timeline: int) -> None:
+    def __init__(
+        self, database: LocalPostgreSQL, clusters: Sequence[LocalCluster], timeline: int, links: ExitStack
+    ) -> None:
+        self._links = links
         self.caused: list[Caused] = []
         self._database, self._clusters = database, clusters
         self._new_timelines = "(" + "|".join(str(timeline + step) for step in range(1, 20)) + r")\b"
@@ -98,13 +115,15 @@ class Faults:
             order = self._order(place)
             offsets = self._measure_logs()
             earlier = [*self.caused]
-            self._cause(fault, Target(self._database, order[fault.one], order[fault.other]), place is not None)
+            self._cause(
+                fault, Target(self._database, order[fault.one], order[fault.other]), fault.event if place else ""
+            )
             if fault.relieves:
                 for each in earlier:
                     each.is_ending.set()
         for each in self.caused:
             if each.is_brief or each.is_ending.is_set():
-                each.is_over.wait(10)  # unless another fault blocks its end
+                each.is_over.wait(20)  # unless another fault blocks its end
 
     def _order(self, place: LocalCluster | None) -> Sequence[LocalCluster]:
         """Return the clusters as a Fault counts them. ``place``: where its event has happened."""
@@ -113,49 +132,59 @@ class Faults:
         timelines = {each: len(each.list_wal("*.history")) for each in self._clusters}
         return sorted(self._clusters, key=lambda each: (each is not place, -timelines[each]))
 
-    def _measure_logs(self) -> dict[LocalCluster, int]:
+    def _measure_logs(self) -> Offsets:
         return {each: log.stat().st_size for each, log in self._logs.items()}
 
-    def _await_event(self, event: str, offsets: dict[LocalCluster, int]) -> LocalCluster | None:
-        line = re.compile(EVENTS[event][1].format(self._new_timelines).encode())
+    def _find_event(self, event: str, offsets: Offsets) -> LocalCluster | None:
+        """Return where this event has happened since the logs had these sizes."""
+        line = re.compile(EVENTS[event].line.format(self._new_timelines).encode())
+        for cluster, path in self._logs.items():
+            with path.open("rb") as log:
+                log.seek(offsets[cluster])
+                if line.search(log.read()):
+                    return cluster
+        return None
 
-        def find() -> LocalCluster | None:
-            for cluster, path in self._logs.items():
-                with path.open("rb") as log:
-                    log.seek(offsets[cluster])
-                    if line.search(log.read()):
-                        return cluster
-            return None
-
+    def _await_event(self, event: str, offsets: Offsets) -> LocalCluster | None:
+        find = partial(self._find_event, event, offsets)
         began = time.time()
-        while not (place := poll(find, timeout=1, pause=0.01)) and time.time() - began < _EVENT_SECONDS:
+        while not (place := poll(find, timeout=1, pause=0.025)) and time.time() - began < _EVENT_SECONDS:
             is_over = any(row.began > began + 2 for row in self._database.read_rows(last=5))
             lasting = self._list_lasting(Harm.CLUSTER, Harm.CONTAINER, Harm.LINK)
+            if time.time() - began > SLOW_SECONDS:
+                self._links.close()
+            if any(each.is_brief for each in lasting) and not is_over:
+                continue
             # An election needs two members, and a rewind or a copy needs the one that was lost.
-            if lasting and (not self.list_sound_pairs() or (is_over and event in _AFTER_A_RETURN)):
+            if lasting and (not self.can_elect() or (is_over and event not in OF_ELECTIONS)):
                 lasting[0].is_ending.set()
                 lasting[0].is_over.wait(5)
                 began = time.time()
-            elif is_over and (event not in _AFTER_A_RETURN or self._have_all_returned()):
+            elif is_over and self._is_event_over(event):
                 break
         return place
 
-    def _have_all_returned(self) -> bool:
-        return all((state := each.read_guard()) and state.is_serving for each in self._clusters)
+    def _is_event_over(self, event: str) -> bool:
+        """Check whether the members that could still bring it about all work."""
+        is_election = event in OF_ELECTIONS
+        members = {each for pair in self.list_sound_pairs() for each in pair} if is_election else self._clusters
+        return all(each.is_serving() for each in members)
 
-    def _cause(self, fault: Fault, target: Target, was_set_off: bool) -> None:
+    def _cause(self, fault: Fault, target: Target, event: str) -> None:
         harm = KINDS[fault.kind].harm
         taken = [each.target.one for each in self._list_lasting(Harm.CONTAINER)]
         is_taken = (harm is Harm.CONTAINER and target.one in taken) or (harm is Harm.EVERYTHING and taken)
         if is_taken or (harm in (Harm.CONTAINER, Harm.EVERYTHING) and self._list_lasting(Harm.EVERYTHING)):
             return
-        caused, has_begun = Caused(fault.kind, target, was_set_off, bool(fault.seconds)), threading.Event()
+        caused, has_begun = Caused(fault.kind, target, event, bool(fault.seconds)), threading.Event()
         self.caused.append(caused)
-        self._threads.append(self._pool.submit(self._hold, caused, fault.seconds, has_begun))
+        self._threads.append(self._pool.submit(self._hold, caused, fault, has_begun))
         has_begun.wait(120 if fault.kind == RESTORE else 10)
 
-    def _hold(self, caused: Caused, seconds: float, has_begun: threading.Event) -> None:
+    def _hold(self, caused: Caused, fault: Fault, has_begun: threading.Event) -> None:
         name = f"{caused.kind}: {caused.target.one.context}"
+        duration = f" for {fault.seconds:g} s" if fault.seconds and KINDS[caused.kind].harm is not Harm.NOTHING else ""
+        moment = f", at {caused.event}" if caused.event else ""
         try:
             with ExitStack() as stack:
                 try:
@@ -166,13 +195,24 @@ class Faults:
                         raise
                     self.caused.remove(caused)  # another fault has left nothing to do this to
                     return
-                print(f"{time.strftime('%T')}   {name}{', at its event' if caused.was_set_off else ''}", flush=True)
+                print(time.strftime("%T"), f"  {name}{duration}{moment}", flush=True)
                 has_begun.set()
                 if lasting:
-                    caused.is_ending.wait(seconds or None)
+                    self._await_end(caused, fault)
         finally:
             caused.is_over.set()
             has_begun.set()
+
+    def _await_end(self, caused: Caused, fault: Fault) -> None:
+        if fault.until:
+            offsets = self._measure_logs()
+            poll(
+                lambda: caused.is_ending.is_set() or self._find_event(fault.until, offsets),
+                timeout=fault.seconds,
+                pause=0.2,
+            )
+        else:
+            caused.is_ending.wait(fault.seconds or None)
 
     def _list_lasting(self, *harms: Harm) -> list[Caused]:
         return [each for each in self.caused if KINDS[each.kind].harm in harms and not each.is_over.is_set()]
@@ -185,6 +225,10 @@ class Faults:
         links = [{each.target.one, each.target.other} for each in self._list_lasting(Harm.LINK)]
         sound = [each for each in self._clusters if each not in broken]
         return [pair for pair in combinations(sound, 2) if {*pair} not in links]
+
+    def can_elect(self) -> bool:
+        """Check whether there is a sound pair of which both members have whole data."""
+        return any(all(map(_is_whole, pair)) for pair in self.list_sound_pairs())
 
     def close(self) -> None:
         """End all faults."""

@@ -16,22 +16,20 @@ from pathlib import Path
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import DATA
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
 from helpers import local_faults as faults
 from helpers.disks import DEVICE
 from helpers.local_backups import run_archived
 from helpers.local_changes import repair
 from helpers.local_clients import read_metrics
-from helpers.local_postgresql import LocalCluster, LocalPostgreSQL, make_postgresql
+from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
 from helpers.waiting import poll
 from helpers.written_rows import CANCELLED, LIST_KEYS, LOCAL
 from random_faults.kinds import RESTORE
 from random_faults.plan import Round
-from random_faults.rounds import Faults, under_conditions
+from random_faults.rounds import SLOW_SECONDS, Faults, under_conditions
 
 RETURN_SECONDS = 60  # in which writes must return without a person
-_SLOW_SECONDS = 9  # of those, for which links may be slow
 _HONEST_SECONDS = 25  # without a commit, after which nothing may call the database writable
 
 
@@ -43,7 +41,6 @@ class Tally:
     set_off: int = 0  # the faults that an event has set off
     recoveries: list[float] = field(default_factory=list)  # for each round, seconds from its end until all wrote
     survived: int = 0  # the rounds in which two sound members had to write while the faults lasted
-    repairs: int = 0
 
 
 @contextmanager
@@ -74,7 +71,7 @@ def play(database: LocalPostgreSQL, plan: Round, tally: Tally) -> None:
     with (
         under_conditions(database, clusters, plan.conditions) as links,
         _watching_reports(database),
-        closing(Faults(database, clusters, timeline)) as caused,
+        closing(Faults(database, clusters, timeline, links)) as caused,
     ):
         check = partial(_require_writes_of_sound_members, database, caused, links)
         caused.cause_all(plan.faults, check)
@@ -83,17 +80,17 @@ def play(database: LocalPostgreSQL, plan: Round, tally: Tally) -> None:
         else:
             time.sleep(plan.seconds)
     tally.kinds.update(each.kind for each in caused.caused)
-    tally.set_off += sum(each.was_set_off for each in caused.caused)
+    tally.set_off += sum(bool(each.event) for each in caused.caused)
     ended = time.monotonic()
     database.await_writes(timeout=RETURN_SECONDS)
     tally.recoveries.append(time.monotonic() - ended)
-    _check_members(database, tally)
+    _check_members(database)
 
 
 def _require_writes_of_sound_members(database: LocalPostgreSQL, caused: Faults, links: ExitStack) -> bool:
     """Fail unless two members that no fault touches take writes. Return False if there are no such two.
 
-    ``links``: the slow ones. They are made fast after a while, because nothing can promise a time for a backlog.
+    ``links``: the slow ones. They are made fast after a while.
     """
     pairs = caused.list_sound_pairs()
     sound = {each for pair in pairs for each in pair}
@@ -103,24 +100,13 @@ def _require_writes_of_sound_members(database: LocalPostgreSQL, caused: Faults, 
         return any(row.address == LOCAL and row.began > since for row in database.read_rows(sound, 30))
 
     while pairs and not poll(has_written, timeout=3):
-        if not any(all(map(_is_whole, pair)) for pair in pairs):  # a copy or a rewind has lost its source, or is slow
+        if not caused.can_elect():  # a copy or a rewind has lost its source, or is slow
             return False
-        if time.time() - since > _SLOW_SECONDS:
+        if time.time() - since > SLOW_SECONDS:
             links.close()
         names = sorted(each.context for each in sound)
         assert time.time() - since < RETURN_SECONDS, f"no writes for {RETURN_SECONDS} s in the sound clusters {names}"
     return bool(pairs)
-
-
-def _is_whole(cluster: LocalCluster) -> bool:
-    """Ask its files, and not its guard, which is on trial."""
-    data = cluster.member.find_volume("data") / DATA.parent.name / DATA.name
-    if not data.exists() or (data / "backup_label").exists():
-        return False
-    try:
-        return bool(re.search(r"Backup start location: +0/0\n", cluster.run("pg_controldata", str(DATA))))
-    except (AssertionError, ApiError):  # its container restarts
-        return True
 
 
 @contextmanager
@@ -167,17 +153,21 @@ def _list_claims(database: LocalPostgreSQL) -> set[str]:
     return claims
 
 
-def _check_members(database: LocalPostgreSQL, tally: Tally) -> None:
-    """Fail unless each member has each acknowledged row. If one does not come back by itself, repair may help it."""
+def _check_members(database: LocalPostgreSQL) -> None:
+    """Fail unless each member comes back by itself with each acknowledged row.
+
+    If one does not come back, the rows are checked after a repair, because a lost one would be the worse finding.
+    """
     try:
-        database.await_healthy(timeout=RETURN_SECONDS)
-    except AssertionError:
+        members = database.await_healthy(timeout=RETURN_SECONDS)
+    except AssertionError as problem:
         print(time.strftime("%T"), "  repair", flush=True)
-        tally.repairs += 1
         accepted = list[str]()
         while offers := _try_repair(database, accepted):
             accepted += offers
-    database.check_rows()
+        database.check_rows()
+        raise AssertionError(f"a member has needed repair: {problem}") from problem
+    database.check_rows(*members)
 
 
 def _try_repair(database: LocalPostgreSQL, accepted: Sequence[str]) -> list[str]:
