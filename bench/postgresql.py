@@ -67,7 +67,8 @@ def apart(milliseconds: int) -> Iterator[None]:
 
 def measure_round_trip() -> float:
     """Return the average of ten pings between two data planes, in milliseconds."""
-    ping = ["ip", "netns", "exec", NODES[0].namespace, "ping", "-qc10", "-i0.1", NODES[1].address]
+    # Without -U, ping takes the time at which the answer has arrived, which is before its delay.
+    ping = ["ip", "netns", "exec", NODES[0].namespace, "ping", "-Uqc10", "-i0.1", NODES[1].address]
     return float(subprocess.run(ping, capture_output=True, text=True, check=True).stdout.split("/")[-3])
 
 
