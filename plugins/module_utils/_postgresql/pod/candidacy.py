@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from . import election, patroni_api
 from .election import PROMOTING, STANDBYS, State, Vote
@@ -53,20 +53,22 @@ def _choose_courtesy(own: State, voters: Sequence[State]) -> float:
 
 
 class Candidacy:
-    """For one thread. Its methods raise OSError, ServerError and WalError."""
+    """For one thread. Its methods raise OSError, ServerError and WalError.
 
-    def __init__(self, member: Member, peers: Peers, etcd: Etcd) -> None:
+    ``is_asked``: returns whether Patroni has the key, and waits in its hook for the promotion.
+    """
+
+    def __init__(self, member: Member, peers: Peers, etcd: Etcd, is_asked: Callable[[], bool]) -> None:
         self._member, self._peers, self._etcd = member, peers, etcd
+        self._is_asked = is_asked
         self._keys = Keys(get_name(), 0, {})
         self._vote: Vote | None = None
         self._read = float("-inf")
         self._content = time.monotonic()  # when there was last no reason to act
 
-    def step(self, *, is_asked: bool) -> None:
-        """Take the leader key if that is due, or try to be elected with it. This is called several times in a second.
-
-        ``is_asked``: Patroni has the key, and waits in its hook for the promotion.
-        """
+    def step(self) -> None:
+        """Take the leader key if that is due, or try to be elected with it. Call this several times in a second."""
+        is_asked = self._is_asked()
         own = self._member.describe()
         delay = 0.0 if is_asked else self._choose_delay()
         if delay is None or own.vote != self._vote:  # after a new vote, an election needs its time
@@ -78,6 +80,7 @@ class Candidacy:
         self._read_keys()
         if self._keys.holder == own.name:
             if is_asked or (self._is_due() and patroni_api.is_alive()):
+                self._member.promote_if_alone()
                 self._try_election()
         # Patroni can take long to answer, so the reason is checked again after that.
         elif self._is_due() and patroni_api.is_alive() and self._is_due():
@@ -101,6 +104,8 @@ class Candidacy:
     def _take_key(self) -> None:
         if self._etcd.give_leader_key(get_name(), self._keys):
             _logger.warning("took the leader key from %s", self._keys.holder or "nobody")
+            # The votes are collected while Patroni learns of the key. Until it has, it would demote a primary.
+            self._try_election(hook_deadline=time.monotonic() + _HOOK_SECONDS)
 
     def _set_failover_seconds(self, seconds: object) -> None:
         if isinstance(seconds, int) and 0 < seconds != self._member.failover_seconds:
@@ -114,9 +119,11 @@ class Candidacy:
             return _HOOK_SECONDS if own.role in STANDBYS else None
         return choose_delay(own, self._peers.list_recent(), self._keys.holder)
 
-    def _try_election(self) -> None:
-        """Hold one round of the election. Only the holder of the key does, or two would outbid each other."""
-        self._member.promote_if_alone()
+    def _try_election(self, hook_deadline: float = 0) -> None:
+        """Hold one round of the election. Only the holder of the key does, or two would outbid each other.
+
+        ``hook_deadline``: until when the result waits for Patroni's hook, on the monotonic clock.
+        """
         voters = {each.name: each for each in self._peers.list_recent() if election.can_vote(each)}
         # Without a voter, its own vote would only keep it from confirming the commits of a primary that still runs.
         candidate = self._member.stand() if voters else None
@@ -124,6 +131,8 @@ class Candidacy:
             return
         ahead = []
         for name, position in ask_for_votes([*voters], candidate.number):
+            while not self._is_asked() and time.monotonic() < hook_deadline:
+                time.sleep(0.01)
             if self._member.promote_if_elected(candidate, position):
                 return
             if position > candidate.position:

@@ -65,8 +65,8 @@ class Guard:
     def __init__(self) -> None:
         self.peers = Peers()
         self.member, self.etcd = Member(self.peers), Etcd(self.peers)
-        self.candidacy = Candidacy(self.member, self.peers, self.etcd)
         self.hooks: set[object] = set()  # the requests in which Patroni waits for a promotion
+        self.candidacy = Candidacy(self.member, self.peers, self.etcd, lambda: bool(self.hooks))
         self._routes: Collection[str] = ()
         self._changed = threading.Condition()
         self._woken = threading.Condition()
@@ -119,7 +119,7 @@ class Guard:
             self._update_routes()
 
     def seek_election(self) -> None:
-        self.candidacy.step(is_asked=bool(self.hooks))
+        self.candidacy.step()
 
     def _update_routes(self) -> None:
         is_cut_off = len(self.peers.list_unreachable(health.CONFIRM_SECONDS)) == election.MEMBERS - 1
@@ -148,11 +148,12 @@ class Guard:
         return _REPLICA_SECONDS if own.has_primary and own.is_serving and is_heard else _BUSY_SECONDS
 
     def repeat(self, step: Callable[[], None], pause: float = 0) -> None:
-        """``pause``: the seconds between two steps. By default they depend on what is going on."""
+        """``pause``: the seconds from the start of one step to the next. By default they depend on what is going on."""
         while True:
+            began = time.monotonic()
             self.attempt(step)
             if pause:
-                time.sleep(pause)
+                time.sleep(max(0, began + pause - time.monotonic()))
             else:
                 with self._woken:
                     self._woken.wait(self.choose_pause())

@@ -72,7 +72,7 @@ class Contact(NamedTuple):
     """What a replica knows of the member that it has voted for."""
 
     said: State | None  # what its guard has just said. None if it has not answered
-    unanswered: float  # since its guard last answered
+    unheard: float  # since its guard last answered
     quiet: float | None  # since the WAL receiver last got a message. None if it does not stream
     idle: float  # since the WAL receiver last got WAL
     blocked: float  # for how long this replica has neither streamed nor replayed, although that member is the primary
@@ -85,8 +85,8 @@ def is_given_up(contact: Contact, failover_seconds: float) -> bool:
         return True
     if _is_streaming(contact, failover_seconds):
         # The proxies ask that guard, so they let no new client in.
-        return contact.unanswered > max(failover_seconds, _GUARD_SECONDS)
-    return contact.unanswered > failover_seconds or contact.blocked > patience
+        return contact.unheard > max(failover_seconds, _GUARD_SECONDS)
+    return contact.unheard > failover_seconds or contact.blocked > patience
 
 
 def has_primary(contact: Contact, failover_seconds: float) -> bool:

@@ -66,7 +66,7 @@ class Member:
         has_primary = False
         if primary and primary != get_name():
             said = next((each for each in self._peers.list_recent() if each.name == primary), None)
-            contact = health.Contact(said, self._peers.count_unanswered(primary), seen.quiet, seen.idle, self._blocked)
+            contact = health.Contact(said, self._peers.count_unheard(primary), seen.quiet, seen.idle, self._blocked)
             has_primary = health.has_primary(contact, self.failover_seconds)
             unreachable.discard(primary)
             if health.is_given_up(contact, self.failover_seconds):

@@ -141,6 +141,7 @@ class Peers:
 
     def __init__(self) -> None:
         self._missed = {name: 0 for name in list_siblings(get_name()) if name != get_name()}
+        self._turns = dict.fromkeys(self._missed, 0)  # the calls of probe since each has last answered
         self._answers: dict[str, tuple[float, State]] = {}
         self._idle: dict[str, Link] = {}
         self._may_skip = False
@@ -153,9 +154,10 @@ class Peers:
         """
         self._may_skip = is_calm and not self._may_skip
         for name in self._missed:
-            if self._may_skip and not self._missed[name]:
-                continue
             with self._lock:
+                self._turns[name] += 1
+                if self._may_skip and not self._missed[name]:
+                    continue
                 self._missed[name] += 1
             threading.Thread(target=self._ask, args=[name], daemon=True).start()
 
@@ -166,7 +168,7 @@ class Peers:
             link.close()
         if answer:
             with self._lock:
-                self._missed[name] = 0
+                self._missed[name] = self._turns[name] = 0
                 if name not in self._answers or self._answers[name][0] < asked:
                     self._answers[name] = (asked, parse_state(answer))
 
@@ -181,5 +183,9 @@ class Peers:
         return [name for name in self._missed if self.count_unanswered(name) > seconds]
 
     def count_unanswered(self, name: str) -> float:
-        """Return the seconds since this guard has last answered."""
+        """Return the seconds for which this guard has been asked in vain."""
         return self._missed.get(name, 0) * PROBE_SECONDS
+
+    def count_unheard(self, name: str) -> float:
+        """Return the seconds since this guard has last answered, which include a turn in which it was not asked."""
+        return self._turns.get(name, 0) * PROBE_SECONDS

@@ -73,13 +73,13 @@ def test_probe_of_an_idle_volume_hangs() -> None:
     assert meter.measure(20, probe_began=8).stalled == 12
 
 
-CALM = Contact(LEADER, unanswered=0, quiet=2.5, idle=100, blocked=0)
+CALM = Contact(LEADER, unheard=0, quiet=2.5, idle=100, blocked=0)
 # What differs → whether the primary is given up, and whether this replica has one.
 CONTACTS: dict[str, tuple[dict[str, Any], bool, bool]] = {
     "all is well": ({}, False, True),
-    "nothing is heard": ({"said": None, "unanswered": 3.25, "quiet": 3.1}, True, False),
-    "only its guard is late": ({"said": None, "unanswered": 19}, False, True),
-    "its guard is gone": ({"said": None, "unanswered": 21}, True, False),
+    "nothing is heard": ({"said": None, "unheard": 3.25, "quiet": 3.1}, True, False),
+    "only its guard is late": ({"said": None, "unheard": 19}, False, True),
+    "its guard is gone": ({"said": None, "unheard": 21}, True, False),
     "its disk hangs": ({"said": STALLED}, True, False),
     "it answers its guard late, and sends WAL": ({"said": STALLED, "idle": 1}, False, True),
     "its disk stalls": ({"said": LEADER._replace(progress=Progress(stalled=7))}, False, True),
