@@ -320,7 +320,8 @@ class LocalPostgreSQL:
         end = time.monotonic() + timeout
         poll(lambda: all(each.is_serving() for each in self.clusters), timeout=timeout, pause=0.3)
         left = end - time.monotonic()
-        reports = wait_for(lambda: read_reports(self.clients, self.database), is_healthy, timeout=left, pause=1)
+        reports = poll(lambda: read_reports(self.clients, self.database), is_healthy, timeout=left, pause=1)
+        assert is_healthy(reports), f"not all members work after {timeout:g} s: {reports}"
         return sorted(self.clusters, key=lambda each: not reports[each.member.name].is_primary)
 
     def await_started(self) -> None:

@@ -125,25 +125,17 @@ NOT_WRITING = ("let its disk hang",)
 BLACKOUT = ("cut the power of all",)
 # Only one volume may be lost at a time, and a restore needs all members of etcd. So these two can only be first.
 ANY = tuple(name for name in KINDS if name not in (WIPE, RESTORE))
-
-
-class Event(NamedTuple):
-    """``weight``: how often a fault waits for it. ``line``: a pattern for what a member then writes to its log."""
-
-    weight: int
-    line: str
-
-
-ELECTION = "an election"
-OF_ELECTIONS = {
-    "a vote": Event(2, "guard: voting for"),
-    ELECTION: Event(2, "guard: elected for"),
-    "a promotion": Event(4, "archive recovery complete"),
-    "the first WAL of a new timeline": Event(5, "started .*streaming.* on timeline {}"),
+VOTE, ELECTION, PROMOTION, FIRST_WAL = "a vote", "an election", "a promotion", "the first WAL of a new timeline"
+REWIND, REWOUND, COPY, COPIED = "a rewind", "the end of a rewind", "a copy", "the end of a copy"
+OF_ELECTIONS = (VOTE, ELECTION, PROMOTION, FIRST_WAL)
+# Event → a pattern for what a member then writes to its log.
+EVENTS = {
+    VOTE: "guard: voting for",
+    ELECTION: "guard: elected for",
+    PROMOTION: "archive recovery complete",
+    FIRST_WAL: "started .*streaming.* on timeline {}",
+    REWIND: "running pg_rewind from dbname",
+    REWOUND: "pg_rewind: Done",
+    COPY: "trying to bootstrap from leader",
+    COPIED: "replica has been created",
 }
-OF_REWINDS = {"a rewind": Event(1, "running pg_rewind from dbname"), "the end of a rewind": Event(1, "pg_rewind: Done")}
-OF_COPIES = {
-    "a copy": Event(1, "trying to bootstrap from leader"),
-    "the end of a copy": Event(2, "replica has been created"),
-}
-EVENTS = OF_ELECTIONS | OF_REWINDS | OF_COPIES

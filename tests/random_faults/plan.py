@@ -4,38 +4,50 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import permutations
 from typing import NamedTuple, TypeVar
 
 from random_faults import kinds
-from random_faults.kinds import KINDS, Event, Harm
+from random_faults.kinds import KINDS, Harm
 
 T = TypeVar("T")
 Effect = Sequence[str]  # the kinds that have it
 _ROUNDS_PER_MIXTURE = 4
 _FOR_GOOD = 0.0
 _HANDICAP_SECONDS = 16.0  # at most. Some primaries are only given up after ten
-_STATES: Sequence[Effect] = (kinds.NOT_RECEIVING, kinds.NOT_REPLAYING, kinds.RESTARTING)
-# These are decks, in which an effect is as often as it is to be dealt. The first: what happens to one replica, and then
-# to the other.
-_HANDICAPS: Sequence[Sequence[Effect]] = (
-    (),
-    *((each,) for each in (*_STATES, kinds.ANY)),
-    *permutations(_STATES, 2),
-    (kinds.NOT_RECEIVING, kinds.ANY),
-)
+_LAGGARD, _OTHER_REPLICA = 1, 2
+_MOST_ELECTIONS = 3  # that are disturbed in a round
+
+
+class _Moment(NamedTuple):
+    """``cluster``: see ``Fault``. ``deposes``: if that member fails then, an election is still to come."""
+
+    event: str
+    cluster: int
+    deposes: bool = False
+
+
+# These are decks, in which each card is as often as it is to be dealt.
 _DEPOSING: Sequence[Effect] = (
     *(4 * [kinds.CUTTING]),
     *(2 * [kinds.RESTARTING, kinds.NOT_WRITING, kinds.UNWATCHING]),
     *(kinds.NOT_SENDING, kinds.BLACKOUT, kinds.ANY, ("switch over",)),
 )
-_AT_EVENTS: Sequence[Effect] = (*(6 * [kinds.RESTARTING]), *(2 * [kinds.CUTTING, kinds.ANY]), kinds.BLACKOUT)
+_AT_EVENTS: Sequence[Effect] = (*(7 * [kinds.RESTARTING]), *(2 * [kinds.CUTTING]), kinds.ANY, kinds.BLACKOUT)
+_IN_ELECTIONS = (
+    _Moment(kinds.VOTE, 0, deposes=True),
+    _Moment(kinds.VOTE, 1, deposes=True),
+    _Moment(kinds.ELECTION, 0, deposes=True),
+    _Moment(kinds.PROMOTION, 1),
+    *(2 * [_Moment(kinds.PROMOTION, 0, deposes=True), _Moment(kinds.FIRST_WAL, 1, deposes=True)]),
+    *(2 * [_Moment(kinds.FIRST_WAL, 0)]),
+)
+_IN_REWINDS = (_Moment(kinds.REWIND, 0), _Moment(kinds.REWIND, 1), _Moment(kinds.REWOUND, 0))
 
 
 class Fault(NamedTuple):
     """``one`` and ``other`` are clusters. Without an event, 0 is where the primary was at first.
 
-    With one, 0 is where that has happened, and 1 is the other cluster that has heard of more timelines.
+    With one, 0 is where that has happened, and 1 is its partner: the voter of a winner, or the primary of a replica.
     """
 
     kind: str
@@ -92,7 +104,7 @@ def _draw_conditions(generator: random.Random, shares: dict[str, float]) -> Cond
         rate=generator.choice(["8mbit", "16mbit", "50mbit"]),
         has_laggard=True,
         segment_megabytes=generator.choice([6, 12, 15]),
-        bulk_megabytes=generator.choice([1, 1, 1, 4, 4, 20]),
+        bulk_megabytes=generator.choice([0, 0, 1, 1, 4, 20]),
         has_savepoints=True,
         has_checkpoint=True,
         has_load=True,
@@ -106,10 +118,6 @@ def _deal(generator: random.Random, deck: Sequence[T]) -> Iterator[T]:
         yield from generator.sample(deck, len(deck))
 
 
-def _list_events(events: Mapping[str, Event]) -> list[str]:
-    return [name for name, event in events.items() for _card in range(event.weight)]
-
-
 class _Dealer:
     """Deals the effects of faults and their events from decks. ``weights``: of the kinds that have the same effect."""
 
@@ -117,46 +125,57 @@ class _Dealer:
         self.weights: Mapping[str, float] = {}
         self._generator = generator
         self._has_copy = _deal(generator, [True, *(6 * [False])])
-        self._handicaps = _deal(generator, _HANDICAPS)
         self._deposing = _deal(generator, _DEPOSING)
         self._at_events = _deal(generator, _AT_EVENTS)
-        self._of_elections = _deal(generator, _list_events(kinds.OF_ELECTIONS))
-        self._of_rewinds = _deal(generator, _list_events(kinds.OF_REWINDS))
-        self._of_copies = _deal(generator, _list_events(kinds.OF_COPIES))
+        self._in_elections = _deal(generator, _IN_ELECTIONS)
+        self._in_rewinds = _deal(generator, _IN_REWINDS)
 
     def draw_faults(self) -> tuple[Fault, ...]:
-        return tuple(self._disturb_copy() if next(self._has_copy) else self._disturb_election())
+        if next(self._has_copy):
+            return tuple(self._disturb_copy())
+        return (*self._handicap_replicas(), *self._depose_primary(), *self._disturb_elections())
 
     def _disturb_copy(self) -> Iterator[Fault]:
         yield self._draw([kinds.WIPE], [0, 1, 2])
-        for _fault in range(2):
-            yield self._draw_at(next(self._of_copies))
+        if self._happens(0.4):
+            yield self._draw_at(_Moment(kinds.COPY, self._generator.choice([0, 1])), next(self._at_events))
+        yield self._draw_at(_Moment(kinds.COPIED, 0), next(self._at_events))
 
-    def _disturb_election(self) -> Iterator[Fault]:
-        """Give the replicas handicaps, because an election is only hard if they differ. Then depose the primary."""
+    def _handicap_replicas(self) -> Iterator[Fault]:
+        """Make the replicas differ, because only then is an election hard."""
+        both = [_LAGGARD, _OTHER_REPLICA]
         if self._happens(0.03):
             yield Fault(kinds.RESTORE, 0, 1)
-        replicas = self._generator.sample([1, 2], 2)
-        for effect, replica in zip(next(self._handicaps), replicas, strict=False):
-            handicap = self._draw(effect, [replica], [6] if effect is kinds.ANY else [_HANDICAP_SECONDS])
-            yield handicap._replace(until=kinds.ELECTION)
-        if self._happens(0.4):
-            replicas = self._generator.sample(replicas, 2)
-            yield self._draw(kinds.NOT_FOLLOWING, [replicas.pop()], [6])._replace(delay=0)
+        for probability, effect, clusters, seconds in (
+            (0.25, kinds.RESTARTING, both, 0),
+            (0.15, kinds.ANY, both, 6),
+            (0.4, kinds.NOT_REPLAYING, [_OTHER_REPLICA], _HANDICAP_SECONDS),
+            (0.7, kinds.NOT_RECEIVING, [_LAGGARD], _HANDICAP_SECONDS),
+            (0.4, kinds.NOT_FOLLOWING, both, 6),
+        ):
+            if self._happens(probability):
+                yield self._draw(effect, clusters, [seconds])._replace(until=kinds.ELECTION)
+
+    def _depose_primary(self) -> Iterator[Fault]:
         effect = next(self._deposing)
         yield self._draw(effect, [0], [_FOR_GOOD, _FOR_GOOD, 8] if effect is kinds.CUTTING else [_FOR_GOOD])
         # No commit may depend on who has the key. Without this, a server that goes on would stay for twenty seconds.
         if effect is kinds.UNWATCHING or self._happens(0.4):
-            yield self._draw([kinds.GIVE_KEY], replicas)._replace(delay=0)
-        for _fault in range(self._generator.choice([1, 2, 2, 3])):
-            yield self._draw_at(next(self._of_elections))
-        if self._happens(0.15):
-            yield self._draw_at(next(self._of_rewinds))
+            yield self._draw([kinds.GIVE_KEY], [_LAGGARD, _OTHER_REPLICA])._replace(delay=0)
 
-    def _draw_at(self, event: str) -> Fault:
-        fault = self._draw(next(self._at_events), [0, 0, 0, 0, 0, 1, 1, 2], [3, 6, _FOR_GOOD, _FOR_GOOD])
+    def _disturb_elections(self) -> Iterator[Fault]:
+        for _election in range(_MOST_ELECTIONS):
+            moment, effect = next(self._in_elections), next(self._at_events)
+            yield self._draw_at(moment, effect)
+            if not moment.deposes or effect is kinds.ANY:
+                break
+        if self._happens(0.2):
+            yield self._draw_at(next(self._in_rewinds), next(self._at_events))
+
+    def _draw_at(self, moment: _Moment, effect: Effect) -> Fault:
+        fault = self._draw(effect, [moment.cluster], [6, _FOR_GOOD, _FOR_GOOD])
         delay = self._generator.choice([0, 0, 0, 0.1, 0.5])
-        return fault._replace(event=event, delay=delay, relieves=self._happens(0.25))
+        return fault._replace(event=moment.event, delay=delay, relieves=self._happens(0.15))
 
     def _draw(self, effect: Effect, clusters: Sequence[int], durations: Sequence[float] = (_FOR_GOOD,)) -> Fault:
         generator = self._generator
@@ -165,7 +184,7 @@ class _Dealer:
         other = generator.choice([each for each in range(3) if each != one])
         is_restart = effect is kinds.RESTARTING or KINDS[kind].harm is Harm.EVERYTHING
         seconds = generator.choice([0.1, 0.1, 2] if is_restart else durations)
-        return Fault(kind, one, other, delay=round(generator.uniform(0.5, 1.5), 1), seconds=seconds)
+        return Fault(kind, one, other, delay=round(generator.uniform(0.3, 1), 1), seconds=seconds)
 
     def _happens(self, probability: float) -> bool:
         return self._generator.random() < probability

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
@@ -24,7 +24,7 @@ from random_faults.kinds import EVENTS, KINDS, OF_ELECTIONS, RESTORE, Harm, Targ
 from random_faults.plan import Conditions, Fault
 
 Offsets = dict[LocalCluster, int]  # the sizes of the logs of the members
-_EVENT_SECONDS = 20.0  # for which a fault waits for its event, unless writes go on. Then the clock sets it off
+_EVENT_SECONDS = 20.0  # for which a fault waits for its event, at most. Without it, no more faults follow in that round
 SLOW_SECONDS = 8.0  # of any waiting, after which slow links are made fast: nothing promises a time for a backlog
 _LAGGARD_RATE = "2mbit"
 
@@ -101,43 +101,42 @@ class Faults:
         self._pool = ThreadPoolExecutor(8)
         self._threads: list[Future[None]] = []
 
-    def cause_all(self, plan: Sequence[Fault], check: Callable[[], object]) -> None:
-        """Return when the last one has begun, and those with a time of their own are over.
-
-        ``check``: is called when an event has not come, so that the next fault cannot hide the reason.
-        """
+    def cause_all(self, plan: Sequence[Fault]) -> None:
+        """Return when the last one has begun or its event has not come, and those with a time of their own are over."""
         offsets = self._measure_logs()
         for fault in plan:
-            place = self._await_event(fault.event, offsets) if fault.event else None
-            if fault.event and place is None:
-                check()
+            order = self._clusters
+            if fault.event:
+                place = self._await_event(fault.event, offsets)
+                if place is None:
+                    break
+                order = self._order_around(place)
             time.sleep(fault.delay)
-            order = self._order(place)
             offsets = self._measure_logs()
             earlier = [*self.caused]
-            self._cause(
-                fault, Target(self._database, order[fault.one], order[fault.other]), fault.event if place else ""
-            )
-            if fault.relieves:
-                for each in earlier:
-                    each.is_ending.set()
+            self._cause(fault, Target(self._database, order[fault.one], order[fault.other]))
+            for each in earlier if fault.relieves else ():
+                each.is_ending.set()
         for each in self.caused:
             if each.is_brief or each.is_ending.is_set():
                 each.is_over.wait(20)  # unless another fault blocks its end
 
-    def _order(self, place: LocalCluster | None) -> Sequence[LocalCluster]:
-        """Return the clusters as a Fault counts them. ``place``: where its event has happened."""
-        if place is None:
-            return self._clusters
-        timelines = {each: len(each.list_wal("*.history")) for each in self._clusters}
-        return sorted(self._clusters, key=lambda each: (each is not place, -timelines[each]))
+    def _order_around(self, place: LocalCluster) -> Sequence[LocalCluster]:
+        """Return the cluster in which an event has happened, its probable partner, and the third one."""
+        lost = [each.target.one for each in self._list_lasting(Harm.CLUSTER, Harm.CONTAINER) if not each.is_brief]
+
+        def rank(cluster: LocalCluster) -> tuple[bool, bool, int, bool]:
+            timelines = len(cluster.list_wal("*.history"))
+            return cluster is not place, cluster in lost, -timelines, cluster is self._clusters[0]
+
+        return sorted(self._clusters, key=rank)
 
     def _measure_logs(self) -> Offsets:
         return {each: log.stat().st_size for each, log in self._logs.items()}
 
     def _find_event(self, event: str, offsets: Offsets) -> LocalCluster | None:
         """Return where this event has happened since the logs had these sizes."""
-        line = re.compile(EVENTS[event].line.format(self._new_timelines).encode())
+        line = re.compile(EVENTS[event].format(self._new_timelines).encode())
         for cluster, path in self._logs.items():
             with path.open("rb") as log:
                 log.seek(offsets[cluster])
@@ -170,13 +169,13 @@ class Faults:
         members = {each for pair in self.list_sound_pairs() for each in pair} if is_election else self._clusters
         return all(each.is_serving() for each in members)
 
-    def _cause(self, fault: Fault, target: Target, event: str) -> None:
+    def _cause(self, fault: Fault, target: Target) -> None:
         harm = KINDS[fault.kind].harm
         taken = [each.target.one for each in self._list_lasting(Harm.CONTAINER)]
         is_taken = (harm is Harm.CONTAINER and target.one in taken) or (harm is Harm.EVERYTHING and taken)
         if is_taken or (harm in (Harm.CONTAINER, Harm.EVERYTHING) and self._list_lasting(Harm.EVERYTHING)):
             return
-        caused, has_begun = Caused(fault.kind, target, event, bool(fault.seconds)), threading.Event()
+        caused, has_begun = Caused(fault.kind, target, fault.event, bool(fault.seconds)), threading.Event()
         self.caused.append(caused)
         self._threads.append(self._pool.submit(self._hold, caused, fault, has_begun))
         has_begun.wait(120 if fault.kind == RESTORE else 10)

@@ -10,7 +10,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, field
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -73,9 +72,8 @@ def play(database: LocalPostgreSQL, plan: Round, tally: Tally) -> None:
         _watching_reports(database),
         closing(Faults(database, clusters, timeline, links)) as caused,
     ):
-        check = partial(_require_writes_of_sound_members, database, caused, links)
-        caused.cause_all(plan.faults, check)
-        if check():
+        caused.cause_all(plan.faults)
+        if _require_writes_of_sound_members(database, caused, links):
             tally.survived += 1
         else:
             time.sleep(plan.seconds)

@@ -23,6 +23,7 @@ def test_rounds_use_all_kinds_and_events_and_lose_one_volume_at_most() -> None:
     assert {fault.kind for each in rounds for fault in each.faults} == {*KINDS}
     assert {fault.event for fault in later} == {"", *EVENTS}
     assert sum(bool(fault.event) for fault in later) > len(later) / 2
+    assert all(any(fault.event for fault in each.faults) for each in rounds)
     assert not {WIPE, RESTORE} & {fault.kind for fault in later}
 
 
