@@ -102,9 +102,11 @@ class Candidacy:
         return time.monotonic() - self._content >= delay
 
     def _take_key(self) -> None:
-        if self._etcd.give_leader_key(get_name(), self._keys):
-            _logger.warning("took the leader key from %s", self._keys.holder or "nobody")
-            # The votes are collected while Patroni learns of the key. Until it has, it would demote a primary.
+        if not self._etcd.give_leader_key(get_name(), self._keys):
+            return
+        _logger.warning("took the leader key from %s", self._keys.holder or "nobody")
+        # The votes are collected while Patroni learns of the key. Until it has, it would demote a primary.
+        if not election.may_promote_alone(self._member.describe()):  # that needs none
             self._try_election(hook_deadline=time.monotonic() + _HOOK_SECONDS)
 
     def _set_failover_seconds(self, seconds: object) -> None:
