@@ -164,7 +164,7 @@ class Faults:
         return place
 
     def _is_event_over(self, event: str) -> bool:
-        """Check whether the members that could still cause it all work."""
+        """Check whether all members that could still cause this event are serving."""
         is_election = event in OF_ELECTIONS
         members = {each for pair in self.list_sound_pairs() for each in pair} if is_election else self._clusters
         return all(each.is_serving() for each in members)

@@ -106,7 +106,7 @@ class Candidacy:
             return
         _logger.warning("took the leader key from %s", self._keys.holder or "nobody")
         # The votes are collected while Patroni learns of the key. Until it has, it would demote a primary.
-        if not election.may_promote_alone(self._member.describe()):  # that needs none
+        if not election.may_promote_alone(self._member.describe()):  # going on alone needs no votes
             self._try_election(hook_deadline=time.monotonic() + _HOOK_SECONDS)
 
     def _set_failover_seconds(self, seconds: object) -> None:

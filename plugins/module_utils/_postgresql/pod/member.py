@@ -38,9 +38,10 @@ class Candidate(NamedTuple):
 
 
 class Member:
-    """For several threads.
+    """Carry out the decisions of this member. Several threads may use it.
 
-    ``failover_seconds``: without a response, after which it gives up a primary. ``is_paused``: Patroni is.
+    It gives up a primary after ``failover_seconds`` without a response. ``is_paused`` says whether Patroni was paused
+    when the guard last read etcd.
     """
 
     def __init__(self, peers: Peers) -> None:
