@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from contextlib import ExitStack
 from functools import partial
 
@@ -201,23 +200,24 @@ def test_voter_lacks_wal_that_nobody_has(database: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
-def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL) -> None:
+@pytest.mark.parametrize("has_etcd", [True, False], ids=["with etcd", "without etcd"])
+def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL, has_etcd: bool) -> None:
     primary, away, other = database.await_healthy()
 
     def pause(is_paused: bool) -> None:
         send(database.clients[primary.context], NAMESPACE, primary.member.name, "PATCH config", {"pause": is_paused})
 
-    copies = away.read_log().count("asking for a new copy")
-    with cut([away.member], [primary.member]):
-        wait_until(lambda: primary.query("SELECT count(*) FROM pg_stat_replication") == "1", "the end of its stream")
-        recycle_wal(primary, other)
-        pause(True)
-        time.sleep(5)  # in which each guard reads that
-    try:
-        wait_until(lambda: "has already been removed" in away.read_log(), "it asks in vain")
+    copies, refusals = map(away.read_log().count, ["asking for a new copy", "has already been removed"])
+    with ExitStack() as stack:
+        with cut([away.member], [primary.member]):
+            wait_until(lambda: primary.query("SELECT count(*) FROM pg_stat_replication") == "1", "its stream has ended")
+            recycle_wal(primary, other)
+            if not has_etcd:
+                stack.enter_context(cut([away.member], database.etcd.pods))
+            pause(True)
+            stack.callback(pause, False)
+        wait_until(lambda: away.read_log().count("has already been removed") > refusals, "it asks in vain")
         assert not poll(lambda: away.read_log().count("asking for a new copy") > copies, timeout=20)
-    finally:
-        pause(False)
     database.check_rows()
 
 

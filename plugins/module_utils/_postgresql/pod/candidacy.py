@@ -66,7 +66,7 @@ class Candidacy:
         self._read = float("-inf")
         self._content = time.monotonic()  # when there was last no reason to act
 
-    def step(self) -> None:
+    def seek_election(self) -> None:
         """Take the leader key if that is due, or try to be elected with it. Call this several times in a second."""
         is_asked = self._is_asked()
         own = self._member.describe()
@@ -80,7 +80,6 @@ class Candidacy:
         self._read_keys()
         if self._keys.holder == own.name:
             if is_asked or (self._is_due() and patroni_api.is_alive()):
-                self._member.promote_if_alone()
                 self._try_election()
         # Patroni can take long to answer, so the reason is checked again after that.
         elif self._is_due() and patroni_api.is_alive() and self._is_due():
@@ -91,13 +90,12 @@ class Candidacy:
         self._read = time.monotonic()
         self._keys = self._etcd.read()
         self._set_failover_seconds(self._keys.settings.get(FAILOVER_SECONDS))
-        self._member.is_paused = bool(self._keys.settings.get("pause"))
         if self._keys.holder != holder:
             self._content = time.monotonic()
 
     def _is_due(self) -> bool:
         delay = self._choose_delay()
-        if delay is None or self._member.is_paused or self._member.describe().vote != self._vote:
+        if delay is None or self._keys.is_paused or self._member.describe().vote != self._vote:
             return False
         return time.monotonic() - self._content >= delay
 
@@ -106,8 +104,7 @@ class Candidacy:
             return
         _logger.warning("took the leader key from %s", self._keys.holder or "nobody")
         # The votes are collected while Patroni learns of the key. Until it has, it would demote a primary.
-        if not election.may_promote_alone(self._member.describe()):  # going on alone needs no votes
-            self._try_election(hook_deadline=time.monotonic() + _HOOK_SECONDS)
+        self._try_election(hook_deadline=time.monotonic() + _HOOK_SECONDS)
 
     def _set_failover_seconds(self, seconds: object) -> None:
         if isinstance(seconds, int) and 0 < seconds != self._member.failover_seconds:
@@ -126,6 +123,9 @@ class Candidacy:
 
         ``hook_deadline``: until when the result waits for Patroni's hook, on the monotonic clock.
         """
+        if election.may_promote_alone(self._member.describe()):
+            self._await_hook(hook_deadline)
+            self._member.promote_if_alone()
         voters = {each.name: each for each in self._peers.list_recent() if election.can_vote(each)}
         # Without a voter, its own vote would only keep it from confirming the commits of a primary that still runs.
         candidate = self._member.stand() if voters else None
@@ -133,8 +133,7 @@ class Candidacy:
             return
         ahead = []
         for name, position in ask_for_votes([*voters], candidate.number):
-            while not self._is_asked() and time.monotonic() < hook_deadline:
-                time.sleep(0.01)
+            self._await_hook(hook_deadline)
             if self._member.promote_if_elected(candidate, position):
                 return
             if position > candidate.position:
@@ -142,6 +141,10 @@ class Candidacy:
                 ahead.append((is_hearing, position, name))
         if ahead:
             self._pass_key(max(ahead)[-1])
+
+    def _await_hook(self, deadline: float) -> None:
+        while not self._is_asked() and time.monotonic() < deadline:
+            time.sleep(0.01)
 
     def _pass_key(self, member: str) -> None:
         """Patroni then cancels the promotion. If the hook failed instead, Patroni would not stand again for long."""

@@ -55,7 +55,8 @@ from .session import ServerError, accepts
 from .wal_files import WalError
 
 _REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
-_CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS = 2.0, 0.5, 2.0  # between two checks of each
+# Between two checks of each.
+_CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS, _HELP_SECONDS = 2.0, 0.5, 2.0, 1.0
 # Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
 _BUSY_SECONDS, _PRIMARY_SECONDS, _REPLICA_SECONDS = 0.08, 0.25, 1.0
 _logger = logging.getLogger(__name__)
@@ -118,8 +119,14 @@ class Guard:
         finally:
             self._update_routes()
 
-    def seek_election(self) -> None:
-        self.candidacy.step()
+    def help_standby(self) -> None:
+        """Restart or copy a standby that is blocked, but only if etcd says now that Patroni is not paused.
+
+        A person who has paused Patroni may be working on this data. And a Patroni that is paused, or has no etcd, would
+        not start the server again. This has a thread of its own, because no vote may wait for etcd.
+        """
+        if self.member.is_blocked() and not self.etcd.read().is_paused:
+            self.member.adjust(may_help=True)
 
     def _update_routes(self) -> None:
         is_cut_off = len(self.peers.list_unreachable(health.CONFIRM_SECONDS)) == election.MEMBERS - 1
@@ -309,7 +316,8 @@ def main() -> None:
         threading.Thread(target=each.serve_forever, daemon=True).start()
     for step, pause in (
         (guard.probe, PROBE_SECONDS),
-        (guard.seek_election, 0),
+        (guard.candidacy.seek_election, 0),
+        (guard.help_standby, _HELP_SECONDS),
         (guard.member.server.probe_volume, _VOLUME_SECONDS),
         (guard.renew_certificate, _CERTIFICATE_SECONDS),
         (guard.choose_passwords, _PASSWORD_SECONDS),

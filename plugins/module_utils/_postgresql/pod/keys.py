@@ -25,6 +25,10 @@ class Keys(NamedTuple):
     revision: int
     settings: Mapping[str, Any]
 
+    @property
+    def is_paused(self) -> bool:
+        return bool(self.settings.get("pause"))
+
 
 def _encode(text: str) -> str:
     return base64.b64encode(text.encode()).decode()

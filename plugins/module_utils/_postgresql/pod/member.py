@@ -40,13 +40,11 @@ class Candidate(NamedTuple):
 class Member:
     """Carry out the decisions of this member. Several threads may use it.
 
-    It gives up a primary after ``failover_seconds`` without a response. ``is_paused`` says whether Patroni was paused
-    when the guard last read etcd.
+    It gives up a primary after ``failover_seconds`` without a response.
     """
 
     def __init__(self, peers: Peers) -> None:
         self.failover_seconds: float = DEFAULT_FAILOVER_SECONDS
-        self.is_paused = False
         self.server = Server()
         self._peers = peers
         self._lock = threading.Lock()
@@ -127,8 +125,15 @@ class Member:
         STREAM_PASSWORD.unlink(missing_ok=True)
         return self.server.read_final_position()
 
-    def adjust(self) -> None:
-        """Act on what the others say. This is called several times in a second."""
+    def is_blocked(self) -> bool:
+        """Check whether this standby neither streams nor replays, although there is a primary."""
+        return self._blocked > _BRIEF_SECONDS
+
+    def adjust(self, *, may_help: bool = False) -> None:
+        """Act on what the others say. This is called several times in a second.
+
+        ``may_help``: the caller has just seen that Patroni is not paused, so a blocked standby may be stopped.
+        """
         with self._decide() as own:
             known, recent = self._peers.list_known(), self._peers.list_recent()
             primary = max(filter(election.is_winner, recent), key=lambda each: each.number, default=None)
@@ -144,7 +149,7 @@ class Member:
             elif own.role == PRIMARY:
                 self._lead(own, own.vote, known)
             elif primary and vote:
-                self._follow(own, primary, vote)
+                self._follow(own, primary, vote, may_help=may_help)
 
     def _lead(self, own: State, vote: Vote, others: list[State]) -> None:
         if election.must_step_down(own, others):
@@ -163,10 +168,10 @@ class Member:
             wal_files.restore_partial_segments(own.forks)
             self.server.repair_primary()
 
-    def _follow(self, own: State, primary: State, vote: Vote) -> None:
+    def _follow(self, own: State, primary: State, vote: Vote, *, may_help: bool) -> None:
         self._cast(vote)
         files.allow_copies(primary.name)
-        if own.role not in (*STANDBYS, STARTING) or time.monotonic() < self._next_look:
+        if own.role not in (*STANDBYS, STARTING) or (time.monotonic() < self._next_look and not may_help):
             return
         self._next_look = time.monotonic() + _LOOK_SECONDS
         if not STREAM_PASSWORD.exists() and self._may_stream(own, primary):
@@ -176,8 +181,7 @@ class Member:
             return
         if self.server.seen.quiet is None:
             self.server.end_readers()
-        # A person who has paused Patroni may be working on this data, and Patroni would not start the server again.
-        if self._blocked > _BRIEF_SECONDS and not self.is_paused:
+        if may_help and self.is_blocked():
             self._help_to_stream(own, primary)
 
     def _may_stream(self, own: State, primary: State) -> bool:
