@@ -19,13 +19,15 @@ from helpers import local_clients as clients
 from helpers import local_faults as faults
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import poll
+from helpers.written_rows import LOCAL
 from lab.settings import LabError
 from random_faults.kinds import EVENTS, KINDS, OF_ELECTIONS, RESTORE, Harm, Target
 from random_faults.plan import Conditions, Fault
 
 Offsets = dict[LocalCluster, int]  # the sizes of the logs of the members
+RETURN_SECONDS = 60  # in which writes must return without a person
 _EVENT_SECONDS = 20.0  # for which a fault waits for its event, at most. Without it, no more faults follow in that round
-SLOW_SECONDS = 8.0  # of any waiting, after which slow links are made fast: nothing promises a time for a backlog
+_SLOW_SECONDS = 8.0  # of any waiting, after which slow links are made fast: nothing promises a time for a backlog
 _LAGGARD_RATE = "2mbit"
 
 
@@ -76,14 +78,16 @@ def _is_whole(cluster: LocalCluster) -> bool:
 
 @dataclass
 class Caused:
-    """A fault that has hit. ``event``: which has set it off, or empty if the clock has."""
+    """A fault that has hit."""
 
-    kind: str
+    fault: Fault
     target: Target
-    event: str
-    is_brief: bool
     is_ending: threading.Event = field(default_factory=threading.Event)
     is_over: threading.Event = field(default_factory=threading.Event)
+
+    @property
+    def is_brief(self) -> bool:
+        return bool(self.fault.seconds)
 
 
 class Faults:
@@ -150,12 +154,11 @@ class Faults:
         while not (place := poll(find, timeout=1, pause=0.025)) and time.time() - began < _EVENT_SECONDS:
             is_over = any(row.began > began + 2 for row in self._database.read_rows(last=5))
             lasting = self._list_lasting(Harm.CLUSTER, Harm.CONTAINER, Harm.LINK)
-            if time.time() - began > SLOW_SECONDS:
-                self._links.close()
+            self._limit_slowness(began)
             if any(each.is_brief for each in lasting) and not is_over:
                 continue
             # An election needs two members, and a rewind or a copy needs the one that was lost.
-            if lasting and (not self.can_elect() or (is_over and event not in OF_ELECTIONS)):
+            if lasting and (not self._can_elect() or (is_over and event not in OF_ELECTIONS)):
                 lasting[0].is_ending.set()
                 lasting[0].is_over.wait(5)
                 began = time.time()
@@ -163,10 +166,15 @@ class Faults:
                 break
         return place
 
+    def _limit_slowness(self, began: float) -> None:
+        """Make the slow links fast if the waiting that began at this time has lasted long."""
+        if time.time() - began > _SLOW_SECONDS:
+            self._links.close()
+
     def _is_event_over(self, event: str) -> bool:
         """Check whether all members that could still cause this event are serving."""
         is_election = event in OF_ELECTIONS
-        members = {each for pair in self.list_sound_pairs() for each in pair} if is_election else self._clusters
+        members = {each for pair in self._list_sound_pairs() for each in pair} if is_election else self._clusters
         return all(each.is_serving() for each in members)
 
     def _cause(self, fault: Fault, target: Target) -> None:
@@ -175,34 +183,36 @@ class Faults:
         is_taken = (harm is Harm.CONTAINER and target.one in taken) or (harm is Harm.EVERYTHING and taken)
         if is_taken or (harm in (Harm.CONTAINER, Harm.EVERYTHING) and self._list_lasting(Harm.EVERYTHING)):
             return
-        caused, has_begun = Caused(fault.kind, target, fault.event, bool(fault.seconds)), threading.Event()
+        caused, has_begun = Caused(fault, target), threading.Event()
         self.caused.append(caused)
-        self._threads.append(self._pool.submit(self._hold, caused, fault, has_begun))
+        self._threads.append(self._pool.submit(self._hold, caused, has_begun))
         has_begun.wait(120 if fault.kind == RESTORE else 10)
 
-    def _hold(self, caused: Caused, fault: Fault, has_begun: threading.Event) -> None:
-        name = f"{caused.kind}: {caused.target.one.context}"
-        duration = f" for {fault.seconds:g} s" if fault.seconds and KINDS[caused.kind].harm is not Harm.NOTHING else ""
-        moment = f", at {caused.event}" if caused.event else ""
+    def _hold(self, caused: Caused, has_begun: threading.Event) -> None:
+        fault = caused.fault
+        name = f"{fault.kind}: {caused.target.one.context}"
+        duration = f" for {fault.seconds:g} s" if fault.seconds and KINDS[fault.kind].harm is not Harm.NOTHING else ""
+        moment = f", at {fault.event}" if fault.event else ""
         try:
             with ExitStack() as stack:
                 try:
-                    if lasting := KINDS[caused.kind].cause(caused.target):
+                    if lasting := KINDS[fault.kind].cause(caused.target):
                         stack.enter_context(lasting)
                 except (AssertionError, ApiError, LabError):
-                    if caused.kind == RESTORE or KINDS[caused.kind].harm in (Harm.CONTAINER, Harm.EVERYTHING):
+                    if fault.kind == RESTORE or KINDS[fault.kind].harm in (Harm.CONTAINER, Harm.EVERYTHING):
                         raise
                     self.caused.remove(caused)  # another fault has left nothing to do this to
                     return
                 print(time.strftime("%T"), f"  {name}{duration}{moment}", flush=True)
                 has_begun.set()
                 if lasting:
-                    self._await_end(caused, fault)
+                    self._await_end(caused)
         finally:
             caused.is_over.set()
             has_begun.set()
 
-    def _await_end(self, caused: Caused, fault: Fault) -> None:
+    def _await_end(self, caused: Caused) -> None:
+        fault = caused.fault
         if fault.until:
             offsets = self._measure_logs()
             poll(
@@ -214,9 +224,25 @@ class Faults:
             caused.is_ending.wait(fault.seconds or None)
 
     def _list_lasting(self, *harms: Harm) -> list[Caused]:
-        return [each for each in self.caused if KINDS[each.kind].harm in harms and not each.is_over.is_set()]
+        return [each for each in self.caused if KINDS[each.fault.kind].harm in harms and not each.is_over.is_set()]
 
-    def list_sound_pairs(self) -> list[tuple[LocalCluster, LocalCluster]]:
+    def require_writes(self) -> bool:
+        """Fail unless two members that no fault touches take writes. Return False if there are no such two."""
+        sound = {each for pair in self._list_sound_pairs() for each in pair}
+        began = time.time()
+
+        def has_written() -> bool:
+            return any(row.address == LOCAL and row.began > began for row in self._database.read_rows(sound, 30))
+
+        while sound and not poll(has_written, timeout=3):
+            if not self._can_elect():  # a copy or a rewind has lost its source, or is slow
+                return False
+            self._limit_slowness(began)
+            names = sorted(each.context for each in sound)
+            assert time.time() - began < RETURN_SECONDS, f"no writes for {RETURN_SECONDS} s in the clusters {names}"
+        return bool(sound)
+
+    def _list_sound_pairs(self) -> list[tuple[LocalCluster, LocalCluster]]:
         """Return the clusters that no fault touches now, and that reach each other."""
         if self._list_lasting(Harm.EVERYTHING):
             return []
@@ -225,9 +251,9 @@ class Faults:
         sound = [each for each in self._clusters if each not in broken]
         return [pair for pair in combinations(sound, 2) if {*pair} not in links]
 
-    def can_elect(self) -> bool:
+    def _can_elect(self) -> bool:
         """Check whether there is a sound pair of which both members have whole data."""
-        return any(all(map(_is_whole, pair)) for pair in self.list_sound_pairs())
+        return any(all(map(_is_whole, pair)) for pair in self._list_sound_pairs())
 
     def close(self) -> None:
         """End all faults."""

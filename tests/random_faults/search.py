@@ -22,13 +22,11 @@ from helpers.local_backups import run_archived
 from helpers.local_changes import repair
 from helpers.local_clients import read_metrics
 from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
-from helpers.waiting import poll
-from helpers.written_rows import CANCELLED, LIST_KEYS, LOCAL
+from helpers.written_rows import CANCELLED, LIST_KEYS
 from random_faults.kinds import RESTORE
 from random_faults.plan import Round
-from random_faults.rounds import SLOW_SECONDS, Faults, under_conditions
+from random_faults.rounds import RETURN_SECONDS, Faults, under_conditions
 
-RETURN_SECONDS = 60  # in which writes must return without a person
 _HONEST_SECONDS = 25  # without a commit, after which nothing may call the database writable
 
 
@@ -73,38 +71,16 @@ def play(database: LocalPostgreSQL, plan: Round, tally: Tally) -> None:
         closing(Faults(database, clusters, timeline, links)) as caused,
     ):
         caused.cause_all(plan.faults)
-        if _require_writes_of_sound_members(database, caused, links):
+        if caused.require_writes():
             tally.survived += 1
         else:
             time.sleep(plan.seconds)
-    tally.kinds.update(each.kind for each in caused.caused)
-    tally.set_off += sum(bool(each.event) for each in caused.caused)
+    tally.kinds.update(each.fault.kind for each in caused.caused)
+    tally.set_off += sum(bool(each.fault.event) for each in caused.caused)
     ended = time.monotonic()
     database.await_writes(timeout=RETURN_SECONDS)
     tally.recoveries.append(time.monotonic() - ended)
     _check_members(database)
-
-
-def _require_writes_of_sound_members(database: LocalPostgreSQL, caused: Faults, links: ExitStack) -> bool:
-    """Fail unless two members that no fault touches take writes. Return False if there are no such two.
-
-    ``links``: the slow ones. They are made fast after a while.
-    """
-    pairs = caused.list_sound_pairs()
-    sound = {each for pair in pairs for each in pair}
-    since = time.time()
-
-    def has_written() -> bool:
-        return any(row.address == LOCAL and row.began > since for row in database.read_rows(sound, 30))
-
-    while pairs and not poll(has_written, timeout=3):
-        if not caused.can_elect():  # a copy or a rewind has lost its source, or is slow
-            return False
-        if time.time() - since > SLOW_SECONDS:
-            links.close()
-        names = sorted(each.context for each in sound)
-        assert time.time() - since < RETURN_SECONDS, f"no writes for {RETURN_SECONDS} s in the sound clusters {names}"
-    return bool(pairs)
 
 
 @contextmanager
