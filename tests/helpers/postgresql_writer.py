@@ -49,7 +49,7 @@ def write(address: str, pause: float) -> None:
             connection.autocommit = True
             timeline, server = insert(connection, key, has_timeout=address == IMPATIENT)
             if any("canceling wait for synchronous replication" in each for each in connection.notices):
-                sys.stdout.write(f"CANCELLED: {key}\n")
+                sys.stdout.write(f"CANCELLED: {key} {began}\n")
             else:
                 sys.stdout.write(json.dumps([address, key, began, time.time(), timeline, server, failures]) + "\n")
             failures = 0

@@ -23,13 +23,15 @@ def describe_conditions(conditions: Conditions) -> str:
 
 def summarize(database: LocalPostgreSQL, tally: Tally) -> str:
     cancelled, lost = count_cancelled(database)
+    moments = "".join(time.strftime("a commit of %T was cancelled, and is lost\n", time.localtime(at)) for at in lost)
     return (
+        f"{moments}"
         f"{', '.join(f'{kind} {count}' for kind, count in tally.kinds.most_common())}\n"
         f"{tally.kinds.total()} faults in {len(tally.recoveries)} rounds, {tally.set_off} of them set off by an event. "
         f"{len(database.read_rows())} rows acknowledged, and each member has all. {cancelled} commits were cancelled "
-        f"and reported as done, and {lost} of those are lost. Two sound members wrote during {tally.survived} rounds. "
-        f"After the faults, writes returned in a median of {statistics.median(tally.recoveries):.1f} s, at most "
-        f"{max(tally.recoveries):.1f} s."
+        f"and reported as done, and {len(lost)} of those are lost. Two sound members wrote during {tally.survived} "
+        f"rounds. After the faults, writes returned in a median of {statistics.median(tally.recoveries):.1f} s, at "
+        f"most {max(tally.recoveries):.1f} s."
     )
 
 

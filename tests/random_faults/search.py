@@ -155,8 +155,9 @@ def _try_repair(database: LocalPostgreSQL, accepted: Sequence[str]) -> list[str]
     return []
 
 
-def count_cancelled(database: LocalPostgreSQL) -> tuple[int, int]:
-    """Return how many commits were cancelled and still reported as done, and how many of those are lost."""
+def count_cancelled(database: LocalPostgreSQL) -> tuple[int, list[float]]:
+    """Return how many commits were cancelled and still reported as done, and when those began that are lost."""
     logs = "".join(each.writer.containers["writer"].log.read_text() for each in database.clusters)
-    keys = {*re.findall(rf"(?m)^{CANCELLED}(\w+)$", logs)}
-    return len(keys), len(keys - {*database.await_healthy()[0].query(LIST_KEYS).split()})
+    began = dict(re.findall(rf"(?m)^{CANCELLED}(\w+) (\S+)$", logs))
+    lost = {*began} - {*database.await_healthy()[0].query(LIST_KEYS).split()}
+    return len(began), sorted(float(began[key]) for key in lost)
