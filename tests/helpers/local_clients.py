@@ -55,6 +55,11 @@ def check_cancelled_commits(database: LocalPostgreSQL, driver: Sequence[str]) ->
     with connect_impatient(database, old, driver) as write, cut_off(database, old):
         reported = write()
         database.await_writes(*others)
+    check_reported(database, reported)
+
+
+def check_reported(database: LocalPostgreSQL, reported: Sequence[str]) -> None:
+    """Fail unless the database has the rows with these keys."""
     lost = {*reported} - {*database.await_healthy()[0].query(LIST_KEYS).split()}
     assert not lost, f"reported as written, and lost: {sorted(lost)}"
 

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import find_dangers
-from helpers.local_clients import PYTHON_DRIVERS, check_cancelled_commits
-from helpers.local_faults import cut_off, frozen
+from helpers.local_clients import PYTHON_DRIVERS, check_cancelled_commits, check_reported, connect_impatient
+from helpers.local_faults import cut_off, frozen, hanging_disk
 from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
 from helpers.waiting import wait_until
 
@@ -30,6 +32,21 @@ def test_writes_go_on_and_no_row_is_lost(database: LocalPostgreSQL) -> None:
 
 def test_cancelled_commit_is_not_reported_and_lost(database: LocalPostgreSQL) -> None:
     check_cancelled_commits(database, PYTHON_DRIVERS)
+    database.check_rows()
+
+
+def test_commit_is_not_cancelled_while_the_disk_stalls(on_disks: LocalPostgreSQL) -> None:
+    """The server would remember the request, and not wait for a replica when its disk is back."""
+    database = on_disks
+    old, *others = database.await_healthy()
+    with connect_impatient(database, old, PYTHON_DRIVERS) as write, ThreadPoolExecutor(1) as pool, ExitStack() as lost:
+        with hanging_disk(old.member):
+            reported = pool.submit(write)
+            time.sleep(4)  # the clients cancel after two seconds
+            lost.enter_context(cut_off(database, old))
+        database.await_writes(*others)
+        reported.result()
+    check_reported(database, reported.result())
     database.check_rows()
 
 

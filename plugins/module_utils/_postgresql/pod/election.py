@@ -49,7 +49,7 @@ class Progress(NamedTuple):
 
     stalled: float = 0  # seconds for which its WAL has not reached its own disk
     waiting: float = 0  # seconds for which a commit has waited for a replica
-    is_confirmed: bool = False  # a replica keeps up with it, or at least advances
+    is_confirmed: bool = False  # no commit is stuck at its disk, and a replica keeps up with it, or at least advances
 
 
 class State(NamedTuple):

@@ -56,7 +56,11 @@ class ProgressMeter:
             self._pending.append((now, sample.flushed))
         self._waiting = now - self._pending[0][0] if self._pending else 0.0
         is_prompt = min(self._waiting, now - self._confirmed) < CONFIRM_SECONDS
-        self._is_confirming = is_prompt and (self._is_confirming or sample.confirmed > 0)
+        # A server remembers a request to cancel a commit that waits for its disk, and then waits for no replica.
+        is_flushing = now - max(self._flushed, self._unhindered) < CONFIRM_SECONDS
+        # Once it has stopped, only a replica can show that it goes on. A pooler may have kept such a request until now.
+        has_resumed = not self._pending or self.was_confirmed_lately(now)
+        self._is_confirming = is_prompt and is_flushing and (self._is_confirming or has_resumed)
         self._last = sample
 
     def measure(self, now: float, probe_began: float | None) -> Progress:

@@ -33,8 +33,12 @@ STALLED = LEADER._replace(progress=Progress(stalled=11))
 HISTORIES: dict[str, tuple[Callable[[int], tuple[int, int, bool]], Progress]] = {
     "idle": (lambda _second: (100, 100, False), Progress(0, 0, True)),
     "busy": (lambda second: (100 + second, 100 + second, True), Progress(0, 0, True)),
-    "its disk hangs": (lambda second: (100, 100, second > 5), Progress(15, 0, True)),
+    "its disk hangs": (lambda second: (100, 100, second > 5), Progress(15, 0, False)),
     "its disk has stalled": (lambda second: (100, 100, 5 < second < 11), Progress(0, 0, True)),
+    "its disk is back, and no replica has answered yet": (
+        lambda second: (100 if second < 20 else 200, 100, 5 < second < 20),
+        Progress(0, 0, False),
+    ),
     "the replicas hang": (lambda second: (100 + min(second, 5), 100, False), Progress(0, 19, False)),
     "the replicas advance slowly": (
         lambda second: (900 if second else 100, 100 + second, False),
