@@ -103,6 +103,8 @@ class Candidacy:
         if not self._etcd.give_leader_key(get_name(), self._keys):
             return
         _logger.warning("took the leader key from %s", self._keys.holder or "nobody")
+        # If it passes the key back in this election, the next reading must count that as a new holder.
+        self._keys, self._content = self._keys._replace(holder=get_name()), time.monotonic()
         # The votes are collected while Patroni learns of the key. Until it has, it would demote a primary.
         self._try_election(hook_deadline=time.monotonic() + _HOOK_SECONDS)
 
