@@ -21,6 +21,7 @@ import json
 import logging
 import os
 import select
+import signal
 import socket
 import socketserver
 import threading
@@ -59,6 +60,7 @@ _REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
 _CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS, _HELP_SECONDS = 2.0, 0.5, 2.0, 1.0
 # Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
 _BUSY_SECONDS, _PRIMARY_SECONDS, _REPLICA_SECONDS = 0.08, 0.25, 1.0
+_MISSED_CHECKS = 4  # in which a Patroni that works begins to start its server
 _logger = logging.getLogger(__name__)
 
 
@@ -72,6 +74,7 @@ class Guard:
         self._changed = threading.Condition()
         self._woken = threading.Condition()
         self._problems: dict[str, str] = {}
+        self._missed_checks, self._patience = 0, _MISSED_CHECKS
         self._shown = ""  # the certificate when Patroni and PostgreSQL were last seen to have it
 
     def attempt(self, step: Callable[..., Any], *arguments: Any) -> Any:
@@ -127,6 +130,30 @@ class Guard:
         """
         if self.member.is_blocked() and not self.etcd.read().is_paused:
             self.member.adjust(may_help=True)
+
+    def revive_server(self) -> None:
+        """Restart a Patroni that keeps its server stopped while the others need its vote.
+
+        Once Patroni has decided on a rewind, it waits for that for as long as another member has the leader key. That
+        member may never become the primary without this vote. A new Patroni finds no primary, and starts the server.
+        """
+        if self.member.server.seen.run:
+            self._patience = _MISSED_CHECKS
+        missed_checks, self._missed_checks = self._missed_checks, 0  # a check that fails also begins the count anew
+        if not self._is_kept_stopped():
+            return
+        if missed_checks < self._patience:
+            self._missed_checks = missed_checks + 1
+            return
+        self._patience *= 2  # so that a Patroni which is only slow gets its time in the end
+        _logger.warning("restarting Patroni: it does not start PostgreSQL, and an election needs this member")
+        os.kill(os.getppid(), signal.SIGUSR1)  # see launcher.py
+
+    def _is_kept_stopped(self) -> bool:
+        if self.member.server.seen.run or not health.is_missed(self.member.describe(), self.peers.list_recent()):
+            return False
+        keys = self.etcd.read()
+        return not keys.is_paused and keys.holder not in ("", get_name()) and not patroni_api.is_starting_server()
 
     def _update_routes(self) -> None:
         is_cut_off = len(self.peers.list_unreachable(health.CONFIRM_SECONDS)) == election.MEMBERS - 1
@@ -318,6 +345,7 @@ def main() -> None:
         (guard.probe, PROBE_SECONDS),
         (guard.candidacy.seek_election, 0),
         (guard.help_standby, _HELP_SECONDS),
+        (guard.revive_server, _HELP_SECONDS),
         (guard.member.server.probe_volume, _VOLUME_SECONDS),
         (guard.renew_certificate, _CERTIFICATE_SECONDS),
         (guard.choose_passwords, _PASSWORD_SECONDS),

@@ -110,6 +110,11 @@ def is_writable(primary: State) -> bool:
     return primary.is_serving and max(primary.progress.stalled, primary.progress.waiting) < STALL_SECONDS
 
 
+def is_missed(own: State, others: Sequence[State]) -> bool:
+    """Decide whether the server of this member is stopped although it has data, while another one needs its vote."""
+    return own.role == election.STOPPED and any(election.can_vote(each) and not each.has_primary for each in others)
+
+
 def list_routes(own: State, others: Sequence[State], *, is_cut_off: bool) -> list[str]:
     """Decide for what the proxies may send new clients to this member. Sessions that exist do not depend on it.
 

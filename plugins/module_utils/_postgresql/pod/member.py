@@ -170,6 +170,10 @@ class Member:
 
     def _follow(self, own: State, primary: State, vote: Vote, *, may_help: bool) -> None:
         self._cast(vote)
+        if primary.progress.stalled > health.STALL_SECONDS:
+            # A rewind from a disk that hangs would not end, and this member could not vote meanwhile.
+            COPY_PASSWORD.unlink(missing_ok=True)
+            return
         files.allow_copies(primary.name)
         if own.role not in (*STANDBYS, STARTING) or (time.monotonic() < self._next_look and not may_help):
             return

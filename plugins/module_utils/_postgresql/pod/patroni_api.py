@@ -47,6 +47,11 @@ def is_leader() -> bool:
     return answers(_API, "/leader", 2.0)
 
 
+def is_starting_server() -> bool:
+    """Ask Patroni whether it is starting PostgreSQL now. Raises OSError."""
+    return bool(json.loads(send(_API, "/patroni")[1]).get("state") == "starting")
+
+
 def make_authorization() -> str:
     account = f"{API_USER}:{get_password(API_USER)}"
     return f"Basic {base64.b64encode(account.encode()).decode()}"

@@ -13,6 +13,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     PRIMARY,
     STANDBY,
     STARTING,
+    STOPPED,
     WARM,
     Position,
     Progress,
@@ -113,6 +114,14 @@ def test_routes() -> None:
     assert list_routes(LEADER, is_cut_off=True) == list_routes(STALLED) == list_routes(REPLICA) == ["read"]
     assert list_routes(LEADER, REPLICA._replace(vote=Vote(5, "m-1"))) == []
     assert list_routes(LEADER._replace(position=Position(5, 0))) == list_routes(REPLICA._replace(role=WARM)) == []
+
+
+def test_stopped_server_is_missed_by_a_voter_without_a_primary() -> None:
+    stopped = REPLICA._replace(name="m-2", role=STOPPED)
+    assert health.is_missed(stopped, [STALLED, REPLICA])
+    assert not health.is_missed(stopped, [LEADER, REPLICA._replace(has_primary=True)])
+    assert not health.is_missed(stopped, [STALLED, REPLICA._replace(role=STOPPED)])
+    assert not health.is_missed(stopped._replace(role=EMPTY), [REPLICA])
 
 
 def test_replicas_that_are_too_far_behind_take_turns() -> None:
