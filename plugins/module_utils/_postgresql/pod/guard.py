@@ -139,7 +139,7 @@ class Guard:
         """
         if self.member.server.seen.run:
             self._patience = _MISSED_CHECKS
-        missed_checks, self._missed_checks = self._missed_checks, 0  # a check that fails also begins the count anew
+        missed_checks, self._missed_checks = self._missed_checks, 0  # a check that fails also resets the count
         if not self._is_kept_stopped():
             return
         if missed_checks < self._patience:
