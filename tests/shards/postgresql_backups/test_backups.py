@@ -16,7 +16,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from helpers.containers import Pod
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_backups import Backups, check_rows_until, run_archived
-from helpers.local_faults import cut_off, frozen, frozen_child, kill, request_switchover, slow_link, stopped
+from helpers.local_faults import cut_off, frozen, frozen_child, kill, request_switchover, restart, slow_link, stopped
 from helpers.local_postgresql import LocalCluster
 from helpers.waiting import wait_for, wait_until
 
@@ -151,6 +151,20 @@ def test_store_hangs(backups: Backups) -> None:
         assert "archiving fails in all members" in failures and "has a hole" in failures[1], lines
     backups.await_base(2)
     wait_for(backups.read_status, lambda found: not found[0])
+    database.check_rows()
+    backups.check_end()
+
+
+def test_primary_crashes_while_the_store_hangs(backups: Backups) -> None:
+    """Patroni then archives the WAL that waits before it starts the server, whose vote the last replica needs."""
+    database = backups.database
+    old, other, lost = database.await_healthy()
+    with backups.store.hanging():
+        for _segment in range(3):
+            backups.end_segment(old)
+        with cut_off(database, lost):
+            restart(old.member)
+            database.await_writes(old, other, timeout=60)
     database.check_rows()
     backups.check_end()
 

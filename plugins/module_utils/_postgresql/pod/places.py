@@ -97,16 +97,23 @@ def list_etcd_hosts() -> dict[str, str]:
 
 
 def read_pid_file() -> list[str]:
-    """The lines of postmaster.pid. None of them if PostgreSQL does not run."""
+    """Return the lines of postmaster.pid, or none if that file does not exist."""
     try:
         return [line.strip() for line in (FILES / "postmaster.pid").read_text().splitlines()]
     except FileNotFoundError:
         return []
 
 
-def read_server_status() -> str:
-    """starting, ready, standby, stopping, or empty."""
-    return "".join(read_pid_file()[7:8])
+def read_run() -> tuple[str, str]:
+    """Return what identifies this start of the server, and its status: starting, ready, standby or stopping.
+
+    Both are empty if it does not run. The file alone does not show that, because a server that crashes leaves it.
+    """
+    lines = read_pid_file()
+    with suppress(OSError):
+        if len(lines) > 2 and Path("/proc", lines[0], "comm").read_text() == "postgres\n":
+            return f"{lines[0]} {lines[2]}", "".join(lines[7:8])
+    return "", ""
 
 
 def find_processes(kind: str) -> dict[int, str]:

@@ -23,7 +23,7 @@ from typing import Any
 
 from .archive import Base, Source, describe_time
 from .files import delete_data, link_data, write_file
-from .places import FILES, OUTSIDERS, RESTORE_RESULT, RESTORE_SOURCE, read_server_status
+from .places import FILES, OUTSIDERS, RESTORE_RESULT, RESTORE_SOURCE, read_run
 from .store import Store, StoreError, decompress
 from .wal import PLAN, REACHED
 
@@ -117,7 +117,7 @@ def _run_server(folder: Path) -> Iterator[None]:
     command = ["postgres", "-D", str(FILES), f"--config-file={folder / 'conf'}"]
     with log.open("w") as output, subprocess.Popen(command, stdout=output, stderr=output) as server:
         try:
-            while read_server_status() != "ready":
+            while read_run()[1] != "ready":
                 if server.poll() is not None:
                     raise RecoveryError(_explain(log.read_text(errors="replace")))
                 time.sleep(0.05)

@@ -33,6 +33,7 @@ from .places import (
     get_name,
     list_siblings,
     read_pid_file,
+    read_run,
 )
 from .session import ServerError, Session
 from .wal_files import parse_lsn
@@ -325,15 +326,6 @@ def _count_startup_ticks() -> int:
 
 def _open_in_place(path: str, _flags: int) -> int:
     return os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
-
-
-def read_run() -> tuple[str, str]:
-    """Return what identifies this start of the server, and its status. Both are empty if it does not run."""
-    lines = read_pid_file()
-    with suppress(OSError):
-        if len(lines) > 2 and Path("/proc", lines[0], "comm").read_text() == "postgres\n":
-            return f"{lines[0]} {lines[2]}", "".join(lines[7:8])
-    return "", ""
 
 
 def _end_receivers() -> bool:

@@ -15,7 +15,7 @@ from itertools import product
 from pathlib import Path
 
 from .archive import SEGMENT_BYTES, WAL_NAME, Copy, get_number, list_copies, make_copy_path, parse_forks
-from .places import ARCHIVE_ERROR, ARCHIVE_STATUS, ARCHIVED, DROPPED, FILES, MEMBER_VARIABLE, VOLUME, read_server_status
+from .places import ARCHIVE_ERROR, ARCHIVE_STATUS, ARCHIVED, DROPPED, FILES, MEMBER_VARIABLE, VOLUME, read_run
 from .store import Store, StoreError, compress, decompress
 
 # After 1, PostgreSQL pushes again, or takes a fetched file as missing. After this, its process ends.
@@ -32,8 +32,8 @@ def _is_too_much() -> bool:
 
 
 def _is_stopping() -> bool:
-    """A shutdown would wait for the store, and so would Patroni before a rewind. The other members have that WAL."""
-    return read_server_status() in ("", "stopping")
+    """A shutdown would wait for the store, and so would Patroni after a crash. The other members have that WAL."""
+    return read_run()[1] in ("", "stopping")
 
 
 def _is_cancelled() -> bool:
