@@ -21,7 +21,7 @@ DEFECTS = {
     "half-segment": [
         Change("wrappers.py", "wal_files.prepare_start()", "pass"),
         Change("member.py", "wal_files.find_highest_timeline() > position.timeline", "False"),
-        Change("member.py", " or server.read_run()[0] != self._won.run", ""),
+        Change("member.py", " or read_run()[0] != self._won.run", ""),
         Change("server.py", "read_run()[0] == run and ", ""),
     ],
     "hanging-disk": [Change("health.py", "now - max(self._flushed, unhindered)", "0")],

@@ -23,7 +23,6 @@ from helpers.local_faults import (
     frozen,
     frozen_child,
     full_disk,
-    hanging_disk,
     kill,
     kill_child,
     lagging,
@@ -213,30 +212,6 @@ def test_key_stays_with_the_member_that_has_more_wal(database: LocalPostgreSQL) 
             wait_until(lambda: behind.read_log().count("passed the leader key") > passes, timeout=SECONDS)
             assert not poll(lambda: behind.read_log().count("passed the leader key") > passes + 1, timeout=5)
         database.await_writes(behind, latest, timeout=SECONDS)
-    database.check_rows()
-
-
-@pytest.mark.parametrize("fault", ["restarts", "has a disk that hangs"])
-def test_voter_waits_for_a_rewind_from_a_primary_that_fails(on_disks: LocalPostgreSQL, fault: str) -> None:
-    """Patroni keeps the server stopped for that, for as long as any member has the leader key."""
-    database = on_disks
-    old, *others = database.await_healthy()
-    with ExitStack() as faults:
-        checkpointers = {each: faults.enter_context(ExitStack()) for each in others}
-        for each, stack in checkpointers.items():  # a rewind needs the first checkpoint of the new primary
-            stack.enter_context(frozen_child(each.member, "checkpointer"))
-        with cut_off(database, old):
-            database.await_writes(*others, timeout=SECONDS)
-        new, third = sorted(others, key=lambda each: "guard: elected for" not in each.read_log())
-        checkpointers[third].close()
-        wait_until(lambda: "Waiting for checkpoint" in old.read_log(), "it waits for its rewind", timeout=SECONDS)
-        if fault == "restarts":
-            faults.enter_context(cut_off(database, third))
-            kill(new.member, "patroni")
-            database.await_writes(old, new, timeout=SECONDS)
-        else:
-            faults.enter_context(hanging_disk(new.member))
-            database.await_writes(old, third, timeout=SECONDS)
     database.check_rows()
 
 

@@ -39,7 +39,7 @@ def sync(path: Path) -> None:
 
 @contextmanager
 def lock_starts() -> Iterator[None]:
-    """Keep a server from starting in this block, so that what is meant for one run of it cannot reach the next."""
+    """Keep a server or a rewind from starting in this block, so that what the caller has seen stays true."""
     with (TEMPORARY / "start-lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield

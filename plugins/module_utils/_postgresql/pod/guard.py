@@ -137,7 +137,7 @@ class Guard:
         Once Patroni has decided on a rewind, it waits for that for as long as another member has the leader key. That
         member may never become the primary without this vote. A new Patroni finds no primary, and starts the server.
         """
-        if self.member.server.seen.run:
+        if self.member.server.seen.is_serving:
             self._patience = _MISSED_CHECKS
         missed_checks, self._missed_checks = self._missed_checks, 0  # a check that fails also resets the count
         if not self._is_kept_stopped():
@@ -145,7 +145,9 @@ class Guard:
         if missed_checks < self._patience:
             self._missed_checks = missed_checks + 1
             return
-        self._patience *= 2  # so that a Patroni which is only slow gets its time in the end
+        if not self.member.put_rewind_off():
+            return
+        self._patience *= 2  # so that a Patroni or a checkpoint which is only slow gets its time in the end
         _logger.warning("restarting Patroni: it does not start PostgreSQL, and an election needs this member")
         os.kill(os.getppid(), signal.SIGUSR1)  # see launcher.py
 

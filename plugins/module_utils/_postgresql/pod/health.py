@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from . import election
-from .election import EMPTY, Progress, State
+from .election import EMPTY, STOPPED, Progress, State
 from .places import DEFAULT_FAILOVER_SECONDS, READ, WRITE
 
 STALL_SECONDS = 10.0  # without progress, after which a primary is given up and does not count as writable
@@ -111,8 +111,12 @@ def is_writable(primary: State) -> bool:
 
 
 def is_missed(own: State, others: Sequence[State]) -> bool:
-    """Decide whether the server of this member is stopped although it has data, while another one needs its vote."""
-    return own.role == election.STOPPED and any(election.can_vote(each) and not each.has_primary for each in others)
+    """Decide whether the server of this member is stopped although it has data, while another one needs its vote.
+
+    The server of the other one may be stopped too.
+    """
+    voters = [each for each in others if election.can_vote(each) or (each.vote and each.role == STOPPED)]
+    return own.role == STOPPED and any(not each.has_primary for each in voters)
 
 
 def list_routes(own: State, others: Sequence[State], *, is_cut_off: bool) -> list[str]:

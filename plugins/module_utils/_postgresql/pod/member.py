@@ -15,7 +15,16 @@ from . import election, files, health, patroni_api, server, wal_files
 from .archive import SEGMENT_BYTES, get_number
 from .election import PRIMARY, PROMOTING, STANDBY, STANDBYS, STARTING, Position, Progress, State, Vote
 from .peers import Peers
-from .places import COPY_PASSWORD, DEFAULT_FAILOVER_SECONDS, STREAM_PASSWORD, TEMPORARY, find_startup_segment, get_name
+from .places import (
+    COPY_PASSWORD,
+    DATA,
+    DEFAULT_FAILOVER_SECONDS,
+    STREAM_PASSWORD,
+    TEMPORARY,
+    find_startup_segment,
+    get_name,
+    read_run,
+)
 from .server import Server
 from .session import ServerError
 
@@ -55,6 +64,7 @@ class Member:
         self._blocked = 0.0  # the seconds since then, as of the last observation
         self._replayed = float("-inf")  # when its replay last advanced
         self._was_restarted = False
+        self._is_rewind_put_off = False
         self._next_look = self._next_chore = 0.0
 
     def describe(self) -> State:
@@ -105,7 +115,7 @@ class Member:
             self._replayed = time.monotonic()
         if seen.quiet is not None or (seen.run, seen.replay) != (earlier.run, earlier.replay):
             self._advanced = time.monotonic()
-        if self._won and (seen.role == PRIMARY or server.read_run()[0] != self._won.run):
+        if self._won and (seen.role == PRIMARY or read_run()[0] != self._won.run):
             _WON.unlink(missing_ok=True)
             self._won = None
 
@@ -141,6 +151,7 @@ class Member:
             if not vote:
                 self._advanced = time.monotonic()
             self._blocked = time.monotonic() - self._advanced
+            self._is_rewind_put_off &= health.is_missed(own, recent)
             if self._won:  # it must neither vote nor follow, or its promotion could take another timeline
                 self._finish_promotion(self._won, known)
             elif own.vote is None:
@@ -170,7 +181,7 @@ class Member:
 
     def _follow(self, own: State, primary: State, vote: Vote, *, may_help: bool) -> None:
         self._cast(vote)
-        if primary.progress.stalled > health.STALL_SECONDS:
+        if self._is_rewind_put_off or primary.progress.stalled > health.STALL_SECONDS:
             # A rewind from a disk that hangs would not end, and this member could not vote meanwhile.
             COPY_PASSWORD.unlink(missing_ok=True)
             return
@@ -241,6 +252,18 @@ class Member:
         _logger.warning("asking for a new copy: %s", reason)
         self._advanced = time.monotonic()
         patroni_api.reinitialize()
+
+    def put_rewind_off(self) -> bool:
+        """Allow no rewind while the server is stopped and an election needs it. Return False if it is too late.
+
+        If a rewind is interrupted while the primary answers, Patroni gives the data up.
+        """
+        with self._decide() as own, files.lock_starts():
+            if not DATA.exists() or read_run()[0] or not health.is_missed(own, self._peers.list_recent()):
+                return False
+            COPY_PASSWORD.unlink(missing_ok=True)
+            self._is_rewind_put_off = True
+            return True
 
     def vote(self, number: int, candidate: str) -> Position | None:
         """Return its final position. None if it refuses, or does not know that yet."""

@@ -76,9 +76,10 @@ def run_control(arguments: Sequence[str]) -> int:
 def run_rewind(arguments: Sequence[str]) -> int:
     if "-D" not in arguments:  # Patroni only asks whether it exists
         _become("pg_rewind", arguments)
-    if not DATA.exists():
-        return 1
-    unlink_data()
+    with lock_starts():  # so that the guard either sees this rewind, or has prevented it
+        if not (DATA.exists() and COPY_PASSWORD.exists()):
+            return 1
+        unlink_data()
     *options, source = (str(FILES) if each == str(DATA) else each for each in arguments)
     done = _run(["pg_rewind", "--progress", *options, source + _TIMEOUTS])
     # It says this before it changes the first file. After that, the data has pages of two timelines.

@@ -120,7 +120,9 @@ def test_stopped_server_is_missed_by_a_voter_without_a_primary() -> None:
     stopped = REPLICA._replace(name="m-2", role=STOPPED)
     assert health.is_missed(stopped, [STALLED, REPLICA])
     assert not health.is_missed(stopped, [LEADER, REPLICA._replace(has_primary=True)])
-    assert not health.is_missed(stopped, [STALLED, REPLICA._replace(role=STOPPED)])
+    assert health.is_missed(stopped, [STALLED, REPLICA._replace(role=STOPPED)])
+    assert not health.is_missed(stopped, [LEADER, REPLICA._replace(role=STOPPED, has_primary=True)])
+    assert not health.is_missed(stopped, [STALLED, REPLICA._replace(role=STOPPED, vote=None)])
     assert not health.is_missed(stopped._replace(role=EMPTY), [REPLICA])
 
 

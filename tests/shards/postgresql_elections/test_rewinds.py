@@ -1,0 +1,122 @@
+"""A member that waits for a rewind is stopped. Patroni keeps it so for as long as any member has the leader key."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from typing import NamedTuple
+
+import pytest
+
+from helpers.local_faults import cut, cut_off, frozen, frozen_child, hanging_disk, kill, stopped
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.waiting import wait_until
+
+# The promise of a database that needs no person. Without it, a test would pass when a fault ends by itself.
+SECONDS = 60
+WAITING = "Waiting for checkpoint"
+
+
+class Failover(NamedTuple):
+    """``old`` was the primary, and waits for the first checkpoint of ``new``. Closing ``checkpoint`` lets that end."""
+
+    old: LocalCluster
+    new: LocalCluster
+    third: LocalCluster
+    checkpoint: ExitStack
+
+
+def watch_log(cluster: LocalCluster, text: str) -> Callable[[], bool]:
+    """Return a function that checks whether this member has logged this text since now."""
+    count = cluster.read_log().count(text)
+    return lambda: cluster.read_log().count(text) > count
+
+
+def hold_checkpoints(faults: ExitStack, clusters: Sequence[LocalCluster]) -> dict[LocalCluster, ExitStack]:
+    """Freeze these checkpointers, each until its stack is closed. A rewind needs a checkpoint of the new primary."""
+    stacks = {each: faults.enter_context(ExitStack()) for each in clusters}
+    for each, stack in stacks.items():
+        stack.enter_context(frozen_child(each.member, "checkpointer"))
+    return stacks
+
+
+def await_winner(database: LocalPostgreSQL, replicas: Sequence[LocalCluster]) -> list[LocalCluster]:
+    """Wait until one of these two is the primary. Return both, that one first."""
+    database.await_writes(*replicas, timeout=SECONDS)
+    return sorted(replicas, key=lambda each: each.query("SELECT pg_is_in_recovery()") == "t")
+
+
+def fail_over(database: LocalPostgreSQL, faults: ExitStack) -> Failover:
+    old, *others = database.await_healthy()
+    checkpoints, is_waiting = hold_checkpoints(faults, others), watch_log(old, WAITING)
+    with cut_off(database, old):
+        new, third = await_winner(database, others)
+    checkpoints[third].close()
+    wait_until(is_waiting, "it waits for its rewind", timeout=SECONDS)
+    return Failover(old, new, third, checkpoints[new])
+
+
+def test_source_restarts(on_disks: LocalPostgreSQL) -> None:
+    with ExitStack() as faults:
+        old, new, third, _checkpoint = fail_over(on_disks, faults)
+        faults.enter_context(cut_off(on_disks, third))
+        kill(new.member, "patroni")
+        on_disks.await_writes(old, new, timeout=SECONDS)
+    on_disks.check_rows()
+
+
+@pytest.mark.parametrize("has_guard", [True, False], ids=["its guard answers", "its guard hangs too"])
+def test_disk_of_the_source_hangs(on_disks: LocalPostgreSQL, has_guard: bool) -> None:
+    with ExitStack() as faults:
+        old, new, third, _checkpoint = fail_over(on_disks, faults)
+        if not has_guard:
+            faults.enter_context(frozen(new.member, "guard"))
+        faults.enter_context(hanging_disk(new.member))
+        on_disks.await_writes(old, third, timeout=SECONDS)
+    on_disks.check_rows()
+
+
+def test_both_other_members_wait_for_a_rewind(on_disks: LocalPostgreSQL) -> None:
+    database = on_disks
+    first, *others = database.await_healthy()
+    with ExitStack() as faults:
+        checkpoints = hold_checkpoints(faults, others)
+        with ExitStack() as away:
+            with cut_off(database, first):
+                second, last = await_winner(database, others)
+                checkpoints[second].close()
+                are_waiting = [watch_log(each, WAITING) for each in (first, second)]
+                away.enter_context(cut([second.member], [last.member]))
+                second.query("SET synchronous_commit = local; SELECT pg_logical_emit_message(true, '', 'x')")
+                away.enter_context(stopped(second.member))
+            last.await_role("primary")
+        wait_until(lambda: all(each() for each in are_waiting), "both wait for their rewinds", timeout=SECONDS)
+        faults.enter_context(hanging_disk(last.member))
+        database.await_writes(first, second, timeout=SECONDS)
+    database.check_rows()
+
+
+def test_restart_of_patroni_hits_the_start_of_a_rewind(on_disks: LocalPostgreSQL) -> None:
+    """If a rewind fails although its source answers, Patroni gives the data up."""
+    with ExitStack() as faults:
+        old, new, third, checkpoint = fail_over(on_disks, faults)
+        is_copied, is_restarting = watch_log(old, "bootstrap from leader"), watch_log(old, "guard: restarting Patroni")
+        with holding_rewinds(old) as is_held:
+            checkpoint.close()
+            wait_until(is_held, "its rewind begins", timeout=SECONDS)
+            faults.enter_context(cut([third.member], [new.member]))
+            wait_until(is_restarting, "the third member needs its vote", timeout=SECONDS)
+            wait_until(lambda: not is_held(), "its rewind has ended", timeout=SECONDS)
+        on_disks.await_writes(old, timeout=SECONDS)
+    on_disks.check_rows()
+    assert not is_copied()
+
+
+@contextmanager
+def holding_rewinds(cluster: LocalCluster) -> Iterator[Callable[[], bool]]:
+    """Let each rewind of this member wait before it does anything. The result checks whether one waits."""
+    path = cluster.member.volumes["programs"] / "guarded-pg_rewind"
+    original = path.read_text()
+    path.write_text(original.replace("\n", '\ncase "$*" in *-D*) exec tail -f /dev/null;; esac\n', 1))
+    yield lambda: bool(cluster.member.network.list_processes("tail"))
+    path.write_text(original)
