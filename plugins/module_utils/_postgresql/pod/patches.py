@@ -99,9 +99,12 @@ def return_to_etcd_member(host: str, is_healthy: Callable[[str], bool]) -> None:
 
     def return_and_watch(self: Any, leader_version: Any, timeout: float) -> Any:
         own = f"{self._client.protocol}://{host}"
-        if self._client.base_uri != own and is_healthy(host):
-            self._client.set_base_uri(own)
-        return watch(self, leader_version, timeout)
+        if self._client.base_uri == own or not is_healthy(host):
+            return watch(self, leader_version, timeout)
+        self._client.set_base_uri(own)
+        # It reads all keys again now, and would sleep through a change of the leader key that happens meanwhile.
+        watch(self, None, 0.1)
+        return True
 
     Etcd3.watch = return_and_watch
 
