@@ -61,7 +61,7 @@ class Candidacy:
     def __init__(self, member: Member, peers: Peers, etcd: Etcd, is_asked: Callable[[], bool]) -> None:
         self._member, self._peers, self._etcd = member, peers, etcd
         self._is_asked = is_asked
-        self._keys = Keys(get_name(), 0, {})
+        self._keys = Keys(get_name(), 0, {}, {})
         self._vote: Vote | None = None
         self._read = float("-inf")
         self._content = time.monotonic()  # when there was last no reason to act

@@ -7,23 +7,24 @@ import base64
 import json
 import os
 from collections.abc import Mapping
+from http import HTTPStatus
 from typing import Any, NamedTuple
 
 from .passwords import list_passwords
 from .patroni_api import send
 from .peers import Peers
-from .places import list_etcd_hosts
+from .places import get_name, list_etcd_hosts, list_siblings
 
-_LEASE_SECONDS = 10  # for the Patroni that gets the leader key, to put its own lease on it
 _AWAY_SECONDS = 1.5
 
 
 class Keys(NamedTuple):
-    """``holder`` and ``revision``: of the leader key, empty and 0 without one. ``settings``: the key config."""
+    """What Patroni has in etcd."""
 
-    holder: str
-    revision: int
-    settings: Mapping[str, Any]
+    holder: str  # of the leader key. Empty if there is none
+    revision: int  # of the leader key, or 0
+    settings: Mapping[str, Any]  # the key config
+    leases: Mapping[str, str]  # member → the lease of its Patroni, if that has one
 
     @property
     def is_paused(self) -> bool:
@@ -52,22 +53,30 @@ class Etcd:
         self._peers, self._token = peers, ""
 
     def read(self) -> Keys:
-        ranges = [{"request_range": {"key": _get_key(name)}} for name in ("leader", "config")]
+        members = list_siblings(get_name())
+        names = ["leader", "config", *(f"members/{each}" for each in members)]
+        ranges = [{"request_range": {"key": _get_key(name)}} for name in names]
         responses = self._call("kv/txn", {"success": ranges})["responses"]
-        leader, config = (each["response_range"].get("kvs", [{}])[0] for each in responses)
+        leader, config, *entries = (each["response_range"].get("kvs", [{}])[0] for each in responses)
         holder, text = (base64.b64decode(each.get("value", "")).decode(errors="replace") for each in (leader, config))
         try:
             settings = dict(json.loads(text))
         except (ValueError, TypeError):
             settings = {}
-        return Keys(holder, int(leader.get("mod_revision", 0)), settings)
+        leases = {name: entry["lease"] for name, entry in zip(members, entries, strict=True) if "lease" in entry}
+        return Keys(holder, int(leader.get("mod_revision", 0)), settings, leases)
 
     def give_leader_key(self, member: str, seen: Keys) -> bool:
-        """Only if it has not changed since. Deleting it would leave the choice to Patroni, which may find nobody."""
-        lease = self._call("lease/grant", {"TTL": _LEASE_SECONDS})["ID"]
+        """Give it to this member, unless it has changed since, or the Patroni of that member has no lease.
+
+        Deleting the key would leave the choice to Patroni, which may find nobody. With a new lease, it would have to
+        write the key once more before the promotion.
+        """
+        if member not in seen.leases:
+            return False
         key = _get_key("leader")
         compare = {"key": key, "target": "MOD", "mod_revision": seen.revision}
-        put = {"request_put": {"key": key, "value": _encode(member), "lease": lease}}
+        put = {"request_put": {"key": key, "value": _encode(member), "lease": seen.leases[member]}}
         return bool(self._call("kv/txn", {"compare": [compare], "success": [put]}).get("succeeded"))
 
     def delete(self, name: str) -> None:
@@ -75,8 +84,10 @@ class Etcd:
 
     def _call(self, method: str, request: Mapping[str, Any]) -> Any:
         """The etcd member in this cluster is asked first, and none in a cluster whose guard does not answer."""
-        away, problems = self._peers.list_unreachable(_AWAY_SECONDS), []
-        for host in (host for host, neighbour in list_etcd_hosts().items() if neighbour not in away):
+        problems = []
+        for host, neighbour in list_etcd_hosts().items():
+            if neighbour in self._peers.list_unreachable(_AWAY_SECONDS):
+                continue
             try:
                 return self._call_host(host, method, request)
             except OSError as problem:
@@ -86,6 +97,9 @@ class Etcd:
 
     def _call_host(self, host: str, method: str, request: Mapping[str, Any]) -> Any:
         status, answer = send(host, f"/v3/{method}", request, self._token, 3.0)
+        # So ends a request during which etcd has elected a leader. The next member may be the one that it has lost.
+        if status == HTTPStatus.SERVICE_UNAVAILABLE:
+            status, answer = send(host, f"/v3/{method}", request, self._token, 3.0)
         if 400 <= status < 500:  # a token has expired, or authentication was switched on or off
             tokens = (_log_in(host, each) for each in list_passwords("etcd"))
             self._token = next(filter(None, tokens), "")
