@@ -66,7 +66,7 @@ _logger = logging.getLogger(__name__)
 
 class Guard:
     def __init__(self) -> None:
-        self.peers = Peers()
+        self.peers = Peers(on_news=self.wake)
         self.member, self.etcd = Member(self.peers), Etcd(self.peers)
         self.hooks: set[object] = set()  # the requests in which Patroni waits for a promotion
         self.candidacy = Candidacy(self.member, self.peers, self.etcd, lambda: bool(self.hooks))
@@ -117,6 +117,9 @@ class Guard:
         self._update_routes()
 
     def adjust(self) -> None:
+        own = self.member.describe()
+        if own.role in election.STANDBYS and not own.has_primary:
+            self.peers.ask_again()  # a failover waits twice for the news of the other replica
         try:
             self.member.adjust()
         finally:

@@ -192,6 +192,7 @@ class Member:
         if not STREAM_PASSWORD.exists() and self._may_stream(own, primary):
             self._cast(vote._replace(is_new=False))
             files.allow_streaming(primary.name)
+            server.connect_at_once()
             _logger.info("allowing to stream from %s", primary.name)
             return
         if self.server.seen.quiet is None:

@@ -12,7 +12,7 @@ import secrets
 import socket
 import threading
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import closing, suppress
 from http.client import HTTPConnection, HTTPException
@@ -137,9 +137,13 @@ def ask_for_votes(voters: Sequence[str], number: int) -> Iterator[tuple[str, Pos
 
 class Peers:
     """What the other two guards have last said. Time without a response is counted in questions, so that a member
-    which was paused itself accuses nobody."""
+    which was paused itself accuses nobody.
 
-    def __init__(self) -> None:
+    ``on_news``: is called when one of them has another role, or has changed its mind about who is unreachable.
+    """
+
+    def __init__(self, on_news: Callable[[], None] = lambda: None) -> None:
+        self._on_news = on_news
         self._missed = {name: 0 for name in list_siblings(get_name()) if name != get_name()}
         self._turns = dict.fromkeys(self._missed, 0)  # the calls of probe since each has last answered
         self._answers: dict[str, tuple[float, State]] = {}
@@ -161,16 +165,29 @@ class Peers:
                 self._missed[name] += 1
             threading.Thread(target=self._ask, args=[name], daemon=True).start()
 
+    def ask_again(self) -> None:
+        """Ask the guards that have no open question once more, without waiting. This does not count as a turn."""
+        for name in self._missed:
+            if name in self._idle and not self._missed[name]:
+                threading.Thread(target=self._ask, args=[name], daemon=True).start()
+
     def _ask(self, name: str) -> None:
         asked, link = time.monotonic(), self._idle.pop(name, None) or Link(name)
         answer = link.ask("state")
         if not answer or link.is_old() or self._idle.setdefault(name, link) is not link:
             link.close()
         if answer:
-            with self._lock:
-                self._missed[name] = self._turns[name] = 0
-                if name not in self._answers or self._answers[name][0] < asked:
-                    self._answers[name] = (asked, parse_state(answer))
+            self._accept(name, asked, parse_state(answer))
+
+    def _accept(self, name: str, asked: float, state: State) -> None:
+        with self._lock:
+            self._missed[name] = self._turns[name] = 0
+            last_asked, last = self._answers.get(name, (float("-inf"), state))
+            if asked < last_asked:
+                return
+            self._answers[name] = (asked, state)
+        if (state.role, state.unreachable) != (last.role, last.unreachable):
+            self._on_news()
 
     def list_known(self) -> list[State]:
         with self._lock:

@@ -342,6 +342,17 @@ def _end_receivers() -> bool:
     return True
 
 
+def connect_at_once() -> None:
+    """Make a standby that has just got its password connect now, because no commit is confirmed until it has.
+
+    A receiver that has started without the password would only fail after several round trips.
+    """
+    _end_receivers()
+    for pid in find_processes("startup"):
+        with suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGHUP)  # this ends its pause between two attempts
+
+
 def promote(run: str, number: int) -> None:
     """Ask this run of the server to replay all its WAL, and to begin this timeline. No other run is ever promoted."""
     with lock_starts():
