@@ -149,10 +149,13 @@ def test_voter_hangs_in_its_replay_and_has_an_unwritten_segment(database: LocalP
             lost.callback(unwritten.unlink, missing_ok=True)
             list_first(unwritten)
         database.await_writes(old)
+        # It has the leader key for too short a time to look for it in etcd.
+        candidacy = f"voting for {behind.member.name}"
+        before = behind.read_log().count(candidacy)
         with dropped([old.member], [behind.member]):
             database.await_writes(old)
             lost.enter_context(cut_off(database, old))
-        wait_until(lambda: behind.read_leader_key() == behind.member.name, "it stands")
+        wait_until(lambda: behind.read_log().count(candidacy) > before, "it stands")
         database.check_no_writes(4)
         hung.close()
         database.await_writes(behind, latest)
