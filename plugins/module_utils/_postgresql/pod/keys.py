@@ -69,8 +69,8 @@ class Etcd:
     def give_leader_key(self, member: str, seen: Keys) -> bool:
         """Give it to this member, unless it has changed since, or the Patroni of that member has no lease.
 
-        Deleting the key would leave the choice to Patroni, which may find nobody. With a new lease, it would have to
-        write the key once more before the promotion.
+        Deleting the key would leave the choice to Patroni, which may find nobody. With a new lease, Patroni would
+        have to write the key once more before the promotion.
         """
         if member not in seen.leases:
             return False
@@ -97,7 +97,7 @@ class Etcd:
 
     def _call_host(self, host: str, method: str, request: Mapping[str, Any]) -> Any:
         status, answer = send(host, f"/v3/{method}", request, self._token, 3.0)
-        # So ends a request during which etcd has elected a leader. The next member may be the one that it has lost.
+        # etcd answers this if it has just elected a new leader. The next member may be the old one, which is lost.
         if status == HTTPStatus.SERVICE_UNAVAILABLE:
             status, answer = send(host, f"/v3/{method}", request, self._token, 3.0)
         if 400 <= status < 500:  # a token has expired, or authentication was switched on or off

@@ -102,7 +102,7 @@ def return_to_etcd_member(host: str, is_healthy: Callable[[str], bool]) -> None:
         if self._client.base_uri == own or not is_healthy(host):
             return watch(self, leader_version, timeout)
         self._client.set_base_uri(own)
-        # It reads all keys again now, and would sleep through a change of the leader key that happens meanwhile.
+        # Patroni reads all keys again, and would sleep through a change of the leader key that happens meanwhile.
         watch(self, None, 0.1)
         return True
 
