@@ -23,11 +23,13 @@ from helpers.local_faults import (
     frozen,
     frozen_child,
     full_disk,
+    hanging_disk,
     kill,
     kill_child,
     lagging,
     restart,
     restart_with_key,
+    set_leader_key,
     slow_link,
     stopped,
     without_power,
@@ -156,6 +158,19 @@ def test_holder_of_the_key_hears_nobody(database: LocalPostgreSQL) -> None:
     old, *others = database.await_healthy()
     with dropped([old.member], [each.member for each in others], GUARD_PORT):
         restart_with_key(old, others, "standby")
+        database.await_writes(*others, timeout=SECONDS)
+    database.check_rows()
+
+
+def test_key_is_vacant_while_a_former_primary_cannot_stop(on_disks: LocalPostgreSQL) -> None:
+    """No Patroni takes the key while that one answers."""
+    database = on_disks
+    old, *others = database.await_healthy()
+    with hanging_disk(old.member):
+        database.await_writes(*others, timeout=SECONDS)
+        new, third = sorted(others, key=lambda each: "guard: elected for" not in each.read_log())
+        with stopped(new.member):
+            set_leader_key(third, None)
         database.await_writes(*others, timeout=SECONDS)
     database.check_rows()
 

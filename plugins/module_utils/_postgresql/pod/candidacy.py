@@ -32,7 +32,8 @@ def choose_delay(own: State, others: Sequence[State], holder: str) -> float | No
     if election.may_promote_alone(own):
         return 0.0
     voters = [each for each in others if election.can_vote(each)]
-    has_primary = any(election.is_winner(each) and each.name not in own.unreachable for each in others)
+    # A primary whose disk hangs cannot stop, and still calls itself that after this member has voted for a later one.
+    has_primary = any(election.follow(own, each) and each.name not in own.unreachable for each in others)
     if holder not in list_siblings(own.name):
         return _VACANT_SECONDS if voters and not has_primary else None
     agreeing = [each for each in voters if holder in each.unreachable]

@@ -117,3 +117,10 @@ DELAYS: dict[str, tuple[State, list[State], str, float | None]] = {
 def test_when_the_leader_key_is_taken(case: str) -> None:
     own, others, holder, expected = DELAYS[case]
     assert choose_delay(own, others, holder) == expected
+
+
+def test_former_primary_keeps_nobody_from_taking_the_key() -> None:
+    own, other = (each._replace(vote=Vote(5, "m-2")) for each in (REPLICA, OTHER))
+    assert choose_delay(REPLICA, [LEADER, OTHER], "") is None
+    assert choose_delay(own, [LEADER, other], "") is not None
+    assert choose_delay(own, [LEADER, other], "m-2") is not None
