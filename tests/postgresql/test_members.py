@@ -149,7 +149,7 @@ def test_voter_hangs_in_its_replay_and_has_an_unwritten_segment(database: LocalP
             lost.callback(unwritten.unlink, missing_ok=True)
             list_first(unwritten)
         database.await_writes(old)
-        # It has the leader key for too short a time to look for it in etcd.
+        # The member that lags passes the leader key on so soon that a look at etcd could miss it.
         candidacy = f"voting for {behind.member.name}"
         before = behind.read_log().count(candidacy)
         with dropped([old.member], [behind.member]):

@@ -67,7 +67,7 @@ class Etcd:
         return Keys(holder, int(leader.get("mod_revision", 0)), settings, leases)
 
     def give_leader_key(self, member: str, seen: Keys) -> bool:
-        """Give it to this member, unless it has changed since, or the Patroni of that member has no lease.
+        """Give the leader key to this member. Return False if the key has changed, or that Patroni has no lease.
 
         Deleting the key would leave the choice to Patroni, which may find nobody. With a new lease, Patroni would
         have to write the key once more before the promotion.

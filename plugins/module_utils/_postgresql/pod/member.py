@@ -182,7 +182,7 @@ class Member:
     def _follow(self, own: State, primary: State, vote: Vote, *, may_help: bool) -> None:
         self._cast(vote)
         if self._is_rewind_put_off or primary.progress.stalled > health.STALL_SECONDS:
-            # A rewind from a disk that hangs would not end, and this member could not vote meanwhile.
+            # This member could not vote during a rewind, and one from a disk that hangs would not end.
             COPY_PASSWORD.unlink(missing_ok=True)
             return
         files.allow_copies(primary.name)
@@ -255,7 +255,7 @@ class Member:
         patroni_api.reinitialize()
 
     def put_rewind_off(self) -> bool:
-        """Allow no rewind while the server is stopped and an election needs it. Return False if it is too late.
+        """Allow no rewind while the server is stopped and an election needs it. Return whether that is still so.
 
         If a rewind is interrupted while the primary answers, Patroni gives the data up.
         """
