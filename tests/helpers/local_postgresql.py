@@ -9,7 +9,7 @@ import fcntl
 import json
 import os
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from functools import cache
@@ -80,6 +80,8 @@ from lab.build import postgresql, programs
 from lab.settings import cache_root
 
 T = TypeVar("T")
+# In which writes must return without a person. A test that waits for longer could pass because its fault has ended.
+RETURN_SECONDS = 60
 _DEFAULTS = Path(__file__).parents[2] / "roles/postgresql/defaults/main.yml"
 
 
@@ -190,6 +192,11 @@ class LocalCluster:
     def read_log(self) -> str:
         """Of the guard, Patroni and PostgreSQL."""
         return self.member.containers[POSTGRESQL].log.read_text(errors="replace")
+
+    def watch_log(self, text: str) -> Callable[[], int]:
+        """Return a function that counts how often this member has logged this text since now."""
+        begin = len(self.read_log())
+        return lambda: self.read_log().count(text, begin)
 
 
 class LocalPostgreSQL:
@@ -359,6 +366,11 @@ class LocalPostgreSQL:
             f"writes in {contexts}",
             timeout=timeout,
         )
+
+    def await_winner(self, replicas: Sequence[LocalCluster]) -> list[LocalCluster]:
+        """Wait until one of these two replicas is the primary, and takes writes. Return both, that one first."""
+        self.await_writes(*replicas, timeout=RETURN_SECONDS)
+        return sorted(replicas, key=lambda each: each.query("SELECT pg_is_in_recovery()") == "t")
 
     def check_no_writes(self, seconds: float, since: float = 0) -> None:
         """No row that is sent from now on, or ``since``, is acknowledged in this time."""

@@ -153,8 +153,8 @@ def test_only_the_guard_has_passwords_for_other_members(database: LocalPostgreSQ
     for path in (STREAM_PASSWORD, COPY_PASSWORD):
         assert {line.split(".")[0] for line in replica.run("cat", str(path)).splitlines()} == {primary.member.name}
     with frozen(replica.member, "guard"):
-        refusals = replica.read_log().count("no password supplied")
+        count_refusals = replica.watch_log("no password supplied")
         replica.run("rm", str(STREAM_PASSWORD))
         replica.run("kill", replica.query("SELECT pid FROM pg_stat_wal_receiver"))
-        wait_until(lambda: replica.read_log().count("no password supplied") > refusals + 2, "it cannot connect")
+        wait_until(lambda: count_refusals() > 2, "it cannot connect")
         assert replica.member.name not in primary.query("SELECT application_name FROM pg_stat_replication")

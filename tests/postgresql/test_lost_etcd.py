@@ -58,8 +58,7 @@ def test_old_primary_returns_first_to_a_restored_etcd(database: LocalPostgreSQL)
     back_up_etcd(database)
     with ExitStack() as old_is_away, ExitStack() as new_is_away:
         old_is_away.enter_context(frozen(old.member, *MEMBER_PROGRAMS))
-        database.await_writes(*others)
-        replica, new = sorted(others, key=lambda each: each.query("SELECT pg_is_in_recovery()") == "f")
+        new, replica = database.await_winner(others)
         new_is_away.enter_context(frozen(new.member, *MEMBER_PROGRAMS))
         # The replica hears nothing of the old primary's guard, and Patroni tells it to follow that one.
         with dropped([old.member], [replica.member], GUARD_PORT), dropped([replica.member], [old.member], GUARD_PORT):

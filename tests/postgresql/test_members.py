@@ -25,32 +25,25 @@ from helpers.local_faults import (
     wipe_disk,
     without_writers,
 )
-from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_until
 
-
-def count_starts(cluster: LocalCluster) -> int:
-    return cluster.read_log().count("database system is ready to accept")
-
-
-def count_copies(cluster: LocalCluster) -> int:
-    return cluster.read_log().count("replica has been created using basebackup")
+COPIED = "replica has been created using basebackup"
 
 
 def test_disk_of_a_replica_is_full_and_then_replaced(database: LocalPostgreSQL) -> None:
     primary, broken, other = database.await_healthy()
-    known = len(broken.read_log())
+    count_errors, count_copies = broken.watch_log("No space left on device"), broken.watch_log(COPIED)
 
     def is_out_of_space() -> bool:
         primary.query("SELECT pg_switch_wal()")  # files that exist have room for many rows
-        return "No space left on device" in broken.read_log()[known:]
+        return count_errors() > 0
 
-    copies = count_copies(broken)
     with full_disk(broken.member):
         wait_until(is_out_of_space, "the replica cannot write", pause=1)
         database.await_writes()
         wipe_disk(broken.member)
-    wait_until(lambda: count_copies(broken) > copies, "a new copy")
+    wait_until(count_copies, "a new copy")
     assert database.await_healthy()[0] is primary
     with frozen(other.member, "postgres"):
         database.await_writes()  # only the new copy can confirm them
@@ -59,12 +52,12 @@ def test_disk_of_a_replica_is_full_and_then_replaced(database: LocalPostgreSQL) 
 
 def test_killed_processes_return(database: LocalPostgreSQL) -> None:
     old, replica, _other = database.await_healthy()
-    starts = count_starts(old)
+    count_starts = old.watch_log("database system is ready to accept")
     kill(old.member, "postgres")
     kill(replica.member, "guard")
     kill(old.etcd, "etcd")
     kill(replica.proxy, "haproxy", "pgbouncer")
-    wait_until(lambda: count_starts(old) > starts and database.etcd.can_read(old.etcd), "PostgreSQL and etcd")
+    wait_until(lambda: count_starts() and database.etcd.can_read(old.etcd), "PostgreSQL and etcd")
     database.await_writes()
     assert [each.restarts for each in replica.proxy.containers.values()] == [1, 1]
     database.check_rows()
@@ -75,8 +68,7 @@ def test_voter_loses_its_disk_and_meets_only_the_old_primary(database: LocalPost
     old, *others = database.await_healthy()
     with ExitStack() as new_is_away:
         with frozen(old.member, *MEMBER_PROGRAMS):
-            database.await_writes(*others)
-            voter, new = sorted(others, key=lambda each: each.query("SELECT pg_is_in_recovery()") == "f")
+            new, voter = database.await_winner(others)
             new_is_away.enter_context(cut([new.member], [old.member, voter.member, *database.etcd.pods]))
             wipe_disk(voter.member)
             voter.await_role("empty")
@@ -150,12 +142,11 @@ def test_voter_hangs_in_its_replay_and_has_an_unwritten_segment(database: LocalP
             list_first(unwritten)
         database.await_writes(old)
         # The member that lags passes the leader key on so soon that a look at etcd could miss it.
-        candidacy = f"voting for {behind.member.name}"
-        before = behind.read_log().count(candidacy)
+        count_candidacies = behind.watch_log(f"voting for {behind.member.name}")
         with dropped([old.member], [behind.member]):
             database.await_writes(old)
             lost.enter_context(cut_off(database, old))
-        wait_until(lambda: behind.read_log().count(candidacy) > before, "it stands")
+        wait_until(count_candidacies, "it stands")
         database.check_no_writes(4)
         hung.close()
         database.await_writes(behind, latest)
@@ -165,14 +156,15 @@ def test_voter_hangs_in_its_replay_and_has_an_unwritten_segment(database: LocalP
 def test_patroni_deletes_the_data_in_one_step(database: LocalPostgreSQL) -> None:
     """Half of it could start, and vote. That Patroni only removes a link is not in its documentation."""
     copied = database.await_healthy()[1]
-    folder, copies = copied.member.find_volume("data") / "pgroot", count_copies(copied)
+    folder, count_copies = copied.member.find_volume("data") / "pgroot", copied.watch_log(COPIED)
     with frozen(copied.member, "guard"):
         copied.run("rm", str(COPY_PASSWORD))  # so the copy does not begin
-        before, known = {*folder.glob("files/base/*/PG_VERSION")}, len(copied.read_log())
+        before = {*folder.glob("files/base/*/PG_VERSION")}
+        count_attempts = copied.watch_log("not run: the guard knows no")
         request_new_copy(copied)
-        wait_until(lambda: "not run: the guard knows no" in copied.read_log()[known:], "the attempt to copy")
+        wait_until(count_attempts, "the attempt to copy")
         assert before and {*folder.glob("files/base/*/PG_VERSION")} == before and not (folder / "data").exists()
-    wait_until(lambda: count_copies(copied) > copies, "a new copy")
+    wait_until(count_copies, "a new copy")
     database.check_rows()
 
 

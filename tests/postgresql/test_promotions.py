@@ -43,17 +43,14 @@ def test_patroni_cannot_promote(database: LocalPostgreSQL) -> None:
     """Its hook reports success without an election, as a guard with an old observation could."""
     _primary, replica, _other = database.await_healthy()
     curl = replica.member.volumes["programs"] / "curl"
-    attempts = "pre_promote script"
-    known = replica.read_log().count(attempts)
+    count_attempts = replica.watch_log("pre_promote script")
     with ExitStack() as stack:
         stack.enter_context(frozen(replica.member, "guard"))
         curl.write_text("#!/bin/sh\n")
         stack.callback(curl.unlink)
         curl.chmod(0o755)
         set_leader_key(replica, replica)
-        wait_until(
-            lambda: replica.read_log().count(attempts) > known + 1 or replica.query("SELECT pg_is_in_recovery()") == "f"
-        )
+        wait_until(lambda: count_attempts() > 1 or replica.query("SELECT pg_is_in_recovery()") == "f")
         assert replica.query("SELECT pg_is_in_recovery()") == "t"
     database.await_writes()
     database.check_rows()

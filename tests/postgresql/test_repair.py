@@ -37,16 +37,16 @@ def test_data_is_kept_while_the_other_replica_lacks_commits(
 
     with pytest.raises(ApiError, match="this member is not stopped"):
         change_volume(database.clients[latest.context], NAMESPACE, latest.member.name, "delete-data")
-    copies = latest.read_log().count("replica has been created")
+    count_copies = latest.watch_log("replica has been created")
     with monkeypatch.context() as patch, lagging(database, primary, behind):
         patch.setattr(volumes, "_CATCH_UP_SECONDS", 3.0)
         with pytest.raises(ModuleError, match="will not delete its data"):
             delete_data(database, latest)
     database.await_healthy()
-    assert latest.read_log().count("replica has been created") == copies
+    assert count_copies() == 0
     delete_data(database, latest)
     database.check_rows()
-    assert latest.read_log().count("replica has been created") == copies + 1
+    assert count_copies() == 1
 
 
 def test_members_that_do_not_hear_the_last_one_are_not_given_up(database: LocalPostgreSQL) -> None:

@@ -58,9 +58,9 @@ def test_network_shows_no_row_and_no_key(database: LocalPostgreSQL) -> None:
             insert = f"INSERT INTO written VALUES ('planted-row {port}')"  # noqa: S608 - constants
             assert run_as_client(other, "psql", f"postgresql://postgres@db:{port}", "-c", insert)[0] == 0
         primary.etcd.etcdctl("put", "planted-key", "x")
-        copies = replica.read_log().count("replica has been created")
+        count_copies = replica.watch_log("replica has been created")
         request_new_copy(replica)
-        wait_until(lambda: replica.read_log().count("replica has been created") > copies, "a new copy")
+        wait_until(count_copies, "a new copy")
         run_as_client(other, "bash", "-c", f"echo planted-in-the-open >/dev/tcp/db/{PORT}")
         database.await_healthy()
     assert capture.found == {"planted-in-the-open"}

@@ -53,11 +53,11 @@ def test_replica_lags_and_the_other_restarts_when_the_primary_is_lost(database: 
 
 def test_switchover_to_a_replica_that_lags_when_the_primary_is_lost(database: LocalPostgreSQL) -> None:
     old, behind, latest = database.await_healthy()
-    stops = old.read_log().count("received fast shutdown request")
+    count_stops = old.watch_log("received fast shutdown request")
     with ExitStack() as lost:
         with lagging(database, old, behind):
             request_switchover(old, behind)
-            wait_until(lambda: old.read_log().count("received fast shutdown request") > stops, "the primary stops")
+            wait_until(count_stops, "the primary stops")
             lost.enter_context(cut_off(database, old))
         database.await_writes(behind, latest)
     database.check_rows()

@@ -38,7 +38,7 @@ def summarize(database: LocalPostgreSQL, tally: Tally) -> str:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=secrets.randbelow(10**6), help="by default a new one")
-    parser.add_argument("--faults", type=int, default=100, help="about eight in a minute")
+    parser.add_argument("--faults", type=int, default=100, help="about six in a minute")
     parser.add_argument("--minutes", type=float, default=float("inf"), help="begin no round after this time")
     parser.add_argument("--skip", type=int, default=0, help="leave out so many rounds, to get to one that has failed")
     parser.add_argument("--defect", help=f"put one back, which it should find: {', '.join(DEFECTS)}, or a JSON file")

@@ -17,7 +17,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers import local_clients as clients
 from helpers import local_faults as faults
-from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreSQL
 from helpers.waiting import poll
 from helpers.written_rows import LOCAL
 from lab.settings import LabError
@@ -25,7 +25,6 @@ from random_faults.kinds import EVENTS, KINDS, OF_ELECTIONS, RESTORE, Harm, Targ
 from random_faults.plan import Conditions, Fault
 
 Offsets = dict[LocalCluster, int]  # the sizes of the logs of the members
-RETURN_SECONDS = 60  # in which writes must return without a person
 _EVENT_SECONDS = 20.0  # for which a fault waits for its event, at most. Without it, no more faults follow in that round
 _SLOW_SECONDS = 8.0  # of any waiting, after which slow links are made fast: nothing promises a time for a backlog
 _LAGGARD_RATE = "2mbit"

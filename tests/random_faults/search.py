@@ -21,11 +21,11 @@ from helpers.disks import DEVICE
 from helpers.local_backups import run_archived
 from helpers.local_changes import repair
 from helpers.local_clients import read_metrics
-from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
+from helpers.local_postgresql import RETURN_SECONDS, LocalPostgreSQL, make_postgresql
 from helpers.written_rows import CANCELLED, LIST_KEYS
 from random_faults.kinds import RESTORE
 from random_faults.plan import Round
-from random_faults.rounds import RETURN_SECONDS, Faults, under_conditions
+from random_faults.rounds import Faults, under_conditions
 
 _HONEST_SECONDS = 25  # without a commit, after which nothing may call the database writable
 

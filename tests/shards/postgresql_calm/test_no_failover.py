@@ -81,6 +81,7 @@ def test_fault_that_lasts(database: LocalPostgreSQL, fault: str) -> None:
 
 def test_time_until_a_failover_is_a_setting(database: LocalPostgreSQL) -> None:
     def set_failover_seconds(seconds: int) -> None:
+        changes = [each.watch_log(f"replacing a primary after {seconds} s") for each in database.clusters]
         cluster = database.clusters[0]
         send(
             database.clients[cluster.context],
@@ -89,10 +90,8 @@ def test_time_until_a_failover_is_a_setting(database: LocalPostgreSQL) -> None:
             "PATCH config",
             {FAILOVER_SECONDS: seconds},
         )
-        said = f"replacing a primary after {seconds} s"
-        wait_until(lambda: all(said in each.read_log()[begin:] for each, begin in known.items()), "the setting")
+        wait_until(lambda: all(count() for count in changes), "the setting")
 
-    known = {each: len(each.read_log()) for each in database.clusters}
     set_failover_seconds(12)
     with staying(database) as (primary, *_replicas), cut_off(database, primary):
         time.sleep(6)

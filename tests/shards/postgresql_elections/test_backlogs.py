@@ -9,15 +9,11 @@ from pathlib import Path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
 from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement
 from helpers.local_faults import cut_off, dropped, restart, slow_link, slow_replay, stopped, wipe_disk
-from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.local_postgresql import RETURN_SECONDS, LocalPostgreSQL
 from helpers.waiting import wait_until
 
 # About 100 MB of small records, which take longest to replay and to read.
 ROWS = "SET synchronous_commit = local; CREATE TABLE bulk AS SELECT generate_series(1, 1500000); DROP TABLE bulk"
-
-
-def count_starts(cluster: LocalCluster) -> int:
-    return cluster.read_log().count("entering standby mode")
 
 
 def test_winner_replays_for_longer_than_patroni_waits(database: LocalPostgreSQL) -> None:
@@ -33,10 +29,10 @@ def test_winner_replays_for_longer_than_patroni_waits(database: LocalPostgreSQL)
         with slow_replay(winner.member):
             restart(winner.member)
             winner.await_role("promoting", "primary")
-            starts = count_starts(winner)
+            count_starts = winner.watch_log("entering standby mode")
             time.sleep(75)
         database.await_writes(behind, winner)
-        assert count_starts(winner) == starts
+        assert count_starts() == 0
     database.check_rows()
 
 
@@ -78,7 +74,7 @@ def test_second_vote_does_not_read_the_backlog_again(unstarted: LocalPostgreSQL)
     database.await_writes()
     old.query(make_wal_statement(40))
     with cut_off(database, old):
-        database.await_writes(*others, timeout=60)
+        database.await_writes(*others, timeout=RETURN_SECONDS)
     database.check_rows()
 
 

@@ -34,12 +34,9 @@ from helpers.local_faults import (
     stopped,
     without_power,
 )
-from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreSQL
 from helpers.waiting import poll, wait_until
 from helpers.written_rows import NAMESPACE
-
-# The promise of a database that needs no person. Without it, a test would pass when a fault ends by itself.
-SECONDS = 60
 
 
 def read_role(database: LocalPostgreSQL, cluster: LocalCluster) -> str:
@@ -73,7 +70,7 @@ def test_voter_restarts_while_it_fetches_the_first_segment(database: LocalPostgr
                 winner.await_role("primary")
             wait_until(lambda: voter.list_wal(segment), "the first bytes", pause=0.01)
             restart(voter.member)
-        database.await_writes(voter, winner, timeout=SECONDS)
+        database.await_writes(voter, winner, timeout=RETURN_SECONDS)
     database.check_rows()
 
 
@@ -88,7 +85,7 @@ def test_winner_restarts_before_its_voter_has_followed(database: LocalPostgreSQL
             first = winner.await_role("primary").number
             restart_with_key(winner, [behind], "primary")
             assert winner.await_role("primary").number > first
-        database.await_writes(behind, winner, timeout=SECONDS)
+        database.await_writes(behind, winner, timeout=RETURN_SECONDS)
     assert "asking for a new copy" not in behind.read_log()
     database.check_rows()
 
@@ -103,7 +100,7 @@ def test_winner_has_heard_of_a_timeline_that_it_has_not_reached(database: LocalP
             restart_with_key(old, others, "primary")
             wait_until(lambda: all(each.list_wal(history) for each in others), "both have heard of it")
             lost.enter_context(cut_off(database, old))
-        database.await_writes(*others, timeout=SECONDS)
+        database.await_writes(*others, timeout=RETURN_SECONDS)
     ends = [fork.lsn for fork in parse_forks(others[0].list_wal("*.history")[-1].read_text())]
     assert ends == sorted(ends)
     database.check_rows()
@@ -118,7 +115,7 @@ def test_replica_restarts_during_a_long_transaction(database: LocalPostgreSQL) -
     wait_until(lambda: old.query("SELECT count(*) FROM pg_stat_replication") == "2" and warm.read_guard(), "it streams")
     said = poll(lambda: read_role(database, warm), lambda role: "long transaction" in role, timeout=20)
     with cut_off(database, old):
-        database.await_writes(warm, other, timeout=SECONDS)
+        database.await_writes(warm, other, timeout=RETURN_SECONDS)
     assert "answers no queries until a long transaction" in said
     database.check_rows()
 
@@ -137,7 +134,7 @@ def test_all_lose_power_during_a_long_transaction(on_disks: LocalPostgreSQL, doe
             old.query("SET synchronous_commit = local; CREATE TABLE only_here ()")
         with without_power(*(each.member for each in clusters)):
             pass
-        database.await_writes(*others, timeout=SECONDS)
+        database.await_writes(*others, timeout=RETURN_SECONDS)
     database.check_rows()
 
 
@@ -149,7 +146,7 @@ def test_replicas_have_replayed_a_lock_on_the_roles(database: LocalPostgreSQL) -
         wait_until(partial(is_locked, each), "the lock")
         kill(each.member, "guard")  # so that it has no session either
     with stopped(old.member):
-        database.await_writes(*others, timeout=SECONDS)
+        database.await_writes(*others, timeout=RETURN_SECONDS)
     database.check_rows()
 
 
@@ -158,7 +155,7 @@ def test_holder_of_the_key_hears_nobody(database: LocalPostgreSQL) -> None:
     old, *others = database.await_healthy()
     with dropped([old.member], [each.member for each in others], GUARD_PORT):
         restart_with_key(old, others, "standby")
-        database.await_writes(*others, timeout=SECONDS)
+        database.await_writes(*others, timeout=RETURN_SECONDS)
     database.check_rows()
 
 
@@ -167,26 +164,25 @@ def test_key_is_vacant_while_a_former_primary_cannot_stop(on_disks: LocalPostgre
     database = on_disks
     old, *others = database.await_healthy()
     with hanging_disk(old.member):
-        database.await_writes(*others, timeout=SECONDS)
-        new, third = sorted(others, key=lambda each: "guard: elected for" not in each.read_log())
+        new, third = database.await_winner(others)
         with stopped(new.member):
             set_leader_key(third, None)
-        database.await_writes(*others, timeout=SECONDS)
+        database.await_writes(*others, timeout=RETURN_SECONDS)
     database.check_rows()
 
 
 def test_crash_recovery_of_the_primary_takes_long(database: LocalPostgreSQL) -> None:
     old, *others = database.await_healthy()
-    taken = sum(each.read_log().count("took the leader key") for each in others)
+    takeovers = [each.watch_log("took the leader key") for each in others]
     pipe = str(FILES / "pg_logical/replorigin_checkpoint")  # a recovery reads this file first
     old.run("sh", "-c", 'psql -c CHECKPOINT && rm "$0" && mkfifo "$0"', pipe)
     kill_child(old.member, "10.99.0.")
     wait_until(lambda: find_children(old.member, "startup"), "its recovery")
-    database.await_writes(*others, timeout=SECONDS)
+    database.await_writes(*others, timeout=RETURN_SECONDS)
     old.run("rm", "-f", pipe)
     restart(old.member)
     # Patroni itself would never give the key up.
-    assert sum(each.read_log().count("took the leader key") for each in others) > taken
+    assert any(count() for count in takeovers)
     database.check_rows()
 
 
@@ -199,7 +195,7 @@ def test_won_election_ends_with_the_run_of_the_server(unstarted: LocalPostgreSQL
         with frozen(others[0].member, "patroni"), frozen(others[1].member, "patroni"):
             restart(old.member)
             wait_until(lambda: "guard: elected for" in old.read_log(), "its election")
-        database.await_writes(*others, timeout=SECONDS)
+        database.await_writes(*others, timeout=RETURN_SECONDS)
     database.check_rows()
     assert not old.list_wal(f"{2:08X}{16 * '?'}") and "archive recovery complete" not in old.read_log()
 
@@ -211,22 +207,39 @@ def test_voter_lacks_wal_that_nobody_has(database: LocalPostgreSQL) -> None:
         with stopped(away.member):
             recycle_wal(old, winner)
             lost.enter_context(cut_off(database, old))
-        database.await_writes(away, winner, timeout=SECONDS)
+        database.await_writes(away, winner, timeout=RETURN_SECONDS)
     database.check_rows()
 
 
 def test_key_stays_with_the_member_that_has_more_wal(database: LocalPostgreSQL) -> None:
     """Its Patroni is late. The member that has passed the key on must not take it back at once."""
     old, behind, latest = database.await_healthy()
-    passes = behind.read_log().count("passed the leader key")
+    count_passes = behind.watch_log("passed the leader key")
     with ExitStack() as lost:
         with frozen(latest.member, "patroni"):
             with dropped([old.member], [behind.member]):
                 database.await_writes(old)
                 lost.enter_context(cut_off(database, old))
-            wait_until(lambda: behind.read_log().count("passed the leader key") > passes, timeout=SECONDS)
-            assert not poll(lambda: behind.read_log().count("passed the leader key") > passes + 1, timeout=5)
-        database.await_writes(behind, latest, timeout=SECONDS)
+            wait_until(count_passes, timeout=RETURN_SECONDS)
+            assert not poll(lambda: count_passes() > 1, timeout=5)
+        database.await_writes(behind, latest, timeout=RETURN_SECONDS)
+    database.check_rows()
+
+
+def test_member_with_more_wal_has_lost_its_lease(database: LocalPostgreSQL) -> None:
+    """Its Patroni does not reach etcd, so it cannot get the leader key. The member that lags must wait for it."""
+    old, behind, latest = database.await_healthy()
+    entry = f"{latest.prefix}members/{latest.member.name}"
+    count_candidacies = behind.watch_log(f"voting for {behind.member.name}")
+    with ExitStack() as lost:
+        with cut([latest.member], database.etcd.pods):
+            wait_until(lambda: not behind.etcd.etcdctl("get", entry).strip(), "the end of its lease")
+            with dropped([old.member], [behind.member]):
+                database.await_writes(old)
+                lost.enter_context(cut_off(database, old))
+            wait_until(count_candidacies, "the member that lags stands", timeout=RETURN_SECONDS)
+            database.check_no_writes(5)
+        assert database.await_winner([behind, latest])[0] is latest
     database.check_rows()
 
 
@@ -237,7 +250,7 @@ def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL,
     def pause(is_paused: bool) -> None:
         send(database.clients[primary.context], NAMESPACE, primary.member.name, "PATCH config", {"pause": is_paused})
 
-    copies, refusals = map(away.read_log().count, ["asking for a new copy", "has already been removed"])
+    count_copies, count_refusals = away.watch_log("asking for a new copy"), away.watch_log("has already been removed")
     with ExitStack() as stack:
         with cut([away.member], [primary.member]):
             wait_until(lambda: primary.query("SELECT count(*) FROM pg_stat_replication") == "1", "its stream has ended")
@@ -246,8 +259,8 @@ def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL,
                 stack.enter_context(cut([away.member], database.etcd.pods))
             pause(True)
             stack.callback(pause, False)
-        wait_until(lambda: away.read_log().count("has already been removed") > refusals, "it asks in vain")
-        assert not poll(lambda: away.read_log().count("asking for a new copy") > copies, timeout=20)
+        wait_until(count_refusals, "it asks in vain")
+        assert not poll(count_copies, timeout=20)
     database.check_rows()
 
 
@@ -259,8 +272,8 @@ def test_logical_message_cannot_forge_a_position(database: LocalPostgreSQL) -> N
         with frozen_child(behind.member, "startup"):
             old.query(f"SELECT pg_logical_emit_message(true, E'\\n{line}\\n', '')")
             with lagging(database, old, behind), frozen(latest.member, "patroni"):
-                passes = behind.read_log().count("passed the leader key")
+                count_passes = behind.watch_log("passed the leader key")
                 lost.enter_context(cut_off(database, old))
-                wait_until(lambda: behind.read_log().count("passed the leader key") > passes, "it gives way")
+                wait_until(count_passes, "it gives way")
         database.await_writes(behind, latest)
     database.check_rows()

@@ -9,11 +9,9 @@ from typing import NamedTuple
 import pytest
 
 from helpers.local_faults import cut, cut_off, frozen, frozen_child, hanging_disk, kill, stopped
-from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 
-# The promise of a database that needs no person. Without it, a test would pass when a fault ends by itself.
-SECONDS = 60
 WAITING = "Waiting for checkpoint"
 
 
@@ -26,12 +24,6 @@ class Failover(NamedTuple):
     checkpoint: ExitStack
 
 
-def watch_log(cluster: LocalCluster, text: str) -> Callable[[], bool]:
-    """Return a function that checks whether this member has logged this text since now."""
-    count = cluster.read_log().count(text)
-    return lambda: cluster.read_log().count(text) > count
-
-
 def hold_checkpoints(faults: ExitStack, clusters: Sequence[LocalCluster]) -> dict[LocalCluster, ExitStack]:
     """Freeze these checkpointers, each until its stack is closed. A rewind needs a checkpoint of the new primary."""
     stacks = {each: faults.enter_context(ExitStack()) for each in clusters}
@@ -40,19 +32,13 @@ def hold_checkpoints(faults: ExitStack, clusters: Sequence[LocalCluster]) -> dic
     return stacks
 
 
-def await_winner(database: LocalPostgreSQL, replicas: Sequence[LocalCluster]) -> list[LocalCluster]:
-    """Wait until one of these two is the primary. Return both, that one first."""
-    database.await_writes(*replicas, timeout=SECONDS)
-    return sorted(replicas, key=lambda each: each.query("SELECT pg_is_in_recovery()") == "t")
-
-
 def fail_over(database: LocalPostgreSQL, faults: ExitStack) -> Failover:
     old, *others = database.await_healthy()
-    checkpoints, is_waiting = hold_checkpoints(faults, others), watch_log(old, WAITING)
+    checkpoints, is_waiting = hold_checkpoints(faults, others), old.watch_log(WAITING)
     with cut_off(database, old):
-        new, third = await_winner(database, others)
+        new, third = database.await_winner(others)
     checkpoints[third].close()
-    wait_until(is_waiting, "it waits for its rewind", timeout=SECONDS)
+    wait_until(is_waiting, "it waits for its rewind", timeout=RETURN_SECONDS)
     return Failover(old, new, third, checkpoints[new])
 
 
@@ -61,7 +47,7 @@ def test_source_restarts(on_disks: LocalPostgreSQL) -> None:
         old, new, third, _checkpoint = fail_over(on_disks, faults)
         faults.enter_context(cut_off(on_disks, third))
         kill(new.member, "patroni")
-        on_disks.await_writes(old, new, timeout=SECONDS)
+        on_disks.await_writes(old, new, timeout=RETURN_SECONDS)
     on_disks.check_rows()
 
 
@@ -72,7 +58,7 @@ def test_disk_of_the_source_hangs(on_disks: LocalPostgreSQL, has_guard: bool) ->
         if not has_guard:
             faults.enter_context(frozen(new.member, "guard"))
         faults.enter_context(hanging_disk(new.member))
-        on_disks.await_writes(old, third, timeout=SECONDS)
+        on_disks.await_writes(old, third, timeout=RETURN_SECONDS)
     on_disks.check_rows()
 
 
@@ -83,16 +69,16 @@ def test_both_other_members_wait_for_a_rewind(on_disks: LocalPostgreSQL) -> None
         checkpoints = hold_checkpoints(faults, others)
         with ExitStack() as away:
             with cut_off(database, first):
-                second, last = await_winner(database, others)
+                second, last = database.await_winner(others)
                 checkpoints[second].close()
-                are_waiting = [watch_log(each, WAITING) for each in (first, second)]
+                are_waiting = [each.watch_log(WAITING) for each in (first, second)]
                 away.enter_context(cut([second.member], [last.member]))
                 second.query("SET synchronous_commit = local; SELECT pg_logical_emit_message(true, '', 'x')")
                 away.enter_context(stopped(second.member))
             last.await_role("primary")
-        wait_until(lambda: all(each() for each in are_waiting), "both wait for their rewinds", timeout=SECONDS)
+        wait_until(lambda: all(each() for each in are_waiting), "both wait for their rewinds", timeout=RETURN_SECONDS)
         faults.enter_context(hanging_disk(last.member))
-        database.await_writes(first, second, timeout=SECONDS)
+        database.await_writes(first, second, timeout=RETURN_SECONDS)
     database.check_rows()
 
 
@@ -100,14 +86,14 @@ def test_restart_of_patroni_hits_the_start_of_a_rewind(on_disks: LocalPostgreSQL
     """If a rewind fails although its source answers, Patroni gives the data up."""
     with ExitStack() as faults:
         old, new, third, checkpoint = fail_over(on_disks, faults)
-        is_copied, is_restarting = watch_log(old, "bootstrap from leader"), watch_log(old, "guard: restarting Patroni")
+        is_copied, is_restarting = old.watch_log("bootstrap from leader"), old.watch_log("guard: restarting Patroni")
         with holding_rewinds(old) as is_held:
             checkpoint.close()
-            wait_until(is_held, "its rewind begins", timeout=SECONDS)
+            wait_until(is_held, "its rewind begins", timeout=RETURN_SECONDS)
             faults.enter_context(cut([third.member], [new.member]))
-            wait_until(is_restarting, "the third member needs its vote", timeout=SECONDS)
-            wait_until(lambda: not is_held(), "its rewind has ended", timeout=SECONDS)
-        on_disks.await_writes(old, timeout=SECONDS)
+            wait_until(is_restarting, "the third member needs its vote", timeout=RETURN_SECONDS)
+            wait_until(lambda: not is_held(), "its rewind has ended", timeout=RETURN_SECONDS)
+        on_disks.await_writes(old, timeout=RETURN_SECONDS)
     on_disks.check_rows()
     assert not is_copied()
 

@@ -75,10 +75,10 @@ def test_pod_of_the_primary_restarts(database: LocalPostgreSQL) -> None:
 
 def test_replica_that_lags_gets_the_leader_key(database: LocalPostgreSQL) -> None:
     old, behind, _latest = database.await_healthy()
-    passes = behind.read_log().count("passed the leader key")
+    count_passes = behind.watch_log("passed the leader key")
     with lagging(database, old, behind):
         set_leader_key(behind, behind)
-        wait_until(lambda: behind.read_log().count("passed the leader key") > passes, "it gives way")
+        wait_until(count_passes, "it gives way")
     database.await_writes()
     database.check_rows()
 
@@ -113,15 +113,14 @@ def test_long_query_on_a_replica_does_not_hold_up_its_vote(database: LocalPostgr
     old, *others = database.await_healthy()
     old.query("CREATE TABLE IF NOT EXISTS locked ()")
     database.check_rows()
-    ended = "ending the transactions that hold up the replay"
-    before = sum(each.read_log().count(ended) for each in others)
+    endings = [each.watch_log("ending the transactions that hold up the replay") for each in others]
     for each in others:
         each.run("sh", "-c", "psql -c 'BEGIN; TABLE locked; SELECT pg_sleep(100)' >/dev/null 2>&1 &")
     wait_until(lambda: all("PgSleep" in each.query("SELECT wait_event FROM pg_stat_activity") for each in others))
     old.query("DROP TABLE locked")
     with cut_off(database, old):
         database.await_writes(*others)
-    assert sum(each.read_log().count(ended) for each in others) > before
+    assert any(count() for count in endings)
     database.check_rows()
 
 
@@ -140,9 +139,9 @@ def test_new_volume_and_a_replica_that_lags_elect_nobody(database: LocalPostgreS
 
 def test_guards_are_killed_during_an_election(database: LocalPostgreSQL) -> None:
     old, *others = database.await_healthy()
-    votes = sum(each.read_log().count("guard: voting for") for each in others)
+    votes = [each.watch_log("guard: voting for") for each in others]
     with cut_off(database, old):
-        wait_until(lambda: sum(each.read_log().count("guard: voting for") for each in others) > votes, pause=0.01)
+        wait_until(lambda: any(count() for count in votes), pause=0.01)
         for each in others:
             kill(each.member, "guard")
         database.await_writes(*others)

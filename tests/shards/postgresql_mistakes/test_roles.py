@@ -52,14 +52,14 @@ def test_role_was_changed(database: LocalPostgreSQL, change: str) -> None:
 
 def test_pooler_and_rewind_do_not_need_the_superuser(database: LocalPostgreSQL) -> None:
     old, *others = database.await_healthy()
-    rewinds = old.read_log().count("pg_rewind exit code=0")
+    count_rewinds = old.watch_log("pg_rewind exit code=0")
     old.run("psql", "-c", "CREATE ROLE shop LOGIN PASSWORD 'of-shop'", "-c", "ALTER ROLE postgres PASSWORD 'new'")
     old.query("CHECKPOINT")  # pg_rewind needs the WAL from there on
     with cut_off(database, old):
         old.run("psql", "-c", "SET synchronous_commit = local", "-c", "CREATE TABLE only_here ()")
         wait_until(lambda: any(each.await_role("primary", "standby").role == "primary" for each in others), "failover")
     database.await_healthy()
-    assert old.read_log().count("pg_rewind exit code=0") == rewinds + 1
+    assert count_rewinds() == 1
     restart(old.proxy)
     login = ["psql", "postgresql://shop:of-shop@db:6432/postgres", "-XAtc", "SELECT pg_is_in_recovery()"]
     wait_until(lambda: old.execute(NAMESPACE, old.member.name, "postgresql", login, 60) == (0, "f\n"), "PgBouncer")

@@ -75,13 +75,13 @@ def test_status_tries_the_address_in_each_cluster(database: LocalPostgreSQL) -> 
 
 def test_switchover_avoids_the_replica_that_lags(database: LocalPostgreSQL) -> None:
     primary, behind, latest = database.await_healthy()
-    known = len(primary.read_log())
+    count_requests = primary.watch_log(f"candidate={latest.member.name}")
     with lagging(database, primary, behind):
         wait_for(lambda: database.read_samples(behind), lambda found: "lags by" in found[0]["role"])
         move = Switchover(database.clients, database.database, avoided=[primary.context])
         leader = move.apply(move.choose()).leader
         assert leader and leader.pod == latest.member.name
-        assert f"candidate={latest.member.name}" in primary.read_log()[known:]
+        assert count_requests()
     database.check_rows()
 
 
