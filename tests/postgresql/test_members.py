@@ -6,7 +6,15 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import COPY_PASSWORD, PORT
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import peers
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import EMPTY
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    COPY_PASSWORD,
+    GUARD_SOCKET,
+    PORT,
+)
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_faults import (
     MEMBER_PROGRAMS,
@@ -26,7 +34,7 @@ from helpers.local_faults import (
     without_writers,
 )
 from helpers.local_postgresql import LocalPostgreSQL
-from helpers.waiting import wait_until
+from helpers.waiting import wait_for, wait_until
 
 COPIED = "replica has been created using basebackup"
 
@@ -94,6 +102,18 @@ def test_new_database_acknowledges_nothing_before_the_first_copy(unstarted: Loca
         restart(first.member)
         wait_until(lambda: "selected new timeline ID: 2" in first.read_log(), "its election")
     unstarted.await_healthy()[0].query("CREATE TABLE together ()")
+
+
+def test_first_answer_of_a_guard_is_true(unstarted: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A member that hears of data on another volume does not count as new, and no database would ever be created."""
+    member = unstarted.clusters[0].member
+    member.start()
+    (patroni,) = wait_for(lambda: member.network.list_processes("patroni"))
+    monkeypatch.setattr(peers, "GUARD_SOCKET", Path(f"/proc/{patroni}/root{GUARD_SOCKET}"))
+    for _start in range(10):
+        state = wait_for(lambda: peers.ask_own_guard()[0], pause=0.0002)
+        assert state and state.role == EMPTY
+        kill(member, "guard")
 
 
 def test_member_restarts_between_its_copy_and_its_first_start(database: LocalPostgreSQL) -> None:

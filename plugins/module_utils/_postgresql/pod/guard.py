@@ -342,6 +342,8 @@ def main() -> None:
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s: guard: %(message)s")
     allow_many_files()
     Handler.guard = guard = Guard()
+    # Before anybody can ask. An empty volume that is reported as a stopped server keeps a database from being created.
+    guard.attempt(guard.member.server.observe)
     GUARD_SOCKET.unlink(missing_ok=True)
     servers = [PeerServer(("", GUARD_PORT), PeerHandler), LocalServer(str(GUARD_SOCKET), LocalHandler)]
     for each in servers:
