@@ -2,15 +2,31 @@
 
 from __future__ import annotations
 
+import os
+import signal
+import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import NamedTuple
 
 import pytest
 
-from helpers.local_faults import cut, cut_off, frozen, frozen_child, hanging_disk, kill, stopped
+from helpers.local_faults import (
+    MEMBER_PROGRAMS,
+    cut,
+    cut_off,
+    far_away,
+    find_children,
+    frozen,
+    frozen_child,
+    hanging_disk,
+    kill,
+    request_switchover,
+    restart,
+    stopped,
+)
 from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreSQL
-from helpers.waiting import wait_until
+from helpers.waiting import wait_for, wait_until
 
 WAITING = "Waiting for checkpoint"
 
@@ -59,6 +75,54 @@ def test_disk_of_the_source_hangs(on_disks: LocalPostgreSQL, has_guard: bool) ->
             faults.enter_context(frozen(new.member, "guard"))
         faults.enter_context(hanging_disk(new.member))
         on_disks.await_writes(old, third, timeout=RETURN_SECONDS)
+    on_disks.check_rows()
+
+
+def test_source_restarts_after_a_long_wait(on_disks: LocalPostgreSQL) -> None:
+    """The guard has learnt to be patient with this checkpoint. That must not count for what comes after it."""
+    with ExitStack() as faults:
+        old, new, third, _checkpoint = fail_over(on_disks, faults)
+        count_restarts = old.watch_log("guard: restarting Patroni")
+        faults.enter_context(cut([third.member], [new.member]))
+        wait_until(lambda: count_restarts() >= 4, "four restarts of its Patroni")
+        wait_until(old.watch_log(WAITING), "it waits for its rewind again")
+        kill(new.member, "patroni")
+        on_disks.await_writes(old, timeout=RETURN_SECONDS)
+    on_disks.check_rows()
+
+
+def hold_next_query(primary: LocalCluster, replica: LocalCluster) -> None:
+    """Freeze the next session of that replica's Patroni, between its login and its query. They must be far apart."""
+    session = f"rewinder postgres {replica.member.network.address}("
+    (backend,) = wait_for(
+        lambda: find_children(primary.member, session) & find_children(primary.member, ") idle"), pause=0.005
+    )
+    time.sleep(0.02)  # in which the backend confirms the login
+    os.kill(backend, signal.SIGSTOP)
+    time.sleep(1)  # in which the query arrives
+
+
+def test_primary_freezes_while_it_is_asked_about_a_rewind(on_disks: LocalPostgreSQL) -> None:
+    """Its kernel keeps the session alive, so the Patroni that has asked would never start its server."""
+    old, asking, other = on_disks.await_healthy()
+    with far_away(on_disks, 0.4, asking):
+        restart(asking.member)
+        hold_next_query(old, asking)
+    with frozen(old.member, *MEMBER_PROGRAMS):
+        on_disks.await_writes(asking, other, timeout=RETURN_SECONDS)
+    on_disks.check_rows()
+
+
+def test_primary_is_lost_while_it_is_asked_about_a_rewind(on_disks: LocalPostgreSQL) -> None:
+    """The server of the member that has asked is running. Only its Patroni can point it at the next primary."""
+    old, new, asking = on_disks.await_healthy()
+    with far_away(on_disks, 0.4, asking):
+        request_switchover(old, new)
+        hold_next_query(new, asking)
+    count_failures = asking.watch_log("Exception when working with leader")
+    with cut_off(on_disks, new), frozen(new.member, "postgres"):
+        wait_until(count_failures, "its Patroni gives the session up", timeout=RETURN_SECONDS)
+        on_disks.await_writes(old, asking, timeout=RETURN_SECONDS)
     on_disks.check_rows()
 
 

@@ -75,6 +75,7 @@ class Guard:
         self._woken = threading.Condition()
         self._problems: dict[str, str] = {}
         self._missed_checks, self._patience = 0, _MISSED_CHECKS
+        self._sources: set[election.Vote | None] = set()  # the primaries that could rewind it in the last check
         self._shown = ""  # the certificate when Patroni and PostgreSQL were last seen to have it
 
     def attempt(self, step: Callable[..., Any], *arguments: Any) -> Any:
@@ -140,8 +141,10 @@ class Guard:
         Once Patroni has decided on a rewind, it waits for that for as long as another member has the leader key. That
         member may never become the primary without this vote. A new Patroni finds no primary, and starts the server.
         """
-        if self.member.server.seen.is_serving:
+        sources = {each.vote for each in self.peers.list_recent() if health.is_source(each)}
+        if self.member.server.seen.is_serving or sources != self._sources:  # what was slow before no longer matters
             self._patience = _MISSED_CHECKS
+        self._sources = sources
         missed_checks, self._missed_checks = self._missed_checks, 0  # a check that fails also resets the count
         if not self._is_kept_stopped():
             return
@@ -152,7 +155,7 @@ class Guard:
             return
         self._patience *= 2  # so that a Patroni or a checkpoint which is only slow gets its time in the end
         _logger.warning("restarting Patroni: it does not start PostgreSQL, and an election needs this member")
-        os.kill(os.getppid(), signal.SIGUSR1)  # see launcher.py
+        os.kill(os.getppid(), signal.SIGUSR2)  # see launcher.py
 
     def _is_kept_stopped(self) -> bool:
         if self.member.server.seen.run or not health.is_missed(self.member.describe(), self.peers.list_recent()):

@@ -110,6 +110,11 @@ def is_writable(primary: State) -> bool:
     return primary.is_serving and max(primary.progress.stalled, primary.progress.waiting) < STALL_SECONDS
 
 
+def is_source(state: State) -> bool:
+    """Decide whether a member can be copied or rewound from this one. That would not end if its disk hangs."""
+    return election.is_winner(state) and state.progress.stalled <= STALL_SECONDS
+
+
 def is_missed(own: State, others: Sequence[State]) -> bool:
     """Decide whether the server of this member is stopped although it has data, while another one needs its vote.
 

@@ -4,6 +4,9 @@ when Patroni does.
 
 SIGUSR1 stops Patroni and PostgreSQL. The container then stays while the file ``STOP`` exists. If they do not stop in
 time, the container ends, and they with it: PostgreSQL can hang in a shutdown that follows a crash.
+
+SIGUSR2 kills Patroni and the tools that it runs, and starts it again. That also works while Patroni waits for the
+answer to a query, when it handles no signal.
 """
 
 from __future__ import annotations
@@ -19,6 +22,7 @@ from .volume import make_reserve
 
 _PAUSE = 0.5  # seconds until one of those is started again
 _STOP_SECONDS = 60
+_RESTARTS = {signal.SIGUSR1, signal.SIGUSR2}
 
 
 def _start(module: str) -> int:
@@ -28,7 +32,7 @@ def _start(module: str) -> int:
     """
     unverified = {name: value for name, value in os.environ.items() if name not in VERIFIED}
     variables = dict(os.environ) if module == "guard" else {**unverified, "PGPASSFILE": str(COPY_PASSWORD)}
-    return os.posix_spawn(sys.executable, [sys.executable, "-m", f"{__package__}.{module}"], variables)
+    return os.posix_spawn(sys.executable, [sys.executable, "-m", f"{__package__}.{module}"], variables, setpgroup=0)
 
 
 def _give_up(_number: int, _frame: object) -> None:
@@ -41,21 +45,25 @@ def main() -> int:
     others = {_start(name): name for name in (["guard", "backups"] if MEMBER_VARIABLE in os.environ else ["guard"])}
 
     def pass_on(number: int, _frame: object) -> None:
-        received.add(number)
-        if number != signal.SIGHUP and not signal.getitimer(signal.ITIMER_REAL)[0]:
-            signal.alarm(_STOP_SECONDS)
+        if number != signal.SIGHUP:
+            received.add(number)
+            if not signal.getitimer(signal.ITIMER_REAL)[0]:
+                signal.alarm(_STOP_SECONDS)
         with suppress(ProcessLookupError):
-            os.kill(patroni, signal.SIGTERM if number == signal.SIGUSR1 else number)
+            if number == signal.SIGUSR2:
+                os.killpg(patroni, signal.SIGKILL)  # PostgreSQL has a group of its own
+            else:
+                os.kill(patroni, signal.SIGTERM if number == signal.SIGUSR1 else number)
 
     signal.signal(signal.SIGALRM, _give_up)
-    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGUSR1):
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, *_RESTARTS):
         signal.signal(number, pass_on)
     while True:
         pid, status = os.wait()  # also for the orphans of the container, such as PostgreSQL
         if pid == patroni:
-            if received - {signal.SIGHUP} != {signal.SIGUSR1}:
+            if not received or not received.issubset(_RESTARTS):
                 return abs(os.waitstatus_to_exitcode(status))
-            received.discard(signal.SIGUSR1)
+            received.difference_update(_RESTARTS)
             patroni = _start("start_patroni")
             signal.alarm(0)
         elif name := others.pop(pid, ""):

@@ -181,9 +181,8 @@ class Member:
 
     def _follow(self, own: State, primary: State, vote: Vote, *, may_help: bool) -> None:
         self._cast(vote)
-        if self._is_rewind_put_off or primary.progress.stalled > health.STALL_SECONDS:
-            # This member could not vote during a rewind, and one from a disk that hangs would not end.
-            COPY_PASSWORD.unlink(missing_ok=True)
+        if self._is_rewind_put_off or not health.is_source(primary):
+            COPY_PASSWORD.unlink(missing_ok=True)  # this member could not vote during a rewind
             return
         files.allow_copies(primary.name)
         if own.role not in (*STANDBYS, STARTING) or (time.monotonic() < self._next_look and not may_help):

@@ -44,6 +44,8 @@ RESTORE_SOURCE, RESTORE_RESULT = SETTINGS / "restore.json", VOLUME / "restored.j
 # The names of the process that waits in place of Patroni: for the end of STOP, and after Patroni has refused the data.
 HELD, REFUSED = "held", "refused"
 PATRONI_FILE = TEMPORARY / "patroni.yml"
+SERVICE_FILE = TEMPORARY / "pg_service.conf"  # the timeouts of Patroni's sessions
+SERVICE = {"PGSERVICEFILE": str(SERVICE_FILE), "PGSERVICE": "patroni"}  # the variables that make libpq read it
 GUARD_SOCKET = TEMPORARY / "guard.socket"
 # Passwords for the primary that this member has voted for: of the WAL receiver, and of pg_basebackup and pg_rewind.
 STREAM_PASSWORD, COPY_PASSWORD = TEMPORARY / "stream.pgpass", TEMPORARY / "copy.pgpass"

@@ -31,6 +31,8 @@ from .places import (
     PATRONI_FILE,
     REFUSED,
     RESTORE_SOURCE,
+    SERVICE,
+    SERVICE_FILE,
     STOP,
     list_etcd_hosts,
 )
@@ -38,6 +40,7 @@ from .places import (
 _NAME = Path("/proc/self/comm")
 _PAUSE, _FILE_SECONDS = 0.1, 0.5
 _REFUSAL_SECONDS = 10.0  # between two attempts with data that Patroni refuses
+_TIMEOUTS = ("keepalives_idle=3", "keepalives_interval=1", "keepalives_count=3", "tcp_user_timeout=6000")
 
 
 def order_etcd_hosts() -> None:
@@ -45,6 +48,12 @@ def order_etcd_hosts() -> None:
     hosts = [*list_etcd_hosts()]
     first = next((host for host in hosts if answers(host, "/version", 2.0)), hosts[0])
     os.environ["PATRONI_ETCD3_HOSTS"] = ",".join(dict.fromkeys([first, *hosts]))
+
+
+def _limit_sessions() -> None:
+    """End Patroni's sessions with a server that is lost. Its main loop would wait for hours for such a primary."""
+    write_file(SERVICE_FILE, "\n".join([f"[{SERVICE['PGSERVICE']}]", *_TIMEOUTS, ""]))
+    os.environ.update(SERVICE)
 
 
 def _hears_a_member() -> bool:
@@ -139,6 +148,7 @@ def main() -> None:
     patches.limit_headers()
     patches.verify_members()
     patches.notice_stop_at_once()
+    _limit_sessions()
     is_creator = election.may_create(_await_data_or_source())
     bootstrap = {"bootstrap": json.loads(BOOTSTRAP.read_text())} if is_creator else {}
     write_file(PATRONI_FILE, _make_file(bootstrap))

@@ -17,9 +17,9 @@ from pathlib import Path
 from typing import NoReturn
 
 from .files import delete_data, delete_tablespace, link_data, lock_starts, unlink_data
-from .places import COPY_ERROR, COPY_PASSWORD, DATA, FILES, STOP, USED_RESERVE
+from .places import COPY_ERROR, COPY_PASSWORD, DATA, FILES, SERVICE, STOP, USED_RESERVE
 
-# Otherwise they would wait for two hours if their source is lost.
+# For a source that is lost. They are longer than those of Patroni's sessions, because a copy cannot be resumed.
 _TIMEOUTS = " connect_timeout=10 keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000"
 _USED_FOLDER = re.compile(r'^pg_basebackup: error: directory "(.+)" exists but is not empty$', re.MULTILINE)
 _READ_ONLY = ["--default_transaction_read_only=on", "--autovacuum=off"]  # its WAL would use the reserve up
@@ -50,6 +50,8 @@ def run_postgres(arguments: Sequence[str]) -> int:
     if is_server:
         _prepare_start()
     read_only = _READ_ONLY if is_server and USED_RESERVE.exists() else []
+    for name in SERVICE:  # the subscriptions and foreign servers of users must not inherit it
+        os.environ.pop(name, None)
     _become("postgres", [*arguments, *read_only])
 
 
