@@ -37,7 +37,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     read_member,
     read_reports,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import MEMBERS, State
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import (
+    MEMBERS,
+    PRIMARY,
+    State,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.peers import parse_state
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
     GUARDED,
@@ -323,9 +327,12 @@ class LocalPostgreSQL:
             confirming = [len(each.confirming) for each in healthy if each.is_primary]
             return (len(healthy), confirming, len({each.timeline for each in healthy})) == (MEMBERS, [2], 1)
 
+        def is_running(state: State | None) -> bool:
+            return state is not None and (state.is_serving or state.role == PRIMARY)  # which may be read-only
+
         # The guards are asked first, because a report takes much more of the processor.
         end = time.monotonic() + timeout
-        poll(lambda: all(each.is_serving() for each in self.clusters), timeout=timeout, pause=0.3)
+        poll(lambda: all(is_running(each.read_guard()) for each in self.clusters), timeout=timeout, pause=0.3)
         left = end - time.monotonic()
         reports = poll(lambda: read_reports(self.clients, self.database), is_healthy, timeout=left, pause=1)
         assert is_healthy(reports), f"not all members work after {timeout:g} s: {reports}"
