@@ -18,7 +18,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     COPY_PASSWORD,
     GUARD_PORT,
     GUARDED,
+    SERVICE,
     STREAM_PASSWORD,
+    VERIFIED,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
     find_foreign_settings,
@@ -158,3 +160,11 @@ def test_only_the_guard_has_passwords_for_other_members(database: LocalPostgreSQ
         replica.run("kill", replica.query("SELECT pid FROM pg_stat_wal_receiver"))
         wait_until(lambda: count_refusals() > 2, "it cannot connect")
         assert replica.member.name not in primary.query("SELECT application_name FROM pg_stat_replication")
+
+
+def test_server_does_not_inherit_the_connection_settings_of_the_members(database: LocalPostgreSQL) -> None:
+    """They would apply to each subscription and each foreign server of a user."""
+    primary = database.await_healthy()[0]
+    copy = "CREATE TEMPORARY TABLE found (line text); COPY found FROM PROGRAM 'env | cut -d= -f1'; TABLE found"
+    names = {*primary.query(copy).split()}
+    assert "PATH" in names and not names & {*SERVICE, *VERIFIED}

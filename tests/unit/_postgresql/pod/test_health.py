@@ -150,3 +150,17 @@ def test_replicas_that_are_too_far_behind_take_turns() -> None:
 )
 def test_end_of_a_record(start: int, length: int, is_switch: bool, end: int) -> None:
     assert find_record_end(start, length, is_switch=is_switch) == end
+
+
+@pytest.mark.parametrize(
+    ("state", "expected"),
+    [
+        (LEADER, True),
+        (LEADER._replace(progress=Progress(waiting=600)), True),  # it may be waiting for this very member
+        (STALLED, False),
+        (LEADER._replace(vote=Vote(5, "m-1")), False),
+        (REPLICA, False),
+    ],
+)
+def test_source_of_a_rewind(state: State, expected: bool) -> None:
+    assert health.is_source(state) == expected
