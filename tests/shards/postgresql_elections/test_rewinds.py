@@ -26,7 +26,7 @@ from helpers.local_faults import (
     stopped,
 )
 from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreSQL
-from helpers.waiting import wait_for, wait_until
+from helpers.waiting import poll, wait_for, wait_until
 
 WAITING = "Waiting for checkpoint"
 
@@ -84,7 +84,8 @@ def test_source_restarts_after_a_long_wait(on_disks: LocalPostgreSQL) -> None:
         old, new, third, _checkpoint = fail_over(on_disks, faults)
         count_restarts = old.watch_log("guard: restarting Patroni")
         faults.enter_context(cut([third.member], [new.member]))
-        wait_until(lambda: count_restarts() >= 4, "four restarts of its Patroni")
+        assert not poll(count_restarts, timeout=15), "a slow Patroni gets no time, although the primary works"
+        wait_until(lambda: count_restarts() >= 2, "two restarts of its Patroni")
         wait_until(old.watch_log(WAITING), "it waits for its rewind again")
         kill(new.member, "patroni")
         on_disks.await_writes(old, timeout=RETURN_SECONDS)

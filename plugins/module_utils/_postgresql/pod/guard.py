@@ -61,6 +61,7 @@ _CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS, _HELP_SECONDS = 2.0, 0
 # Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
 _BUSY_SECONDS, _PRIMARY_SECONDS, _REPLICA_SECONDS = 0.08, 0.25, 1.0
 _MISSED_CHECKS = 4  # in which a Patroni that works begins to start its server
+_SOURCE_CHECKS = 16  # the same while a primary works: Patroni first asks it, and a restart seldom helps
 _logger = logging.getLogger(__name__)
 
 
@@ -143,7 +144,7 @@ class Guard:
         """
         sources = {each.vote for each in self.peers.list_recent() if health.is_source(each)}
         if self.member.server.seen.is_serving or sources != self._sources:  # what was slow before no longer matters
-            self._patience = _MISSED_CHECKS
+            self._patience = _SOURCE_CHECKS if sources else _MISSED_CHECKS
         self._sources = sources
         missed_checks, self._missed_checks = self._missed_checks, 0  # a check that fails also resets the count
         if not self._is_kept_stopped():
