@@ -84,7 +84,7 @@ from lab.build import postgresql, programs
 from lab.settings import cache_root
 
 T = TypeVar("T")
-# In which writes must return without a person. A test that waits for longer could pass because its fault has ended.
+# Writes must return in this time without a person. A test that waits longer could pass because its fault has ended.
 RETURN_SECONDS = 60
 _DEFAULTS = Path(__file__).parents[2] / "roles/postgresql/defaults/main.yml"
 

@@ -61,7 +61,8 @@ _CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS, _HELP_SECONDS = 2.0, 0
 # Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
 _BUSY_SECONDS, _PRIMARY_SECONDS, _REPLICA_SECONDS = 0.08, 0.25, 1.0
 _MISSED_CHECKS = 4  # in which a Patroni that works begins to start its server
-_SOURCE_CHECKS = 16  # the same while a primary works: Patroni first asks it, and a restart seldom helps
+# Patroni gets more checks while a primary works, because it queries that primary before it starts its server.
+_SOURCE_CHECKS = 16
 _logger = logging.getLogger(__name__)
 
 
@@ -346,7 +347,7 @@ def main() -> None:
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s: guard: %(message)s")
     allow_many_files()
     Handler.guard = guard = Guard()
-    # Before anybody can ask. An empty volume that is reported as a stopped server keeps a database from being created.
+    # The guard looks before it answers. If it called an empty volume a stopped server, no database would be created.
     guard.attempt(guard.member.server.observe)
     GUARD_SOCKET.unlink(missing_ok=True)
     servers = [PeerServer(("", GUARD_PORT), PeerHandler), LocalServer(str(GUARD_SOCKET), LocalHandler)]

@@ -111,7 +111,7 @@ def is_writable(primary: State) -> bool:
 
 
 def is_source(state: State) -> bool:
-    """Decide whether a member can be copied or rewound from this one. That would not end if its disk hangs."""
+    """Decide whether this member can be the source of a copy or a rewind. Neither ends while its disk hangs."""
     return election.is_winner(state) and state.progress.stalled <= STALL_SECONDS
 
 

@@ -51,7 +51,7 @@ def order_etcd_hosts() -> None:
 
 
 def _limit_sessions() -> None:
-    """End Patroni's sessions with a server that is lost. Its main loop would wait for hours for such a primary."""
+    """Give Patroni's SQL sessions TCP timeouts. Without them, its main loop would wait for hours for a lost primary."""
     write_file(SERVICE_FILE, "\n".join([f"[{SERVICE['PGSERVICE']}]", *_TIMEOUTS, ""]))
     os.environ.update(SERVICE)
 

@@ -19,7 +19,7 @@ from typing import NoReturn
 from .files import delete_data, delete_tablespace, link_data, lock_starts, unlink_data
 from .places import COPY_ERROR, COPY_PASSWORD, DATA, FILES, SERVICE, STOP, USED_RESERVE
 
-# For a source that is lost. They are longer than those of Patroni's sessions, because a copy cannot be resumed.
+# These end a copy or a rewind whose source is lost. They are longer than Patroni's, because neither can be resumed.
 _TIMEOUTS = " connect_timeout=10 keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000"
 _USED_FOLDER = re.compile(r'^pg_basebackup: error: directory "(.+)" exists but is not empty$', re.MULTILINE)
 _READ_ONLY = ["--default_transaction_read_only=on", "--autovacuum=off"]  # its WAL would use the reserve up
