@@ -60,9 +60,6 @@ _REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
 _CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS, _HELP_SECONDS = 2.0, 0.5, 2.0, 1.0
 # Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
 _BUSY_SECONDS, _PRIMARY_SECONDS, _REPLICA_SECONDS = 0.08, 0.25, 1.0
-_MISSED_CHECKS = 4  # in which a Patroni that works begins to start its server
-# Patroni gets more checks while a primary works, because it queries that primary before it starts its server.
-_SOURCE_CHECKS = 16
 _logger = logging.getLogger(__name__)
 
 
@@ -76,8 +73,7 @@ class Guard:
         self._changed = threading.Condition()
         self._woken = threading.Condition()
         self._problems: dict[str, str] = {}
-        self._missed_checks, self._patience = 0, _MISSED_CHECKS
-        self._sources: set[election.Vote | None] = set()  # the primaries that could rewind it in the last check
+        self._patience = health.Patience()
         self._shown = ""  # the certificate when Patroni and PostgreSQL were last seen to have it
 
     def attempt(self, step: Callable[..., Any], *arguments: Any) -> Any:
@@ -143,23 +139,18 @@ class Guard:
         Once Patroni has decided on a rewind, it waits for that for as long as another member has the leader key. That
         member may never become the primary without this vote. A new Patroni finds no primary, and starts the server.
         """
-        sources = {each.vote for each in self.peers.list_recent() if health.is_source(each)}
-        if self.member.server.seen.is_serving or sources != self._sources:  # what was slow before no longer matters
-            self._patience = _SOURCE_CHECKS if sources else _MISSED_CHECKS
-        self._sources = sources
-        missed_checks, self._missed_checks = self._missed_checks, 0  # a check that fails also resets the count
-        if not self._is_kept_stopped():
+        is_serving = self.member.server.seen.is_serving
+        is_kept_stopped = bool(self.attempt(self.check_whether_kept_stopped))
+        self._patience = self._patience.count_check(
+            self.peers.list_recent(), is_serving=is_serving, is_kept_stopped=is_kept_stopped
+        )
+        if not (self._patience.is_over and self.member.put_rewind_off()):
             return
-        if missed_checks < self._patience:
-            self._missed_checks = missed_checks + 1
-            return
-        if not self.member.put_rewind_off():
-            return
-        self._patience *= 2  # so that a Patroni or a checkpoint which is only slow gets its time in the end
+        self._patience = self._patience.double()
         _logger.warning("restarting Patroni: it does not start PostgreSQL, and an election needs this member")
         os.kill(os.getppid(), signal.SIGUSR2)  # see launcher.py
 
-    def _is_kept_stopped(self) -> bool:
+    def check_whether_kept_stopped(self) -> bool:
         if self.member.server.seen.run or not health.is_missed(self.member.describe(), self.peers.list_recent()):
             return False
         keys = self.etcd.read()

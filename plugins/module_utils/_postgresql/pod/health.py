@@ -19,6 +19,9 @@ STALL_SECONDS = 10.0  # without progress, after which a primary is given up and 
 # With the time that the proxies need, this must stay below the 2 s after which a driver may cancel a commit.
 CONFIRM_SECONDS = 0.7
 _GUARD_SECONDS = 20.0  # after which a primary is given up if only its guard is lost, as Patroni's key expires then
+_START_CHECKS = 4  # within this many checks, a Patroni that works begins to start its server
+# Patroni gets more checks while a primary works, because it queries that primary before it starts its server.
+_SOURCE_CHECKS = 16
 
 
 class WalSample(NamedTuple):
@@ -122,6 +125,31 @@ def is_missed(own: State, others: Sequence[State]) -> bool:
     """
     voters = [each for each in others if election.can_vote(each) or (each.vote and each.role == STOPPED)]
     return own.role == STOPPED and any(not each.has_primary for each in voters)
+
+
+class Patience(NamedTuple):
+    """How long the guard waits before it restarts a Patroni that keeps its server stopped. It checks once a second."""
+
+    allowed_checks: int = _START_CHECKS
+    failed_checks: int = 0  # in a row
+    sources: frozenset[election.Vote | None] = frozenset()  # the primaries that could rewind it in the last check
+
+    @property
+    def is_over(self) -> bool:
+        return self.failed_checks > self.allowed_checks
+
+    def count_check(self, others: Sequence[State], *, is_serving: bool, is_kept_stopped: bool) -> Patience:
+        """Return the patience after one more check. ``is_serving`` and ``is_kept_stopped`` describe the own server."""
+        sources = frozenset(each.vote for each in others if is_source(each))
+        allowed_checks = self.allowed_checks
+        if is_serving or sources != self.sources:  # what was slow before no longer matters
+            allowed_checks = _SOURCE_CHECKS if sources else _START_CHECKS
+        earlier_checks = 0 if self.is_over else self.failed_checks
+        return Patience(allowed_checks, earlier_checks + 1 if is_kept_stopped else 0, sources)
+
+    def double(self) -> Patience:
+        """Return the patience after a restart, so that a Patroni or a checkpoint that is only slow gets its time."""
+        return Patience(2 * self.allowed_checks, 0, self.sources)
 
 
 def list_routes(own: State, others: Sequence[State], *, is_cut_off: bool) -> list[str]:

@@ -22,6 +22,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.health import (
     Contact,
+    Patience,
     ProgressMeter,
     WalSample,
 )
@@ -114,6 +115,38 @@ def test_routes() -> None:
     assert list_routes(LEADER, is_cut_off=True) == list_routes(STALLED) == list_routes(REPLICA) == ["read"]
     assert list_routes(LEADER, REPLICA._replace(vote=Vote(5, "m-1"))) == []
     assert list_routes(LEADER._replace(position=Position(5, 0))) == list_routes(REPLICA._replace(role=WARM)) == []
+
+
+def count_checks(patience: Patience, others: list[State]) -> tuple[int, Patience]:
+    """Count the checks that a Patroni which never starts its server fails until the guard acts."""
+    for count in range(1, 100):
+        patience = patience.count_check(others, is_serving=False, is_kept_stopped=True)
+        if patience.is_over:
+            return count, patience
+    raise AssertionError("the guard never acts")
+
+
+def test_patroni_gets_more_time_while_a_primary_works() -> None:
+    assert count_checks(Patience(), [STALLED, REPLICA])[0] == 5
+    assert count_checks(Patience(), [LEADER, REPLICA])[0] == 17
+
+
+def test_patience_doubles_with_each_restart_and_only_then() -> None:
+    patience = count_checks(Patience(), [LEADER])[1]
+    assert count_checks(patience, [LEADER])[0] == 17
+    assert count_checks(patience.double(), [LEADER])[0] == 33
+
+
+def test_longer_patience_ends_with_its_cause() -> None:
+    longer = count_checks(Patience(), [LEADER])[1].double()
+    assert count_checks(longer, [STALLED])[0] == 5
+    served = longer.count_check([LEADER], is_serving=True, is_kept_stopped=False)
+    assert count_checks(served, [LEADER])[0] == 17
+
+
+def test_only_failed_checks_in_a_row_count() -> None:
+    interrupted = Patience(failed_checks=4).count_check([REPLICA], is_serving=False, is_kept_stopped=False)
+    assert count_checks(interrupted, [REPLICA])[0] == 5
 
 
 def test_stopped_server_is_missed_by_a_voter_without_a_primary() -> None:
