@@ -29,6 +29,8 @@ from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreS
 from helpers.waiting import poll, wait_for, wait_until
 
 WAITING = "Waiting for checkpoint"
+# Seconds. A login takes about six round trips, and Patroni gives it up after three seconds.
+LONG_ROUND_TRIP = 0.3
 
 
 class Failover(NamedTuple):
@@ -106,7 +108,7 @@ def hold_next_query(primary: LocalCluster, replica: LocalCluster) -> None:
 def test_primary_freezes_while_it_is_asked_about_a_rewind(on_disks: LocalPostgreSQL) -> None:
     """Its kernel keeps the session alive, so the Patroni that has asked would never start its server."""
     old, asking, other = on_disks.await_healthy()
-    with far_away(on_disks, 0.4, asking):
+    with far_away(on_disks, LONG_ROUND_TRIP, asking):
         restart(asking.member)
         hold_next_query(old, asking)
     with frozen(old.member, *MEMBER_PROGRAMS):
@@ -117,13 +119,14 @@ def test_primary_freezes_while_it_is_asked_about_a_rewind(on_disks: LocalPostgre
 def test_primary_is_lost_while_it_is_asked_about_a_rewind(on_disks: LocalPostgreSQL) -> None:
     """The server of the member that has asked is running. Only its Patroni can point it at the next primary."""
     old, new, asking = on_disks.await_healthy()
-    with far_away(on_disks, 0.4, asking):
+    with far_away(on_disks, LONG_ROUND_TRIP, asking):
         request_switchover(old, new)
         hold_next_query(new, asking)
     count_failures = asking.watch_log("Exception when working with leader")
     with cut_off(on_disks, new), frozen(new.member, "postgres"):
+        deadline = time.monotonic() + RETURN_SECONDS
         wait_until(count_failures, "its Patroni gives the session up", timeout=RETURN_SECONDS)
-        on_disks.await_writes(old, asking, timeout=RETURN_SECONDS)
+        on_disks.await_writes(old, asking, timeout=deadline - time.monotonic())
     on_disks.check_rows()
 
 
