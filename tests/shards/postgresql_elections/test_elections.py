@@ -27,6 +27,7 @@ from helpers.local_faults import (
     kill,
     kill_child,
     lagging,
+    request_switchover,
     restart,
     restart_with_key,
     set_leader_key,
@@ -261,6 +262,21 @@ def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL,
             stack.callback(pause, False)
         wait_until(count_refusals, "it asks in vain")
         assert not poll(count_copies, timeout=20)
+    database.check_rows()
+
+
+def test_segment_of_an_earlier_timeline_does_not_prevent_a_new_copy(database: LocalPostgreSQL) -> None:
+    """Such a file stays behind if the guard restores a partial segment while a checkpoint removes the old WAL."""
+    other, primary, away = database.await_healthy()
+    request_switchover(other, primary)
+    timeline = primary.await_role("primary").number
+    database.await_healthy()
+    count_copies = away.watch_log("asking for a new copy")
+    with cut([away.member], [primary.member]):
+        wait_until(lambda: primary.query("SELECT count(*) FROM pg_stat_replication") == "1", "its stream has ended")
+        recycle_wal(primary, other)
+        primary.run("touch", str(FILES / "pg_wal" / f"{timeline - 1:08X}{1:016X}"))
+    wait_until(count_copies, "it asks for a new copy", timeout=RETURN_SECONDS)
     database.check_rows()
 
 
