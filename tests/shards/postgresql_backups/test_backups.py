@@ -70,7 +70,9 @@ def test_replica_restarts_before_it_has_the_end_of_a_segment(backups: Backups) -
         file.write(b"of an earlier segment")
     replica.member.start()
     database.await_healthy()
-    for _segment in range(3):
+    # The replica only archives such a file when it is about to remove it, so it must be older than wal_keep_size.
+    kept_megabytes = int(replica.query("SELECT setting FROM pg_settings WHERE name = 'wal_keep_size'"))
+    for _segment in range(kept_megabytes // 16 + 3):
         backups.archive_segment(primary)
         for each in (primary, replica):
             each.query("CHECKPOINT")
