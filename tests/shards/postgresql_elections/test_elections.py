@@ -270,12 +270,13 @@ def test_segment_of_an_earlier_timeline_does_not_prevent_a_new_copy(database: Lo
     other, primary, away = database.await_healthy()
     request_switchover(other, primary)
     timeline = primary.await_role("primary").number
+    segment = primary.query("SELECT pg_walfile_name(pg_current_wal_insert_lsn())")[8:]
     database.await_healthy()
     count_copies = away.watch_log("asking for a new copy")
     with cut([away.member], [primary.member]):
         wait_until(lambda: primary.query("SELECT count(*) FROM pg_stat_replication") == "1", "its stream has ended")
         recycle_wal(primary, other)
-        primary.run("touch", str(FILES / "pg_wal" / f"{timeline - 1:08X}{1:016X}"))
+        primary.run("touch", str(FILES / "pg_wal" / f"{timeline - 1:08X}{segment}"))
     wait_until(count_copies, "it asks for a new copy", timeout=RETURN_SECONDS)
     database.check_rows()
 
