@@ -55,6 +55,18 @@ def parse_forks(history: str) -> tuple[Position, ...]:
     return tuple(Position(int(number), int(high, 16) << 32 | int(low, 16)) for number, high, low in lines)
 
 
+def is_replayed(name: str, timeline: int, forks: Sequence[Position]) -> bool:
+    """Decide whether PostgreSQL reads this segment file on its way to this timeline, whose history is ``forks``.
+
+    If a timeline ends in a segment, there are several files for that segment. PostgreSQL reads that of the last one.
+    """
+    for fork in reversed(forks):
+        if get_number(name) >= fork.lsn // SEGMENT_BYTES:
+            break
+        timeline = fork.timeline
+    return int(name[:8], 16) == timeline
+
+
 class Copy(NamedTuple):
     """Of a file of the WAL. ``written``: when the member last wrote to that file."""
 
@@ -136,21 +148,12 @@ class Archive:
         self.objects, self.copies = objects, list_copies([*objects])
         self.timeline, self._forks = find_latest_history([*objects])[0], parse_forks(history)
         names = [name for name in self.copies if "." not in name]
-        self.segments = {get_number(name): name for name in names if int(name[:8], 16) == self._get_timeline(name)}
+        self.segments = {get_number(name): name for name in names if is_replayed(name, self.timeline, self._forks)}
         self._marked = list_bases([*objects])
         latest = State("", None, PRIMARY, Position(self.timeline, 2**64), self._forks)
         self.bases = [each for each in self._marked if each.tar in objects and is_on_history(each.end, latest)]
         timelines = [*(int(name[:8], 16) for name in names), *(each.end.timeline for each in self._marked)]
         self._lacks_history = max(timelines, default=1) > self.timeline
-
-    def _get_timeline(self, name: str) -> int:
-        """From which PostgreSQL reads that segment. The one in which a timeline ends is read from its successor."""
-        timeline = self.timeline
-        for fork in reversed(self._forks):
-            if get_number(name) >= fork.lsn // SEGMENT_BYTES:
-                break
-            timeline = fork.timeline
-        return timeline
 
     def select_before_loss(self, target: float) -> dict[str, int]:
         """The objects of the members that were given up after this time, if they have archived WAL that the last

@@ -25,7 +25,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
-from .archive import SEGMENT_BYTES, get_number, parse_forks
+from .archive import SEGMENT_BYTES, get_number, is_replayed, parse_forks
 from .election import Position
 from .files import sync, write_file
 from .places import FILES
@@ -93,17 +93,7 @@ def read_forks(timeline: int) -> tuple[Position, ...]:
 def find_oldest_lsn(timeline: int, forks: Sequence[Position]) -> int:
     """Return where the oldest segment begins from which a replica can stream. ``forks``: those of this timeline."""
     names = [path.name for path in _WAL.glob(_SEGMENTS)]
-    return SEGMENT_BYTES * min((get_number(name) for name in names if is_streamed(name, timeline, forks)), default=0)
-
-
-def is_streamed(name: str, timeline: int, forks: Sequence[Position]) -> bool:
-    """Decide whether each replica that is in this segment needs this file to follow the primary of this timeline.
-
-    If a timeline ends in a segment, there are several files for that segment. A replica needs that of the last one.
-    """
-    number = get_number(name)
-    last_timeline = next((fork.timeline for fork in forks if number < fork.lsn // SEGMENT_BYTES), timeline)
-    return int(name[:8], 16) == last_timeline
+    return SEGMENT_BYTES * min((get_number(name) for name in names if is_replayed(name, timeline, forks)), default=0)
 
 
 def has_segment_after(name: str) -> bool:

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import health
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import is_replayed
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import (
     EMPTY,
     PRIMARY,
@@ -26,10 +27,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     ProgressMeter,
     WalSample,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.wal_files import (
-    find_record_end,
-    is_streamed,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.wal_files import find_record_end
 
 LEADER = State("m-0", Vote(4, "m-0"), PRIMARY, Position(4, 900), progress=Progress(is_confirmed=True), oldest_lsn=500)
 REPLICA = State("m-1", Vote(4, "m-0"), STANDBY, Position(4, 900))
@@ -192,7 +190,7 @@ def test_end_of_a_record(start: int, length: int, is_switch: bool, end: int) -> 
 def test_replicas_need_the_file_of_the_last_timeline_in_a_segment(segment: int, timeline: int) -> None:
     """The timelines 1 and 2 end inside of segment 2, and timeline 3 ends exactly where segment 4 begins."""
     forks = [Position(1, 0x2000100), Position(2, 0x2000200), Position(3, 0x4000000)]
-    assert [each for each in range(1, 8) if is_streamed(f"{each:08X}{segment:016X}", 6, forks)] == [timeline]
+    assert [each for each in range(1, 8) if is_replayed(f"{each:08X}{segment:016X}", 6, forks)] == [timeline]
 
 
 @pytest.mark.parametrize(
