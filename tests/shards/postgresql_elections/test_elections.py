@@ -265,8 +265,8 @@ def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL,
     database.check_rows()
 
 
-def test_segment_of_an_earlier_timeline_does_not_prevent_a_new_copy(database: LocalPostgreSQL) -> None:
-    """Such a file stays behind if the guard restores a partial segment while a checkpoint removes the old WAL."""
+def test_leftover_segments_do_not_prevent_a_new_copy(database: LocalPostgreSQL) -> None:
+    """A file stays behind if the guard restores a partial segment while a checkpoint removes the old WAL."""
     other, primary, away = database.await_healthy()
     request_switchover(other, primary)
     timeline = primary.await_role("primary").number
@@ -276,7 +276,7 @@ def test_segment_of_an_earlier_timeline_does_not_prevent_a_new_copy(database: Lo
     with cut([away.member], [primary.member]):
         wait_until(lambda: primary.query("SELECT count(*) FROM pg_stat_replication") == "1", "its stream has ended")
         recycle_wal(primary, other)
-        primary.run("touch", str(FILES / "pg_wal" / f"{timeline - 1:08X}{segment}"))
+        primary.run("touch", *(str(FILES / "pg_wal" / f"{each:08X}{segment}") for each in (timeline - 1, timeline)))
     wait_until(count_copies, "it asks for a new copy", timeout=RETURN_SECONDS)
     database.check_rows()
 

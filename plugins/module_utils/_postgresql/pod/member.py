@@ -175,7 +175,7 @@ class Member:
             self._cast(vote._replace(is_alone=False))  # it is no longer the only one that knows the last vote
         elif time.monotonic() >= self._next_chore:
             self._next_chore = time.monotonic() + _CHORE_SECONDS
-            self._oldest_lsn = wal_files.find_oldest_lsn(own.position.timeline, own.forks)
+            self._oldest_lsn = wal_files.find_oldest_lsn(wal_files.list_segments(), own.position, own.forks)
             wal_files.restore_partial_segments(own.forks)
             self.server.repair_primary()
 

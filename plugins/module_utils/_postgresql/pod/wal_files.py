@@ -20,7 +20,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
@@ -90,10 +90,21 @@ def read_forks(timeline: int) -> tuple[Position, ...]:
     return parse_forks(_get_history(timeline).read_text()) if timeline > 1 else ()
 
 
-def find_oldest_lsn(timeline: int, forks: Sequence[Position]) -> int:
-    """Return where the oldest segment begins from which a replica can stream. ``forks``: those of this timeline."""
-    names = [path.name for path in _WAL.glob(_SEGMENTS)]
-    return SEGMENT_BYTES * min((get_number(name) for name in names if is_replayed(name, timeline, forks)), default=0)
+def list_segments() -> list[str]:
+    """Return the names of all segment files, also of those that PostgreSQL has only prepared for later."""
+    return [path.name for path in _WAL.glob(_SEGMENTS)]
+
+
+def find_oldest_lsn(segments: Iterable[str], end: Position, forks: Sequence[Position]) -> int:
+    """Return the LSN from which on these segment files have all WAL up to ``end``. ``forks``: those of its timeline.
+
+    A replica cannot stream from an earlier position, even if a file for that position has stayed behind.
+    """
+    numbers = {get_number(name) for name in segments if is_replayed(name, end.timeline, forks)}
+    oldest = end.lsn // SEGMENT_BYTES
+    while oldest - 1 in numbers:
+        oldest -= 1
+    return oldest * SEGMENT_BYTES
 
 
 def has_segment_after(name: str) -> bool:
@@ -148,7 +159,7 @@ def find_own_transactions(timeline: int, forks: Sequence[Position]) -> Position 
 
     ``timeline`` and ``forks`` are the history of that primary.
     """
-    segments = [path.name for path in _WAL.glob(_SEGMENTS) if _is_written(path)]
+    segments = [name for name in list_segments() if _is_written(_WAL / name)]
     for own in sorted({int(name[:8], 16) for name in segments}, reverse=True):
         first = SEGMENT_BYTES * min(get_number(name) for name in segments if int(name[:8], 16) == own)
         earlier = read_forks(own) if _get_history(own).exists() else ()

@@ -9,6 +9,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import health
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import is_replayed
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import SEGMENT_BYTES
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import (
     EMPTY,
     PRIMARY,
@@ -27,7 +28,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     ProgressMeter,
     WalSample,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.wal_files import find_record_end
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.wal_files import (
+    find_oldest_lsn,
+    find_record_end,
+)
 
 LEADER = State("m-0", Vote(4, "m-0"), PRIMARY, Position(4, 900), progress=Progress(is_confirmed=True), oldest_lsn=500)
 REPLICA = State("m-1", Vote(4, "m-0"), STANDBY, Position(4, 900))
@@ -168,6 +172,23 @@ def test_replicas_that_are_too_far_behind_take_turns() -> None:
     assert not health.may_copy_again(second, LEADER, [first])
     assert not health.may_copy_again(first, LEADER, [second._replace(position=Position(4, 498))])
     assert not health.may_copy_again(second, LEADER, [first._replace(role=EMPTY)])
+
+
+@pytest.mark.parametrize(
+    ("files", "oldest"),
+    [
+        pytest.param([(1, 3), (1, 4), (2, 5), (2, 6), (2, 7)], 3, id="across the fork"),
+        pytest.param([(2, 6), (2, 7), (2, 8), (2, 9)], 6, id="recycled files"),
+        pytest.param([(2, 5), (2, 6)], 5, id="the present segment has no file yet"),
+        pytest.param([(1, 5), (2, 6), (2, 7)], 6, id="a file of the earlier timeline has stayed behind"),
+        pytest.param([(1, 2), (2, 6), (2, 7)], 6, id="a file before a hole has stayed behind"),
+    ],
+)
+def test_oldest_position_from_which_a_replica_can_stream(files: list[tuple[int, int]], oldest: int) -> None:
+    """Timeline 2 has begun within segment 5, and has just reached segment 7. A file is a timeline and a segment."""
+    names = [f"{timeline:08X}{segment:016X}" for timeline, segment in files]
+    forks = [Position(1, 5 * SEGMENT_BYTES + 40)]
+    assert find_oldest_lsn(names, Position(2, 7 * SEGMENT_BYTES), forks) == oldest * SEGMENT_BYTES
 
 
 @pytest.mark.parametrize(
