@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -13,10 +15,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
-from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, lagging
+from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, frozen, lagging
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
+
+LATE_SECONDS = 7.0  # longer than a playbook waits for Patroni
 
 
 def delete_data(database: LocalPostgreSQL, cluster: LocalCluster, *accept: str) -> None:
@@ -44,7 +48,10 @@ def test_data_is_kept_while_the_other_replica_lacks_commits(
             delete_data(database, latest)
     database.await_healthy()
     assert count_copies() == 0
-    delete_data(database, latest)
+    with ThreadPoolExecutor() as pool, frozen(primary.member, "patroni"):  # a busy primary misses the first question
+        deletion = pool.submit(delete_data, database, latest)
+        time.sleep(LATE_SECONDS)
+    deletion.result()
     database.check_rows()
     assert count_copies() == 1
 

@@ -27,7 +27,7 @@ from .._module import Module
 from .._report import FatalFinding, Finding
 from .patroni import find_own_transactions, hold, release
 from .roll import MemberRoll, is_doomed
-from .rules.changes import Member, Members, find_data_obstacle, is_stopped, offer_one_copy
+from .rules.changes import Member, Members, choose_earlier_reports, find_data_obstacle, is_stopped, offer_one_copy
 from .rules.objects import make_temporary_volume
 from .rules.setup import ANNOTATION, Setup
 from .trial import make_probe_settings
@@ -102,8 +102,10 @@ def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], st
     earlier, accepted = roll.read().reports, roll.module.params["accept"]
 
     def find_missing() -> list[str]:
+        nonlocal earlier
         members = roll.read()
         obstacle = find_other(members) or find_data_obstacle(pod, earlier, members.reports, accepted)
+        earlier = choose_earlier_reports(earlier, members.reports)
         return [obstacle] if obstacle else list(members.unreachable)
 
     if missing := wait_until(find_missing, _CATCH_UP_SECONDS, pause=0.5):

@@ -250,6 +250,17 @@ def find_data_obstacle(
     return _find_replica_obstacle(primary, others, before.lsn)
 
 
+def choose_earlier_reports(earlier: Mapping[str, Report], now: Mapping[str, Report]) -> Mapping[str, Report]:
+    """Return the reports with which ``find_data_obstacle`` should compare the next ones.
+
+    The first position of the present primary is kept, because under load a replica never has the latest one.
+    If the primary has answered too late, or is another member now, a later position takes its place.
+    """
+    known = {(each.pod, each.timeline) for each in earlier.values() if each.is_primary and each.lsn}
+    primaries = {(each.pod, each.timeline) for each in now.values() if each.is_primary}
+    return earlier if primaries <= known else now
+
+
 def offer_one_copy(pod: str, reports: Mapping[str, Report]) -> str:
     """The risk of deleting its data while the third member is broken or lost, and only the primary has all commits.
 

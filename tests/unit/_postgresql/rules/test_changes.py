@@ -16,6 +16,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.changes import (
     Member,
     Members,
+    choose_earlier_reports,
     find_data_obstacle,
     find_home_obstacle,
     is_stopped,
@@ -93,6 +94,16 @@ def test_data_stays(pod: str, change: dict[str, Any]) -> None:
 @pytest.mark.parametrize("change", [{"timeline": 4}, {"is_primary": False}, {"lsn": 0}, {"lsn": 101}])
 def test_data_stays_without_the_earlier_position_of_this_primary(change: dict[str, Any]) -> None:
     assert find_data_obstacle("s", {"p": replace(PRIMARY, **change)}, SAFE)
+
+
+@pytest.mark.parametrize("change", [{"timeline": 4}, {"is_primary": False}, {"lsn": 0}])
+def test_later_position_replaces_one_that_is_missing(change: dict[str, Any]) -> None:
+    assert choose_earlier_reports({"p": replace(PRIMARY, **change)}, SAFE) == SAFE
+
+
+@pytest.mark.parametrize("now", [{}, {"p": replace(PRIMARY, lsn=0)}, {"p": replace(PRIMARY, lsn=200)}])
+def test_first_position_of_the_primary_is_kept(now: dict[str, Report]) -> None:
+    assert choose_earlier_reports(SAFE, now) == SAFE
 
 
 def test_one_copy_can_only_be_accepted_beside_a_broken_member_and_with_a_second_vote() -> None:
