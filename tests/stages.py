@@ -40,6 +40,7 @@ AT_ONCE = 2
 # Linux shares the processors between sessions, and each worker of Ansible has its own. Dozens of members in one session
 # need a larger part for their heartbeats. Linters have no deadlines, and take what the others leave.
 MEMBERS_NICE, TESTS_NICE, BACKGROUND_NICE = -7, -2, 10
+_FAILURE_CHARACTERS = 1000  # in the summary, which may be all that is left of a run on another machine
 _SESSIONS = set[int]()
 _INTERRUPTED = threading.Event()
 
@@ -170,7 +171,9 @@ def interrupt(_signal: int, _frame: object) -> None:
 
 
 def list_failed_tests(output: str) -> list[str]:
-    return re.findall(r"^(?:FAILED|ERROR) tests/.{1,200}", output, re.MULTILINE)
+    """Return each failed test with its reason, which pytest continues on indented lines."""
+    failures = re.findall(r"^(?:FAILED|ERROR) tests/.+(?:\n .*)*", output, re.MULTILINE)
+    return [failure[:_FAILURE_CHARACTERS] for failure in failures]
 
 
 def run_stages(stages: Sequence[Stage], at_once: int) -> list[Result]:
