@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
@@ -331,6 +332,25 @@ def test_lost_members_return_while_data_is_copied(start: Start) -> None:
     survivor.on_command = write_in_between
     continue_alone(make_target(etcd, control, [survivor], give_up=names))
     assert read_all(survivor) == ["later"]
+
+
+def test_etcd_ends_while_its_data_is_replaced(start: Start) -> None:
+    """It does that by itself if it looks for old files just when its folder has another name."""
+    etcd = start(3)
+    survivor, *lost = etcd.pods
+    survivor.etcdctl("put", "before", "it")
+    connect_others(etcd, are_connected=False)
+    target = make_target(etcd, LocalControlPlane(etcd.clients), [survivor], give_up=[pod.name for pod in lost])
+    configuration, survivor.pause = survivor.folder / "etcd.conf", TIMEOUT
+    with ThreadPoolExecutor() as pool:
+        restoring = pool.submit(continue_alone, target)
+        wait_until(lambda: "state: existing" in configuration.read_text(), "the replacement has begun", pause=0.01)
+        survivor.restart()
+        restored = survivor.folder / "kubeblocks-multicluster-restore/data"
+        wait_until(lambda: restoring.done() or not restored.exists(), "the replacement has ended")
+        survivor.starts_now.set()
+    assert restoring.result()["revision"] == 2
+    assert read_all(survivor) == ["before"]
 
 
 @pytest.mark.parametrize("event", ["", "they are lost again", "the survivor restarts"])

@@ -4,10 +4,11 @@
 from __future__ import annotations
 
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 
 from ..._kube.errors import ApiError
-from ..etcdctl import SHORT_GRACE, MemberPod
+from ..etcdctl import AGENT_CONTAINER, SHORT_GRACE, MemberPod, choose_container
 from ..repair.disks import EXISTING, SET_STATE, prevent_empty_start, read_disks
 from ..repair.rules.disk import find_data
 from ..rules.etcdctl import find_reason
@@ -98,7 +99,7 @@ if [ "$IS_ALONE" ] && [ -d "$data/member/wal" ] && [ "$(mark)" != "$(cat "$work/
   echo "Error: etcd has written since its data was copied. Run again to copy it again" >&2
   exit 1
 fi
-keep && mv "$work/data" "$data" && mark >"$work/mark" && sync
+keep && mv -T "$work/data" "$data" && mark >"$work/mark" && sync -f "$data"
 """
 )
 # Each folder with earlier data, and the beginning of its log, which has the ID of its etcd.
@@ -117,7 +118,7 @@ _UNDO_SCRIPT = (
     _FUNCTIONS
     + r"""
 [ ! -e "$data" ] || { mkdir -p "$work" && mv "$data" "$work/unused"; } || exit
-mv "$OWN" "$data" && sync
+mv -T "$OWN" "$data" && sync -f "$data"
 """
 )
 _CLEAN_SCRIPT = _FUNCTIONS + 'rm -rf "$work"'
@@ -165,7 +166,7 @@ def replace_data(pod: MemberPod, *, is_alone: bool = False) -> None:
     """Use the restored data. The member's own data is kept. ``is_alone``: the restored data is a copy of it. Raises
     ApiError if etcd has written since."""
     environment = {"STATE": EXISTING, "IS_ALONE": "yes" if is_alone else ""}
-    pod.run_script("a replacement of its data", _REPLACE_SCRIPT, 60, **environment)
+    _choose_lasting_container(pod).run_script("a replacement of its data", _REPLACE_SCRIPT, 60, **environment)
     pod.restart_etcd(SHORT_GRACE)
 
 
@@ -184,10 +185,19 @@ def undo_unused_replacement(pod: MemberPod, cluster_id: str) -> None:
             "a search for its own data",
             f"{len(own) or 'no'} folders of its volume have data of etcd {int(cluster_id):x}, which it works with",
         )
-    pod.run_script("a script that puts its own data back", _UNDO_SCRIPT, 60, OWN=own[0])
+    _choose_lasting_container(pod).run_script("a script that puts its own data back", _UNDO_SCRIPT, 60, OWN=own[0])
 
 
 def clean_volume(pod: MemberPod) -> None:
     """When a member votes, delete what is no longer needed, but not its earlier data."""
     prevent_empty_start(pod)
     pod.run_script("a cleanup of its volume", _CLEAN_SCRIPT, 60)
+
+
+def _choose_lasting_container(pod: MemberPod) -> MemberPod:
+    """Return the same Pod with a container in which the folder of etcd can be renamed. Raises ApiError.
+
+    etcd looks for old files every 30 seconds, and ends if its folder is gone. All programs in its container end too.
+    """
+    body = pod.client.get(f"/api/v1/namespaces/{pod.namespace}/pods/{pod.name}") or {}
+    return replace(pod, container=choose_container(body, AGENT_CONTAINER) or pod.container)
