@@ -12,7 +12,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from importlib import import_module
 from pathlib import Path
-from typing import Any
+from tempfile import TemporaryFile
+from typing import IO, Any
 
 import yaml
 
@@ -84,17 +85,27 @@ def run_playbook(
     timeout: float = 1800,
     **extra: str,
 ) -> PlaybookResult:
-    """Run ansible-playbook and return its result, also if it failed."""
-    done = subprocess.run(
-        make_command(lab, *words, inventory=inventory, long_timeouts=long_timeouts),
-        capture_output=True,
-        text=True,
-        cwd=ROOT,
-        env=make_environment(**extra),
-        timeout=timeout,
-        check=False,
-    )
-    return PlaybookResult(done.returncode, _ANSI.sub("", done.stdout + done.stderr))
+    """Run ansible-playbook and return its result, also if it failed.
+
+    If the run or its test takes too long, this prints the output so far, which says what the playbook has waited for.
+    """
+    command = make_command(lab, *words, inventory=inventory, long_timeouts=long_timeouts)
+    environment = make_environment(**extra)
+    with TemporaryFile("w+") as stdout, TemporaryFile("w+") as stderr:
+        try:
+            done = subprocess.run(
+                command, stdout=stdout, stderr=stderr, cwd=ROOT, env=environment, timeout=timeout, check=False
+            )
+        except BaseException:  # as which pytest ends a test
+            print(_read_output(stdout, stderr))
+            raise
+        return PlaybookResult(done.returncode, _read_output(stdout, stderr))
+
+
+def _read_output(*files: IO[str]) -> str:
+    for file in files:
+        file.seek(0)
+    return _ANSI.sub("", "".join(file.read() for file in files))
 
 
 def run_module(lab: Lab, name: str, arguments: dict[str, Any], *, plugin: str, check: bool = False) -> dict[str, Any]:
