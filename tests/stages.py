@@ -111,13 +111,15 @@ def make_lint() -> Stage:
     return Stage("lint", commands, BACKGROUND_NICE, in_background=True)
 
 
+# The stages with MEMBERS_NICE come after the stories. Beside one of them on a slow machine, the Pods of a lab answer so
+# late that failback refuses again and again.
 STAGES = {
     stage.name: stage
     for stage in (
         make_story("life", "e2e/life"),
         make_story("faults", "e2e/faults"),
-        make_tests("etcd", "etcd", "--random-order", "--numprocesses=4", nice=MEMBERS_NICE),
         make_tests("api", "integration", "--random-order"),
+        make_tests("etcd", "etcd", "--random-order", "--numprocesses=4", nice=MEMBERS_NICE),
         make_tests("postgresql", "postgresql", "--random-order", "--numprocesses=2", nice=MEMBERS_NICE),
         make_tests("unit", "unit", "--random-order", "--numprocesses=2"),
         make_lint(),
