@@ -250,7 +250,7 @@ def find_data_obstacle(
     return _find_replica_obstacle(primary, others, before.lsn)
 
 
-def choose_earlier_reports(earlier: Mapping[str, Report], now: Mapping[str, Report]) -> Mapping[str, Report]:
+def choose_earlier_reports(earlier: dict[str, Report], now: dict[str, Report]) -> dict[str, Report]:
     """Return the reports with which ``find_data_obstacle`` should compare the next ones.
 
     The first position of the present primary is kept, because under load a replica never has the latest one.

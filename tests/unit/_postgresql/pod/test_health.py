@@ -8,8 +8,10 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import health
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import is_replayed
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import SEGMENT_BYTES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import (
+    SEGMENT_BYTES,
+    is_replayed,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import (
     EMPTY,
     PRIMARY,
