@@ -335,7 +335,7 @@ def test_lost_members_return_while_data_is_copied(start: Start) -> None:
 
 
 def test_etcd_ends_while_its_data_is_replaced(start: Start) -> None:
-    """It does that by itself if it looks for old files just when its folder has another name."""
+    """etcd ends by itself if it looks for old files at the moment in which a restore has renamed its folder."""
     etcd = start(3)
     survivor, *lost = etcd.pods
     survivor.etcdctl("put", "before", "it")

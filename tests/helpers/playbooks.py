@@ -96,7 +96,7 @@ def run_playbook(
             done = subprocess.run(
                 command, stdout=stdout, stderr=stderr, cwd=ROOT, env=environment, timeout=timeout, check=False
             )
-        except BaseException:  # as which pytest ends a test
+        except BaseException:  # the exception with which pytest ends a test is no Exception
             print(_read_output(stdout, stderr))
             raise
         return PlaybookResult(done.returncode, _read_output(stdout, stderr))

@@ -266,7 +266,7 @@ def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL,
 
 
 def test_old_segment_files_do_not_prevent_a_new_copy(database: LocalPostgreSQL) -> None:
-    """A file stays behind if the guard restores a partial segment while a checkpoint removes the old WAL."""
+    """A file can stay behind if the guard restores a partial segment while a checkpoint removes the old WAL."""
     other, primary, away = database.await_healthy()
     request_switchover(other, primary)
     timeline = primary.await_role("primary").number
