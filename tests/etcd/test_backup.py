@@ -6,7 +6,6 @@ import hashlib
 import shutil
 import signal
 from collections.abc import Iterator
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +20,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.snap
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.volume import read_sizes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import read_processes
 from helpers.local_etcd import FirstMember, IsolatedEtcd, run_command
 from helpers.waiting import wait_until
 from lab.build.programs import program
@@ -59,10 +59,7 @@ def list_remains(etcd: IsolatedEtcd) -> list[str]:
     """Files and processes that a backup has left in the Pod."""
     folder = "kubeblocks-multicluster-backup"
     remains = [path.name for path in etcd.folder.glob(f"{folder}*")]
-    for path in Path("/proc").glob("[0-9]*/cmdline"):
-        with suppress(OSError):
-            remains += [path.parent.name] if f"{etcd.folder}/{folder}".encode() in path.read_bytes() else []
-    return remains
+    return remains + [line for line in read_processes("cmdline").values() if f"{etcd.folder}/{folder}" in line]
 
 
 @pytest.mark.parametrize("restore", [False, True])

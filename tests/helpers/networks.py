@@ -6,6 +6,7 @@ import subprocess
 from contextlib import suppress
 from pathlib import Path
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import read_processes
 from helpers.waiting import TIMEOUT
 from lab.system import run
 
@@ -40,10 +41,10 @@ class Network:
     def list_processes(self, *programs: str) -> set[int]:
         """Those in this network that have one of these names."""
         own, found = (self._links / "net").readlink(), set()
-        for folder in Path("/proc").glob("[0-9]*"):
+        for pid, name in read_processes("comm").items():
             with suppress(OSError):  # it has ended
-                if (folder / "ns/net").readlink() == own and (folder / "comm").read_text().strip() in programs:
-                    found.add(int(folder.name))
+                if name.strip() in programs and Path(f"/proc/{pid}/ns/net").readlink() == own:
+                    found.add(pid)
         return found
 
     def close(self) -> None:

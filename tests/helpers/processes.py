@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 import signal
 from contextlib import suppress
-from pathlib import Path
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import read_processes
 
 
 def kill_tree(pid: int) -> None:
@@ -24,10 +25,6 @@ def kill_tree(pid: int) -> None:
 
 
 def list_children(pid: int) -> list[int]:
-    children = []
-    for path in Path("/proc").glob("[0-9]*/stat"):
-        with suppress(OSError):
-            # PID (NAME) STATE PARENT: the name may contain parentheses and spaces.
-            if int(path.read_text().rpartition(")")[2].split()[1]) == pid:
-                children.append(int(path.parent.name))
-    return children
+    # PID (NAME) STATE PARENT: the name may contain parentheses and spaces.
+    parents = {child: int(status.rpartition(")")[2].split()[1]) for child, status in read_processes("stat").items()}
+    return [child for child, parent in parents.items() if parent == pid]

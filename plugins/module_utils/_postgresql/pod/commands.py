@@ -16,12 +16,11 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from functools import partial
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
-from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -105,16 +104,10 @@ def _ask_all(questions: Mapping[str, Callable[[], str]], seconds: float) -> dict
     return dict(answers)
 
 
-def _read_process_names() -> Iterator[str]:
-    for path in Path("/proc").glob("[0-9]*/comm"):
-        with suppress(OSError):  # it has ended
-            yield path.read_text(errors="replace").strip()
-
-
 def _say_container() -> None:
     _say("name", places.get_name())
     _say("definition", os.environ[places.DEFINITION_VARIABLE])
-    names = {*_read_process_names()}
+    names = {name.strip() for name in places.read_processes("comm").values()}
     if places.REFUSED in names:
         _say("refused")
     if STOP.exists():

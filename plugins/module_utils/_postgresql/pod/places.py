@@ -5,13 +5,13 @@ from __future__ import annotations
 
 import os
 import re
-from contextlib import suppress
 from pathlib import Path
 
 from .election import MEMBERS
 
 PORT, POOL_PORT, API_PORT, GUARD_PORT = 5432, 6432, 8008, 8009
 TEMPORARY = Path("/tmp")  # noqa: S108 - in a container, and gone with it
+PROCESSES = Path("/proc")
 VOLUME = Path("/home/postgres/pgdata")
 # Patroni and PostgreSQL only know DATA, a link to FILES. It exists while these are whole: see wrappers.py.
 DATA, FILES = VOLUME / "pgroot/data", VOLUME / "pgroot/files"
@@ -106,15 +106,34 @@ def read_pid_file() -> list[str]:
         return []
 
 
+def read_process(pid: int | str, file: str) -> str:
+    """Return the content of a file in the folder of this process, such as ``comm``. Empty if the process has ended.
+
+    Other errors are raised. A guard that has no file descriptors left must not conclude that a WAL receiver has ended.
+    """
+    try:
+        return (PROCESSES / str(pid) / file).read_text(errors="replace")
+    except (FileNotFoundError, ProcessLookupError, PermissionError):  # the last: it is hidden, as that of another user
+        return ""
+
+
+def read_processes(file: str) -> dict[int, str]:
+    """Return the ID of each process, and the content of this file in its folder. Raises OSError.
+
+    ``Path.glob`` is of no use here, because it raises ProcessLookupError if a process ends at the wrong moment.
+    """
+    pids = [int(folder.name) for folder in PROCESSES.iterdir() if folder.name.isdecimal()]
+    return {pid: content for pid in pids if (content := read_process(pid, file))}
+
+
 def read_run() -> tuple[str, str]:
     """Return what identifies this start of the server, and its status: starting, ready, standby or stopping.
 
     Both are empty if it does not run. The file alone does not show that, because a server that crashes leaves it.
     """
     lines = read_pid_file()
-    with suppress(OSError):
-        if len(lines) > 2 and Path("/proc", lines[0], "comm").read_text() == "postgres\n":
-            return f"{lines[0]} {lines[2]}", "".join(lines[7:8])
+    if len(lines) > 2 and read_process(lines[0], "comm") == "postgres\n":
+        return f"{lines[0]} {lines[2]}", "".join(lines[7:8])
     return "", ""
 
 
@@ -123,13 +142,8 @@ def find_processes(kind: str) -> dict[int, str]:
 
     A session of a user with such a name is left out: its title has an address in brackets.
     """
-    titles = {}
-    for path in Path("/proc").glob("[0-9]*/cmdline"):
-        with suppress(OSError):  # it has ended
-            title = path.read_text(errors="replace").strip("\0 ")
-            if re.fullmatch(rf"postgres: \S+ {kind}\b[\w ./]*", title):
-                titles[int(path.parent.name)] = title
-    return titles
+    titles = {pid: line.strip("\0 ") for pid, line in read_processes("cmdline").items()}
+    return {pid: title for pid, title in titles.items() if re.fullmatch(rf"postgres: \S+ {kind}\b[\w ./]*", title)}
 
 
 def find_startup_segment() -> str:

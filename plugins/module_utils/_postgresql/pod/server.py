@@ -14,7 +14,6 @@ import time
 from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import suppress
-from pathlib import Path
 from typing import Any, NamedTuple
 
 from . import wal_files
@@ -33,6 +32,7 @@ from .places import (
     get_name,
     list_siblings,
     read_pid_file,
+    read_process,
     read_run,
 )
 from .session import ServerError, Session
@@ -318,8 +318,8 @@ class Server:
 def _count_startup_ticks() -> int:
     """Return the processor time of the process that replays."""
     for pid in find_processes("startup"):
-        with suppress(OSError):  # it has ended
-            user, system = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+        if status := read_process(pid, "stat"):
+            user, system = status.rpartition(")")[2].split()[11:13]
             return int(user) + int(system)
     return 0
 
