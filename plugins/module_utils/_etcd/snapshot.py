@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -37,6 +37,8 @@ done
 
 # Prints a line of JSON, and then the snapshot. Its files are deleted at its end, also if the connection is lost. If
 # that was not possible, the next run deletes them.
+# It only ends when it has read a line. Once a command has ended, Kubernetes drops the megabytes that a slow reader has
+# not fetched yet, and still reports success.
 _SAVE_SCRIPT = (
     TIMEOUT_FUNCTION
     + _DELETE_OLD_FILES
@@ -72,7 +74,7 @@ step sha256sum "$mine/snapshot"
 read -r sum rest <"$mine/output"
 echo "{\"status\": $status, \"size\": $(stat -c %s "$mine/snapshot"), \"sha256\": \"$sum\"}"
 cat "$mine/snapshot" &
-wait "$!"
+wait "$!" && read -r
 """
 )
 
@@ -93,6 +95,7 @@ def save_snapshot(
     stream = pod.open_script(
         _SAVE_SCRIPT,
         _QUIET_SECONDS,
+        has_input=True,
         CONTAINER=pod.container,
         LIMIT=str(limit),
         BEAT=str(_BEAT_SECONDS),
@@ -104,7 +107,7 @@ def save_snapshot(
             reason = find_reason(stream.log) if stream.exit_code else "the Pod reports no result"
             raise _make_error(pod, reason)
         display(f"{pod.client.context}: copying {header['size'] / 1e6:.1f} MB from {pod.name}")
-        size, sha256 = _write(path, rest, stream)
+        size, sha256 = _write(path, _read_parts(rest, stream, header["size"]))
         if stream.exit_code:
             raise _make_error(pod, find_reason(stream.log))
         if (size, sha256) != (header["size"], header["sha256"]):
@@ -141,12 +144,12 @@ def _read_header(stream: ExecStream) -> tuple[dict[str, Any] | None, bytes]:
         return None, b""
 
 
-def _write(path: Path, first: bytes, stream: ExecStream) -> tuple[int, str]:
+def _write(path: Path, parts: Iterable[bytes]) -> tuple[int, str]:
     """Write a file part by part. Returns its size and SHA-256."""
     sha256, size = hashlib.sha256(), 0
     try:
         with path.open("wb") as file:
-            for part in _read_parts(first, stream):
+            for part in parts:
                 file.write(part)
                 sha256.update(part)
                 size += len(part)
@@ -155,10 +158,16 @@ def _write(path: Path, first: bytes, stream: ExecStream) -> tuple[int, str]:
     return size, sha256.hexdigest()
 
 
-def _read_parts(first: bytes, stream: ExecStream) -> Iterator[bytes]:
+def _read_parts(first: bytes, stream: ExecStream, size: int) -> Iterator[bytes]:
+    """Yield ``first`` and the rest of the output. Let the script end when ``size`` bytes have arrived."""
     yield first
-    while part := stream.read():
+    received = len(first)
+    while received < size and (part := stream.read()):
+        received += len(part)
         yield part
+    if received >= size:
+        stream.write(b"\n")
+        yield from iter(stream.read, b"")
 
 
 def choose_backup_source(

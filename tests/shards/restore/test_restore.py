@@ -5,22 +5,28 @@ from __future__ import annotations
 import json
 import re
 import socket
+import time
 from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcdctl import MemberPod
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.snapshot import save_snapshot
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exec_stream import ExecStream
 from helpers.etcd_repairs import MESH, REPAIR, RISKS, run, run_in_member
 from helpers.failover import get_marks, have_marks, is_healthy, retry_until_unmarked, run_with_short_window
+from helpers.kubeblocks import make_client
 from helpers.labs import inject_faults
 from helpers.load_balancers import ETCD
 from helpers.playbooks import SITE, kubectl
-from helpers.waiting import wait_for, wait_until
+from helpers.waiting import TIMEOUT, wait_for, wait_until
 from lab import faults
 from lab.settings import Lab
 
 BACKUP, RESTORE = "playbooks/backup.yml", "playbooks/restore.yml"
 SURVIVOR, LOST = ("k8s-1", "etcd-etcd-0"), {"k8s-2": "etcd-etcd-1", "k8s-3": "etcd-etcd-2"}
 NEW = {"namespace": ETCD["namespace"], "name": "restored"}
+SLOW_LINK = 2_000_000  # bytes per second
 LARGE = 64  # MiB; more than the memory limit of a container of the operator
 
 
@@ -46,6 +52,21 @@ def test_backup(lab: Lab, folder: Path) -> None:
     assert manifest["size"] == snapshot.stat().st_size > LARGE * 2**20
     for context, pod in ({SURVIVOR[0]: SURVIVOR[1]} | LOST).items():
         assert "kubeblocks-multicluster" not in run_in_member(lab, context, pod, "ls", "/var/run/etcd")
+
+
+def test_snapshot_over_a_slow_link(lab: Lab, folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Megabytes are still on their way when the Pod has sent the last byte."""
+    read = ExecStream.read
+
+    def read_slowly(stream: ExecStream) -> bytes:
+        part = read(stream)
+        time.sleep(len(part) / SLOW_LINK)
+        return part
+
+    monkeypatch.setattr(ExecStream, "read", read_slowly)
+    pod = MemberPod(make_client(lab, SURVIVOR[0]), ETCD["namespace"], SURVIVOR[1])
+    saved = save_snapshot(pod, tmp_path / "snapshot.db", TIMEOUT, restore=False, display=print)
+    assert saved["size"] == (tmp_path / "snapshot.db").stat().st_size > LARGE * 2**20
 
 
 def test_backups_are_named(lab: Lab, folder: Path) -> None:
