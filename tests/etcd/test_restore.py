@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -351,6 +352,32 @@ def test_etcd_ends_while_its_data_is_replaced(start: Start) -> None:
         survivor.starts_now.set()
     assert restoring.result()["revision"] == 2
     assert read_all(survivor) == ["before"]
+
+
+@pytest.mark.parametrize("is_killed", [False, True])
+def test_etcd_starts_between_the_two_renames(start: Start, tmp_path: Path, is_killed: bool) -> None:
+    """It finds no data, and creates a folder in the place of the restored one."""
+    etcd = start(3)
+    survivor, *lost = etcd.pods
+    survivor.etcdctl("put", "before", "it")
+    connect_others(etcd, are_connected=False)
+    control, names = LocalControlPlane(etcd.clients), [pod.name for pod in lost]
+    shutil.copy(Path(__file__).with_name("held_mv.sh"), tmp_path / "mv")
+    survivor.environment["PATH"] = f"{tmp_path}:{survivor.environment['PATH']}"
+    with ThreadPoolExecutor() as pool:
+        restoring = pool.submit(continue_alone, make_target(etcd, control, [survivor], give_up=names))
+        try:
+            wait_until((tmp_path / "held").exists, "its own data has been renamed")
+            survivor.restart()
+            wait_until((survivor.data / "member").exists, "etcd has started without data")
+            if is_killed:
+                (tmp_path / "kill").touch()
+        finally:
+            (tmp_path / "go").touch()
+    assert isinstance(restoring.exception(), ApiError) if is_killed else restoring.result()["revision"] == 2
+    assert continue_alone(make_target(etcd, control, [survivor], give_up=names))["changed"] is is_killed
+    assert read_all(survivor) == ["before"]
+    survivor.etcdctl("put", "after", "it")
 
 
 @pytest.mark.parametrize("event", ["", "they are lost again", "the survivor restarts"])

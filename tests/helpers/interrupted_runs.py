@@ -16,7 +16,7 @@ from lab.settings import Lab
 _CALLBACKS = str(Path(__file__).parent / "callbacks")
 # Parts of the commands in members that change something, in their order. Other changes are requests to API servers.
 REPAIR_CHANGES = ("member remove", "member add", "member promote", "$DATA.replaced")
-RESTORE_CHANGES = ('cmp "$data', "--mark-compacted", 'mv -T "$work/data"', 'rm -rf "$work" bash')
+RESTORE_CHANGES = ('cmp "$data', "--mark-compacted", 'put "$work/data"', 'rm -rf "$work" bash')
 _OTHER_CHANGES = ("move-leader", "kill 1;")
 
 

@@ -30,7 +30,7 @@ def continue_alone(target: RestoredDatabase) -> dict[str, Any]:
         _wait_for_members(target)
     with target.locked():
         restore = read_restore(target.control_plane, target.namespace, target.key, target.uid)
-        view = _await_source(target, restore["source"] if restore and is_interrupted(restore) else "")
+        view = _await_source(target, restore) if restore and is_interrupted(restore) else target.read_view()
         working = [voter for voter in view.voters if voter.state == QUORUM]
         finished = get_finished(restore)
         if working and _is_known(restore, working[0], target.module.params["give_up"]):
@@ -48,18 +48,26 @@ def continue_alone(target: RestoredDatabase) -> dict[str, Any]:
         return _make_result(summary, survivor, find_lost(view.voters), changed=True)
 
 
-def _await_source(target: RestoredDatabase, source: str) -> MembersView:
-    """``source``: of an interrupted run, which may have restarted it. Kubernetes may pause before it starts it."""
+def _await_source(target: RestoredDatabase, interrupted: Restore) -> MembersView:
+    """Wait for the source of an interrupted run, which may have restarted it. Kubernetes may pause before the start."""
+    source = interrupted["source"]
+    if target.module.check_mode or source in target.module.params["give_up"]:
+        return target.read_view()
     views = list[MembersView]()
 
     def find_missing() -> list[str]:
         views.append(target.read_view())
         waiting = [voter for voter in views[-1].voters if not voter.cluster_id or voter.state == UNCLEAR]
-        return [f"{voter}: {voter.reason}" for voter in waiting if voter.pod == source]
+        missing = [f"{voter}: {voter.reason}" for voter in waiting if voter.pod == source]
+        if missing and (pod := views[-1].pods.get(source)):
+            target.require_identity([pod])
+            try:
+                member_data.undo_half_replacement(pod, interrupted["cluster_id"])
+            except ApiError as problem:  # its Pod may just be restarting
+                missing.append(f"{source}: {problem.reason}")
+        return missing
 
-    is_given_up = source in target.module.params["give_up"]
-    timeout = 0 if target.module.check_mode or is_given_up else START_SECONDS
-    wait_until(find_missing, timeout, target.module.display, subject=f"{target.key}: waiting for {source}")
+    wait_until(find_missing, START_SECONDS, target.module.display, subject=f"{target.key}: waiting for {source}")
     return views[-1]
 
 

@@ -32,6 +32,14 @@ mark() { stat -c '%i %s %y' "$data/member/snap/db" 2>/dev/null; }
 keep() {
   if [ -d "$data/member/wal" ]; then mv "$data" "$data.before-$(date -u +%Y%m%dT%H%M%SZ)"; else rm -rf "$data"; fi
 }
+# put FOLDER: make it the member's data. An etcd that starts just before that creates a folder without a log there.
+put() {
+  for try in 1 2 3 4 5; do
+    mv -T "$1" "$data" && return
+    keep
+  done
+  return 1
+}
 """
 # Load balancers close connections on which nothing is sent, while etcdutl works for minutes.
 _SEND_LINES = r"""
@@ -99,7 +107,7 @@ if [ "$IS_ALONE" ] && [ -d "$data/member/wal" ] && [ "$(mark)" != "$(cat "$work/
   echo "Error: etcd has written since its data was copied. Run again to copy it again" >&2
   exit 1
 fi
-keep && mv -T "$work/data" "$data" && mark >"$work/mark" && sync -f "$data"
+keep && put "$work/data" && mark >"$work/mark" && sync -f "$data"
 """
 )
 # Each folder with earlier data, and the beginning of its log, which has the ID of its etcd.
@@ -117,8 +125,8 @@ done
 _UNDO_SCRIPT = (
     _FUNCTIONS
     + r"""
-[ ! -e "$data" ] || { mkdir -p "$work" && mv "$data" "$work/unused"; } || exit
-mv -T "$OWN" "$data" && sync -f "$data"
+[ ! -d "$data/member/wal" ] || { mkdir -p "$work" && mv "$data" "$work/unused"; } || exit
+put "$OWN" && sync -f "$data"
 """
 )
 _CLEAN_SCRIPT = _FUNCTIONS + 'rm -rf "$work"'
@@ -186,6 +194,18 @@ def undo_unused_replacement(pod: MemberPod, cluster_id: str) -> None:
             f"{len(own) or 'no'} folders of its volume have data of etcd {int(cluster_id):x}, which it works with",
         )
     _choose_lasting_container(pod).run_script("a script that puts its own data back", _UNDO_SCRIPT, 60, OWN=own[0])
+
+
+def undo_half_replacement(pod: MemberPod, cluster_id: str) -> None:
+    """Put the member's own data back if a run was killed after it had renamed it. Raises ApiError.
+
+    etcd cannot start without data. The restored data is not used instead, because the lost members may have returned.
+    ``cluster_id``: of the former etcd.
+    """
+    lasting = _choose_lasting_container(pod)
+    disk = read_disks({pod.name: lasting})[0].get(pod.name)
+    if disk and not disk.cluster_id and read_progress(lasting) == PREPARED:
+        undo_unused_replacement(lasting, cluster_id)
 
 
 def clean_volume(pod: MemberPod) -> None:
