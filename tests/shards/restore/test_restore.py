@@ -65,7 +65,7 @@ def test_snapshot_over_a_slow_link(lab: Lab, folder: Path, tmp_path: Path, monke
 
     monkeypatch.setattr(ExecStream, "read", read_slowly)
     pod = MemberPod(make_client(lab, SURVIVOR[0]), ETCD["namespace"], SURVIVOR[1])
-    saved = save_snapshot(pod, tmp_path / "snapshot.db", TIMEOUT, restore=False, display=print)
+    saved = save_snapshot(pod, tmp_path / "snapshot.db", int(TIMEOUT), restore=False, display=print)
     assert saved["size"] == (tmp_path / "snapshot.db").stat().st_size > LARGE * 2**20
 
 
