@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import pytest
 
+from helpers.local_clients import begin_savepoints, make_checkpoints
 from helpers.local_faults import (
     MEMBER_PROGRAMS,
     cut,
@@ -28,7 +29,7 @@ from helpers.local_faults import (
 from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreSQL
 from helpers.waiting import poll, wait_for, wait_until
 
-WAITING = "Waiting for checkpoint"
+WAITING, STUCK = "Waiting for checkpoint", "its main loop is stuck"
 # Seconds. A login takes about six round trips, and Patroni gives it up after three seconds.
 LONG_ROUND_TRIP = 0.3
 
@@ -105,6 +106,17 @@ def hold_next_query(primary: LocalCluster, replica: LocalCluster) -> None:
     time.sleep(1)  # in which the query arrives
 
 
+def switch_over_and_hold_query(database: LocalPostgreSQL) -> Sequence[LocalCluster]:
+    """Return the former primary, the new one, and a replica that follows it while its Patroni waits for an answer."""
+    clusters = old, new, asking = database.await_healthy()
+    settings = asking.member.find_volume("data") / "pgroot/files/postgresql.conf"
+    with far_away(database, LONG_ROUND_TRIP, asking):
+        request_switchover(old, new)
+        wait_until(lambda: f"host={new.member.name}." in settings.read_text(), "it is redirected", pause=0.05)
+        hold_next_query(new, asking)
+    return clusters
+
+
 def test_primary_freezes_while_it_is_asked_about_a_rewind(on_disks: LocalPostgreSQL) -> None:
     """Its kernel keeps the session alive, so the Patroni that has asked would never start its server."""
     old, asking, other = on_disks.await_healthy()
@@ -118,15 +130,47 @@ def test_primary_freezes_while_it_is_asked_about_a_rewind(on_disks: LocalPostgre
 
 def test_primary_is_lost_while_it_is_asked_about_a_rewind(on_disks: LocalPostgreSQL) -> None:
     """The server of the member that has asked is running. Only its Patroni can point it at the next primary."""
-    old, new, asking = on_disks.await_healthy()
-    with far_away(on_disks, LONG_ROUND_TRIP, asking):
-        request_switchover(old, new)
-        hold_next_query(new, asking)
+    old, new, asking = switch_over_and_hold_query(on_disks)
     count_failures = asking.watch_log("Exception when working with leader")
     with cut_off(on_disks, new), frozen(new.member, "postgres"):
         deadline = time.monotonic() + RETURN_SECONDS
         wait_until(count_failures, "its Patroni gives the session up", timeout=RETURN_SECONDS)
         on_disks.await_writes(old, asking, timeout=deadline - time.monotonic())
+    on_disks.check_rows()
+
+
+def test_member_whose_patroni_is_stuck_can_be_elected(on_disks: LocalPostgreSQL) -> None:
+    """Its lease runs out after the election, and then the other Patroni follows nobody."""
+    old, new, asking = switch_over_and_hold_query(on_disks)
+    is_restarting = asking.watch_log(STUCK)
+    with frozen(new.member, *MEMBER_PROGRAMS):
+        wait_until(is_restarting, "its guard restarts its Patroni", timeout=RETURN_SECONDS)
+        on_disks.await_writes(old, asking, timeout=RETURN_SECONDS)
+    on_disks.check_rows()
+
+
+def test_only_replica_has_a_stuck_patroni(on_disks: LocalPostgreSQL) -> None:
+    """The other member is elected, and only Patroni can point this replica at it."""
+    old, new, asking = switch_over_and_hold_query(on_disks)
+    on_disks.await_writes()
+    time.sleep(25)  # in which its lease runs out, so that it cannot take the leader key
+    with hanging_disk(new.member):
+        on_disks.await_writes(old, asking, timeout=RETURN_SECONDS)
+    on_disks.check_rows()
+
+
+def test_leader_key_is_vacant_while_patroni_is_stuck(on_disks: LocalPostgreSQL) -> None:
+    """The third member returns as a standby that answers no queries, so its Patroni does not take the key."""
+    clusters = old, asking, other = on_disks.await_healthy()
+    begin_savepoints(old)
+    make_checkpoints(clusters)
+    with far_away(on_disks, LONG_ROUND_TRIP, asking):
+        restart(asking.member)
+        hold_next_query(old, asking)
+    with frozen(old.member, *MEMBER_PROGRAMS):
+        with stopped(other.member):
+            wait_until(lambda: not other.read_leader_key(), "the leader key has expired")
+        on_disks.await_writes(asking, other, timeout=RETURN_SECONDS)
     on_disks.check_rows()
 
 

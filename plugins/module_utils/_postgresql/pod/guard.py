@@ -60,6 +60,7 @@ _REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
 _CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS, _HELP_SECONDS = 2.0, 0.5, 2.0, 1.0
 # Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
 _BUSY_SECONDS, _PRIMARY_SECONDS, _REPLICA_SECONDS = 0.08, 0.25, 1.0
+_STUCK_CHECKS = 4  # after a jump of the clock, Patroni calls itself stuck until its next loop
 _logger = logging.getLogger(__name__)
 
 
@@ -74,6 +75,7 @@ class Guard:
         self._woken = threading.Condition()
         self._problems: dict[str, str] = {}
         self._patience = health.Patience()
+        self._stuck_checks = 0  # in a row
         self._shown = ""  # the certificate when Patroni and PostgreSQL were last seen to have it
 
     def attempt(self, step: Callable[..., Any], *arguments: Any) -> Any:
@@ -112,7 +114,7 @@ class Guard:
 
     def probe(self) -> None:
         """Ask the other guards, and tell the proxies. This never waits, so it goes on while the disk hangs."""
-        self.peers.probe(is_calm=self.choose_pause() != _BUSY_SECONDS)
+        self.peers.probe(is_calm=self.is_calm())
         self._update_routes()
 
     def adjust(self) -> None:
@@ -147,8 +149,19 @@ class Guard:
         if not (self._patience.is_over and self.member.put_rewind_off()):
             return
         self._patience = self._patience.double()
-        _logger.warning("restarting Patroni: it does not start PostgreSQL, and an election needs this member")
-        os.kill(os.getppid(), signal.SIGUSR2)  # see launcher.py
+        _restart_patroni("it does not start PostgreSQL, and an election needs this member")
+
+    def revive_patroni(self) -> None:
+        """Restart a Patroni whose main loop is stuck. PostgreSQL and its sessions go on.
+
+        Patroni waits for ever for the answer of a server that has frozen, because the kernel there keeps the connection
+        alive. The liveness probe would end the whole container, and a minute later. A member that works is spared the
+        cost of this question, and a copy or a rewind may finish first.
+        """
+        is_stuck = not self.is_calm() and self.member.server.seen.role != election.EMPTY and patroni_api.is_stuck()
+        self._stuck_checks = self._stuck_checks + 1 if is_stuck else 0
+        if self._stuck_checks == _STUCK_CHECKS:
+            _restart_patroni("its main loop is stuck")
 
     def check_whether_kept_stopped(self) -> bool:
         if self.member.server.seen.run or not health.is_missed(self.member.describe(), self.peers.list_recent()):
@@ -182,6 +195,10 @@ class Guard:
         is_heard = own.vote is not None and self.peers.count_unanswered(own.vote.member) < 1
         return _REPLICA_SECONDS if own.has_primary and own.is_serving and is_heard else _BUSY_SECONDS
 
+    def is_calm(self) -> bool:
+        """Check whether this member works, as a primary whose commits are confirmed or as a replica of one."""
+        return self.choose_pause() != _BUSY_SECONDS
+
     def repeat(self, step: Callable[[], None], pause: float = 0) -> None:
         """``pause``: the seconds from the start of one step to the next. By default they depend on what is going on."""
         while True:
@@ -197,6 +214,11 @@ class Guard:
         """Take the next steps at once."""
         with self._woken:
             self._woken.notify_all()
+
+
+def _restart_patroni(reason: str) -> None:
+    _logger.warning("restarting Patroni: %s", reason)
+    os.kill(os.getppid(), signal.SIGUSR2)  # see launcher.py
 
 
 @lru_cache(maxsize=1)
@@ -349,6 +371,7 @@ def main() -> None:
         (guard.candidacy.seek_election, 0),
         (guard.help_standby, _HELP_SECONDS),
         (guard.revive_server, _HELP_SECONDS),
+        (guard.revive_patroni, _HELP_SECONDS),
         (guard.member.server.probe_volume, _VOLUME_SECONDS),
         (guard.renew_certificate, _CERTIFICATE_SECONDS),
         (guard.choose_passwords, _PASSWORD_SECONDS),

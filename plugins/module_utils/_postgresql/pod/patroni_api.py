@@ -7,6 +7,7 @@ import base64
 import json
 from collections.abc import Mapping
 from contextlib import closing, suppress
+from http import HTTPStatus
 from http.client import HTTPException, HTTPSConnection
 from typing import Any
 
@@ -41,6 +42,13 @@ def answers(host: str, path: str, seconds: float) -> bool:
 
 def is_alive() -> bool:
     return answers(_API, "/liveness", 2.0)
+
+
+def is_stuck() -> bool:
+    """Ask Patroni whether its main loop has stood still for 40 s, or for 20 s on a primary. No answer counts as no."""
+    with suppress(OSError):
+        return send(_API, "/liveness")[0] == HTTPStatus.SERVICE_UNAVAILABLE
+    return False
 
 
 def is_leader() -> bool:
