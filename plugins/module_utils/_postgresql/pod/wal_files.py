@@ -21,6 +21,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterable, Sequence
+from fnmatch import fnmatchcase
 from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
@@ -92,7 +93,7 @@ def read_forks(timeline: int) -> tuple[Position, ...]:
 
 def list_segments() -> list[str]:
     """Return the names of all segment files, also of those that PostgreSQL has only prepared for later."""
-    return [path.name for path in _WAL.glob(_SEGMENTS)]
+    return [path.name for path in _list_files(_SEGMENTS)]
 
 
 def find_oldest_lsn(segments: Iterable[str], end: Position, forks: Sequence[Position]) -> int:
@@ -189,7 +190,7 @@ def prepare_start() -> None:
     reached = _find_reached_timeline(control).timeline
     # The segments go first, because they would not be noticed without their history.
     for pattern in (_SEGMENTS, _HISTORIES):
-        for path in sorted(_WAL.glob(pattern), reverse=True):
+        for path in sorted(_list_files(pattern), reverse=True):
             if int(path.name[:8], 16) > reached:
                 path.unlink()
     sync(_WAL)
@@ -282,7 +283,15 @@ def _is_written(segment: Path) -> bool:
 
 
 def _list_histories() -> list[int]:
-    return sorted(int(path.stem, 16) for path in _WAL.glob(_HISTORIES))
+    return sorted(int(path.stem, 16) for path in _list_files(_HISTORIES))
+
+
+def _list_files(pattern: str) -> list[Path]:
+    """Return the files with such a name. From Python 3.12 on, ``Path.glob`` would hide errors, and so hide WAL."""
+    try:
+        return [path for path in _WAL.iterdir() if fnmatchcase(path.name, pattern)]
+    except FileNotFoundError:
+        return []
 
 
 def _get_history(timeline: int) -> Path:
