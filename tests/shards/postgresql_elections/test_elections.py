@@ -9,6 +9,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import parse_forks
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import WARM
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
     FILES,
     GUARD_PORT,
@@ -262,6 +263,29 @@ def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL,
             stack.callback(pause, False)
         wait_until(count_refusals, "it asks in vain")
         assert not poll(count_copies, timeout=20)
+    database.check_rows()
+
+
+def test_replicas_that_answer_no_queries_take_turns_with_their_copies(database: LocalPostgreSQL) -> None:
+    """The one with the second copy of the last commits must keep its data, although the other one is late."""
+    clusters = primary, behind, latest = database.await_healthy()
+    begin_savepoints(primary)
+    make_checkpoints(clusters)
+    count_copies, count_refusals = latest.watch_log("asking for a new copy"), latest.watch_log("already been removed")
+    with ExitStack() as away, ExitStack() as late:
+        with stopped(behind.member):
+            database.await_writes(primary)
+            away.enter_context(stopped(latest.member))
+            for _segment in range(24):
+                primary.query(f"SET synchronous_commit = local; {make_wal_statement(1)}; SELECT pg_switch_wal()")
+            primary.query("CHECKPOINT; CHECKPOINT")
+        behind.await_role(WARM)
+        late.enter_context(cut([behind.member], database.etcd.pods))  # without etcd, its guard asks for no copy
+        away.close()
+        latest.await_role(WARM)
+        wait_until(count_refusals, "it asks for WAL in vain")
+        assert not poll(count_copies, timeout=20)
+    database.await_writes()
     database.check_rows()
 
 

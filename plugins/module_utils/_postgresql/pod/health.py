@@ -163,17 +163,18 @@ def list_routes(own: State, others: Sequence[State], *, is_cut_off: bool) -> lis
     return [READ, WRITE] if own.progress.is_confirmed and not is_cut_off else [READ]
 
 
-def may_copy_again(own: State, primary: State, others: Sequence[State]) -> bool:
+def may_copy_again(own: State, end: int, primary: State, others: Sequence[State]) -> bool:
     """Decide whether a replica should replace its data, because its primary no longer has the WAL that it needs.
 
     The primary has all commits. But one of the replicas has the second copy of them, so they take turns, and the one
-    with more WAL keeps its data until the other has its copy.
+    with more WAL keeps its data until the other has its copy. ``end``: the LSN at which its WAL ends. The turns follow
+    the positions that both have told, so that they never wait for each other.
     """
-    if own.position.lsn >= primary.oldest_lsn:
+    if end >= primary.oldest_lsn:
         return False
     for other in others:
         is_first = (other.position.lsn, other.name) < (own.position.lsn, own.name)
         is_copying = other.role == EMPTY and other.number == primary.number
-        if is_copying or (other.role == election.STANDBY and not other.is_serving and is_first):
+        if is_copying or (other.role in election.STANDBYS and not other.is_serving and is_first):
             return False
     return True

@@ -218,7 +218,8 @@ class Server:
             return Observation(STARTING if status == "starting" else STOPPED, run, replay=replay)
         receivers = [*find_processes("walreceiver").values()]
         streamed = re.findall(r"streaming (\S+)", " ".join(receivers))
-        lsn = max(earlier.position.lsn, *map(parse_lsn, streamed), SEGMENT_BYTES * get_number(segment or 24 * "0"))
+        replayed = SEGMENT_BYTES * get_number(segment or 24 * "0")
+        lsn = max(earlier.position.lsn, *map(parse_lsn, streamed), replayed, self._get_read_lsn(run))
         idle = self._received.measure(streamed)
         return Observation(WARM, run, Position(0, lsn), quiet=idle if streamed else None, idle=idle, replay=replay)
 
@@ -237,13 +238,17 @@ class Server:
         control = wal_files.read_control()
         if not control.is_whole_standby:
             return None
-        run, lsn = self._read
-        known = max(lsn if run == standby.run else 0, standby.position.lsn if standby.role == STANDBY else 0)
+        known = max(self._get_read_lsn(standby.run), standby.position.lsn if standby.role == STANDBY else 0)
         position = wal_files.find_end(control, known)
         if not find_processes("startup") or read_run()[0] != standby.run:
             return None
         self._read = (standby.run, position.lsn)
         return position
+
+    def _get_read_lsn(self, run: str) -> int:
+        """Return up to where the WAL of this run has been read, or 0."""
+        last_run, lsn = self._read
+        return lsn if last_run == run else 0
 
     def read_final_position(self) -> Position | None:
         """Return the end of the WAL of a standby that has no password for streaming, after its receiver has ended.
