@@ -73,7 +73,7 @@ def test_backups_are_named(lab: Lab, folder: Path) -> None:
     """Also to somebody who has another folder."""
     (name,) = (path.stem for path in folder.glob("*.db"))
     own = run(lab, RESTORE, "--check", backup_folder=str(folder))
-    assert re.search(rf"^{name} +\d+ minutes +[\d.]+ MiB$", own.output, re.MULTILINE), own.output
+    assert re.search(rf"^{name} +\d+ minutes? +[\d.]+ MiB$", own.output, re.MULTILINE), own.output
     for result in (run(lab, "playbooks/status.yml"), run(lab, RESTORE, "--check", backup_folder=str(folder / "other"))):
         assert f" on {socket.gethostname()}, in {folder}: {name}" in result.output, result.output
 
