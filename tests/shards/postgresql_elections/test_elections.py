@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from contextlib import ExitStack
 from functools import partial
 
@@ -11,11 +12,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import parse_forks
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import WARM
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    DEFAULT_FAILOVER_SECONDS,
+    FAILOVER_SECONDS,
     FILES,
     GUARD_PORT,
     PORT,
 )
-from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement, start_query
+from helpers.local_clients import begin_savepoints, end_savepoints, make_checkpoints, make_wal_statement, start_query
 from helpers.local_faults import (
     cut,
     cut_off,
@@ -48,6 +51,11 @@ def read_role(database: LocalPostgreSQL, cluster: LocalCluster) -> str:
 
 def is_locked(cluster: LocalCluster) -> bool:
     return "locked" in cluster.run("sh", "-c", "timeout 3 psql -c '' || echo locked")
+
+
+def configure(database: LocalPostgreSQL, cluster: LocalCluster, settings: Mapping[str, object]) -> None:
+    """Change Patroni's dynamic configuration through this member."""
+    send(database.clients[cluster.context], NAMESPACE, cluster.member.name, "PATCH config", settings)
 
 
 def recycle_wal(primary: LocalCluster, replica: LocalCluster) -> None:
@@ -248,10 +256,6 @@ def test_member_with_more_wal_has_lost_its_lease(database: LocalPostgreSQL) -> N
 @pytest.mark.parametrize("has_etcd", [True, False], ids=["with etcd", "without etcd"])
 def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL, has_etcd: bool) -> None:
     primary, away, other = database.await_healthy()
-
-    def pause(is_paused: bool) -> None:
-        send(database.clients[primary.context], NAMESPACE, primary.member.name, "PATCH config", {"pause": is_paused})
-
     count_copies, count_refusals = away.watch_log("asking for a new copy"), away.watch_log("has already been removed")
     with ExitStack() as stack:
         with cut([away.member], [primary.member]):
@@ -259,8 +263,8 @@ def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL,
             recycle_wal(primary, other)
             if not has_etcd:
                 stack.enter_context(cut([away.member], database.etcd.pods))
-            pause(True)
-            stack.callback(pause, False)
+            configure(database, primary, {"pause": True})
+            stack.callback(configure, database, primary, {"pause": False})
         wait_until(count_refusals, "it asks in vain")
         assert not poll(count_copies, timeout=20)
     database.check_rows()
@@ -268,11 +272,14 @@ def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL,
 
 def test_replicas_that_answer_no_queries_take_turns_with_their_copies(database: LocalPostgreSQL) -> None:
     """The one with the second copy of the last commits must keep its data, although the other one is late."""
-    clusters = primary, behind, latest = database.await_healthy()
+    primary, *replicas = database.await_healthy()
+    latest, behind = sorted(replicas, key=lambda each: each.member.name)  # with equal positions, it would be the first
     begin_savepoints(primary)
-    make_checkpoints(clusters)
+    make_checkpoints([primary, *replicas])
     count_copies, count_refusals = latest.watch_log("asking for a new copy"), latest.watch_log("already been removed")
-    with ExitStack() as away, ExitStack() as late:
+    with ExitStack() as settings, ExitStack() as away, ExitStack() as late:
+        configure(database, primary, {FAILOVER_SECONDS: 300})  # or the two would replace a primary that is of no use
+        settings.callback(configure, database, primary, {FAILOVER_SECONDS: DEFAULT_FAILOVER_SECONDS})
         with stopped(behind.member):
             database.await_writes(primary)
             away.enter_context(stopped(latest.member))
@@ -284,8 +291,13 @@ def test_replicas_that_answer_no_queries_take_turns_with_their_copies(database: 
         away.close()
         latest.await_role(WARM)
         wait_until(count_refusals, "it asks for WAL in vain")
-        assert not poll(count_copies, timeout=20)
-    database.await_writes()
+        assert not poll(count_copies, timeout=35)
+        is_copied = behind.watch_log("asking for a new copy")
+        late.close()
+        wait_until(lambda: is_copied() or count_copies(), "one of them asks for a copy")
+        assert is_copied()
+        database.await_writes()
+    end_savepoints(primary)
     database.check_rows()
 
 

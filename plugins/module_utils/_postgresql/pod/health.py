@@ -163,14 +163,14 @@ def list_routes(own: State, others: Sequence[State], *, is_cut_off: bool) -> lis
     return [READ, WRITE] if own.progress.is_confirmed and not is_cut_off else [READ]
 
 
-def may_copy_again(own: State, end: int, primary: State, others: Sequence[State]) -> bool:
+def may_copy_again(own: State, primary: State, others: Sequence[State]) -> bool:
     """Decide whether a replica should replace its data, because its primary no longer has the WAL that it needs.
 
     The primary has all commits. But one of the replicas has the second copy of them, so they take turns, and the one
-    with more WAL keeps its data until the other has its copy. ``end``: the LSN at which its WAL ends. The turns follow
-    the positions that both have told, so that they never wait for each other.
+    with more WAL keeps its data until the other has its copy. ``own`` has the true end of its WAL. A warm standby
+    tells a lower position until it has read that end too, so the first to ask may have to ask again.
     """
-    if end >= primary.oldest_lsn:
+    if own.position.lsn >= primary.oldest_lsn:
         return False
     for other in others:
         is_first = (other.position.lsn, other.name) < (own.position.lsn, own.name)

@@ -242,7 +242,7 @@ class Member:
             position = Position(0, SEGMENT_BYTES * get_number(segment))
         if position is None:
             return False
-        return health.may_copy_again(own, position.lsn, primary, self._peers.list_recent())
+        return health.may_copy_again(own._replace(position=position), primary, self._peers.list_recent())
 
     def _restart(self, reason: str) -> None:
         _logger.warning("restarting this standby: %s", reason)

@@ -169,14 +169,13 @@ def test_stopped_server_is_missed_by_a_voter_without_a_primary() -> None:
 
 @pytest.mark.parametrize("role", STANDBYS)
 def test_replicas_that_are_too_far_behind_take_turns(role: str) -> None:
-    first = REPLICA._replace(role=role, position=Position(4, 400))
+    first = REPLICA._replace(role=role, position=Position(4, 499))
     second = first._replace(name="m-2")
-    assert not health.may_copy_again(first, 500, LEADER, [])
-    assert health.may_copy_again(first, 499, LEADER, [second])
-    assert health.may_copy_again(second, 499, LEADER, [REPLICA])
-    assert not health.may_copy_again(second, 499, LEADER, [first])
-    assert not health.may_copy_again(first, 499, LEADER, [second._replace(position=Position(4, 399))])
-    assert not health.may_copy_again(second, 499, LEADER, [first._replace(role=EMPTY)])
+    assert not health.may_copy_again(REPLICA._replace(position=Position(4, 500)), LEADER, [])
+    assert health.may_copy_again(first, LEADER, [second]) and health.may_copy_again(second, LEADER, [REPLICA])
+    assert not health.may_copy_again(second, LEADER, [first])
+    assert not health.may_copy_again(first, LEADER, [second._replace(position=Position(4, 498))])
+    assert not health.may_copy_again(second, LEADER, [first._replace(role=EMPTY)])
 
 
 @pytest.mark.parametrize(
