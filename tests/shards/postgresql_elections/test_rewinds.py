@@ -22,7 +22,7 @@ from helpers.local_faults import (
     frozen_child,
     hanging_disk,
     kill,
-    request_switchover,
+    lagging,
     restart,
     stopped,
 )
@@ -106,14 +106,18 @@ def hold_next_query(primary: LocalCluster, replica: LocalCluster) -> None:
     time.sleep(1)  # in which the query arrives
 
 
-def switch_over_and_hold_query(database: LocalPostgreSQL) -> Sequence[LocalCluster]:
-    """Return the former primary, the new one, and a replica that follows it while its Patroni waits for an answer."""
-    clusters = old, new, asking = database.await_healthy()
-    settings = asking.member.find_volume("data") / "pgroot/files/postgresql.conf"
+def hold_query_of_running_replica(database: LocalPostgreSQL) -> Sequence[LocalCluster]:
+    """Return the primary, a replica that streams while its Patroni waits for an answer, and the other replica.
+
+    Patroni asks about a rewind whenever it has corrected the settings for recovery, as after a change of the primary.
+    """
+    clusters = primary, asking, _other = database.await_healthy()
     with far_away(database, LONG_ROUND_TRIP, asking):
-        request_switchover(old, new)
-        wait_until(lambda: f"host={new.member.name}." in settings.read_text(), "it is redirected", pause=0.05)
-        hold_next_query(new, asking)
+        with frozen(asking.member, "patroni"):  # it must not look between the change and the reload
+            asking.query("ALTER SYSTEM SET recovery_min_apply_delay = '1ms'")
+            asking.query("SELECT pg_reload_conf()")
+            wait_until(lambda: asking.query("SHOW recovery_min_apply_delay") == "1ms", "the reload")
+        hold_next_query(primary, asking)
     return clusters
 
 
@@ -130,32 +134,34 @@ def test_primary_freezes_while_it_is_asked_about_a_rewind(on_disks: LocalPostgre
 
 def test_primary_is_lost_while_it_is_asked_about_a_rewind(on_disks: LocalPostgreSQL) -> None:
     """The server of the member that has asked is running. Only its Patroni can point it at the next primary."""
-    old, new, asking = switch_over_and_hold_query(on_disks)
+    old, asking, other = hold_query_of_running_replica(on_disks)
     count_failures = asking.watch_log("Exception when working with leader")
-    with cut_off(on_disks, new), frozen(new.member, "postgres"):
+    with cut_off(on_disks, old), frozen(old.member, "postgres"):
         deadline = time.monotonic() + RETURN_SECONDS
         wait_until(count_failures, "its Patroni gives the session up", timeout=RETURN_SECONDS)
-        on_disks.await_writes(old, asking, timeout=deadline - time.monotonic())
+        on_disks.await_writes(asking, other, timeout=deadline - time.monotonic())
     on_disks.check_rows()
 
 
 def test_member_whose_patroni_is_stuck_can_be_elected(on_disks: LocalPostgreSQL) -> None:
     """Its lease runs out after the election, and then the other Patroni follows nobody."""
-    old, new, asking = switch_over_and_hold_query(on_disks)
+    old, asking, other = hold_query_of_running_replica(on_disks)
     is_restarting = asking.watch_log(STUCK)
-    with frozen(new.member, *MEMBER_PROGRAMS):
+    with ExitStack() as faults:
+        with lagging(on_disks, old, other):
+            faults.enter_context(frozen(old.member, *MEMBER_PROGRAMS))
         wait_until(is_restarting, "its guard restarts its Patroni", timeout=RETURN_SECONDS)
-        on_disks.await_writes(old, asking, timeout=RETURN_SECONDS)
+        on_disks.await_writes(asking, other, timeout=RETURN_SECONDS)
     on_disks.check_rows()
 
 
 def test_only_replica_has_a_stuck_patroni(on_disks: LocalPostgreSQL) -> None:
     """The other member is elected, and only Patroni can point this replica at it."""
-    old, new, asking = switch_over_and_hold_query(on_disks)
+    old, asking, other = hold_query_of_running_replica(on_disks)
     on_disks.await_writes()
     time.sleep(25)  # in which its lease runs out, so that it cannot take the leader key
-    with hanging_disk(new.member):
-        on_disks.await_writes(old, asking, timeout=RETURN_SECONDS)
+    with hanging_disk(old.member):
+        on_disks.await_writes(asking, other, timeout=RETURN_SECONDS)
     on_disks.check_rows()
 
 
