@@ -160,7 +160,7 @@ def test_only_replica_has_a_stuck_patroni(on_disks: LocalPostgreSQL) -> None:
     old, asking, other = hold_query_of_running_replica(on_disks)
     on_disks.await_writes()
     time.sleep(25)  # in which its lease runs out, so that it cannot take the leader key
-    with hanging_disk(old.member):
+    with frozen(old.member, *MEMBER_PROGRAMS):
         on_disks.await_writes(asking, other, timeout=RETURN_SECONDS)
     on_disks.check_rows()
 
