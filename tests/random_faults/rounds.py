@@ -21,7 +21,7 @@ from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreS
 from helpers.waiting import poll
 from helpers.written_rows import LOCAL
 from lab.settings import LabError
-from random_faults.kinds import EVENTS, KINDS, OF_ELECTIONS, RESTORE, Harm, Target
+from random_faults.kinds import EVENTS, KINDS, NOT_WRITING, OF_ELECTIONS, RESTORE, Harm, Target
 from random_faults.plan import Conditions, Fault
 
 Offsets = dict[LocalCluster, int]  # the sizes of the logs of the members
@@ -127,9 +127,11 @@ class Faults:
     def _order_around(self, place: LocalCluster) -> Sequence[LocalCluster]:
         """Return the cluster in which an event has happened, its probable partner, and the third one."""
         lost = [each.target.one for each in self._list_lasting(Harm.CLUSTER, Harm.CONTAINER) if not each.is_brief]
+        # Reading a folder on such a disk can wait for the end of that fault, which only this thread would order.
+        hanging = [each.target.one for each in self._list_lasting(Harm.CONTAINER) if each.fault.kind in NOT_WRITING]
 
         def rank(cluster: LocalCluster) -> tuple[bool, bool, int, bool]:
-            timelines = len(cluster.list_wal("*.history"))
+            timelines = 0 if cluster in hanging else len(cluster.list_wal("*.history"))
             return cluster is not place, cluster in lost, -timelines, cluster is self._clusters[0]
 
         return sorted(self._clusters, key=rank)
