@@ -150,8 +150,9 @@ def test_member_whose_patroni_is_stuck_can_be_elected(on_disks: LocalPostgreSQL)
     with ExitStack() as faults:
         with lagging(on_disks, old, other):
             faults.enter_context(frozen(old.member, *MEMBER_PROGRAMS))
+            deadline = time.monotonic() + RETURN_SECONDS
         wait_until(is_restarting, "its guard restarts its Patroni", timeout=RETURN_SECONDS)
-        on_disks.await_writes(asking, other, timeout=RETURN_SECONDS)
+        on_disks.await_writes(asking, other, timeout=deadline - time.monotonic())
     on_disks.check_rows()
 
 
