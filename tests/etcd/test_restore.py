@@ -356,7 +356,7 @@ def test_etcd_ends_while_its_data_is_replaced(start: Start) -> None:
 
 @pytest.mark.parametrize("is_killed", [False, True])
 def test_etcd_starts_between_the_two_renames(start: Start, tmp_path: Path, is_killed: bool) -> None:
-    """It finds no data, and creates a folder in the place of the restored one."""
+    """An etcd that starts then finds no data, and creates a folder in the place of the restored one."""
     etcd = start(3)
     survivor, *lost = etcd.pods
     survivor.etcdctl("put", "before", "it")

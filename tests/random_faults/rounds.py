@@ -127,7 +127,7 @@ class Faults:
     def _order_around(self, place: LocalCluster) -> Sequence[LocalCluster]:
         """Return the cluster in which an event has happened, its probable partner, and the third one."""
         lost = [each.target.one for each in self._list_lasting(Harm.CLUSTER, Harm.CONTAINER) if not each.is_brief]
-        # Reading a folder on such a disk can wait for the end of that fault, which only this thread would order.
+        # A read of a disk that hangs can wait for the end of that fault, and only this thread would end it.
         hanging = [each.target.one for each in self._list_lasting(Harm.CONTAINER) if each.fault.kind in NOT_WRITING]
 
         def rank(cluster: LocalCluster) -> tuple[bool, bool, int, bool]:
