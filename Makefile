@@ -7,7 +7,7 @@
 #: make build   build the programs and images of the lab
 #: make cold    run make test in a new clone with empty caches
 #: make killed  kill site at each step, on a new lab each time;   make soak  start ten labs, create thirty databases
-#: make bench bench-preflight bench-endpoints bench-lab bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-changes bench-several bench-backup bench-disaster bench-move    measure, on an idle machine
+#: make bench   list the benchmarks; NAME=postgresql runs one, which needs an idle machine
 #: make versions  run the playbooks with all supported versions, and update docs/reference/versions.md
 #: make fault-matrix  add missing rows to docs/explanation/test-results.md (MORE="--postgresql --only FAULT --rows N --minutes M --list")
 #: make chaos   add missing days of random steps to docs/explanation/test-results.md (MORE="--postgresql --minutes M --seed N --steps K")
@@ -24,6 +24,8 @@ BIN := $(VENV)/bin
 PYTHON ?= python3
 STAGES := lint unit sanity api etcd postgresql life faults
 SHARD ?= all
+# Only from the command line, because some systems have a variable NAME in their environment.
+NAME :=
 export REPOSITORY ?=
 # Ansible only finds collections in ansible_collections/NAMESPACE/NAME.
 TREE := $(ROOT)/.cache/tree
@@ -42,7 +44,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 
-.PHONY: help setup demo recording docs release test longer $(STAGES) build killed soak bench bench-lab bench-preflight bench-endpoints bench-failover bench-repair bench-mesh bench-mesh-dead bench-postgresql bench-changes bench-several bench-backup bench-disaster bench-move versions fault-matrix chaos random-faults down cold clean
+.PHONY: help setup demo recording docs release test longer $(STAGES) build killed soak bench versions fault-matrix chaos random-faults down cold clean
 
 help:
 	@sed -n 's/^#: //p' Makefile
@@ -88,46 +90,8 @@ soak: setup
 	@$(RUN) -m pytest -q -s --timeout=10800 tests/soak/test_soak.py
 
 bench: setup
-	@$(RUN) bench/second_run.py
-
-bench-preflight: setup
-	@$(RUN) bench/preflight.py
-
-bench-endpoints: setup
-	@$(RUN) bench/endpoints.py
-
-bench-lab: setup
-	@$(RUN) bench/lab_up.py
-
-bench-failover: setup
-	@$(RUN) bench/failover.py
-
-bench-repair: setup
-	@$(RUN) bench/repair.py
-
-bench-mesh-dead: setup
-	@$(RUN) bench/mesh_dead.py
-
-bench-mesh: setup
-	@$(RUN) bench/mesh.py
-
-bench-postgresql: setup
-	@$(RUN) bench/postgresql.py
-
-bench-changes: setup
-	@$(RUN) bench/postgresql_changes.py $(MORE)
-
-bench-several: setup
-	@$(RUN) bench/several.py
-
-bench-backup: setup
-	@$(RUN) bench/backup.py
-
-bench-disaster: setup
-	@$(RUN) bench/disaster.py
-
-bench-move: setup
-	@$(RUN) bench/move.py
+	@if [ -z "$(NAME)" ]; then grep --no-filename --only-matching 'make bench NAME=\w*' bench/*.py; exit; fi
+	$(RUN) bench/$(NAME).py $(MORE)
 
 versions: setup
 	@$(RUN) -m versions

@@ -1,6 +1,6 @@
 """Measures backups and restores of a PostgreSQL of plain processes, beside pg_basebackup and tar alone.
 
-Run: make bench-backup. It needs 15 GB of disk.
+Run: make bench NAME=backup. It needs 15 GB of disk.
 """
 
 from __future__ import annotations

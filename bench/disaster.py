@@ -1,6 +1,6 @@
 """Deletes all four clusters, and measures what a PostgreSQL has lost and when it writes again in new ones.
 
-Run: make bench-disaster
+Run: make bench NAME=disaster
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Measures the playbook endpoints on the lab of make demo, also with one context disconnected.
 
-Run: make bench-endpoints
+Run: make bench NAME=endpoints
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Measures failover with both engines: seconds from the decision until a new leader, and until a change is observed.
 
 Uses the lab of the fault matrix. Also shows that the same operator does not work without the mark.
-Run: make bench-failover
+Run: make bench NAME=failover
 """
 
 from __future__ import annotations

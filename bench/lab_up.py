@@ -1,4 +1,4 @@
-"""Measures how long a new lab needs until its four clusters are ready, for each profile. Run: make bench-lab
+"""Measures how long a new lab needs until its four clusters are ready, for each profile. Run: make bench NAME=lab_up
 
 Ready means that the API servers respond and the nodes are Ready. The images of Pods are unpacked after that, so the
 time until the end of ``lab up`` is printed, too.

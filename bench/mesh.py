@@ -1,4 +1,7 @@
-"""Measures ``site.yml`` from clusters without a network to etcd over a Cilium Cluster Mesh. Run: make bench-mesh"""
+"""Measures ``site.yml`` from clusters without a network to etcd over a Cilium Cluster Mesh.
+
+Run: make bench NAME=mesh
+"""
 
 from __future__ import annotations
 

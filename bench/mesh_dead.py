@@ -1,6 +1,7 @@
 """Measures how many requests to a global Service fail while a peer of the mesh is dead, and for how long.
 
-Three cases: backends that never expire, backends that expire after 60 s, and a marked peer. Run: make bench-mesh-dead
+Three cases: backends that never expire, backends that expire after 60 s, and a marked peer.
+Run: make bench NAME=mesh_dead
 """
 
 from __future__ import annotations

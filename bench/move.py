@@ -1,6 +1,6 @@
 """Measures how long clients must not write while an etcd moves into a new one with five members.
 
-Run: make bench-move
+Run: make bench NAME=move
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Measures what a commit takes, how long PostgreSQL accepts no writes after a fault, and what it costs while idle.
 
-Run: make bench-postgresql
+Run: make bench NAME=postgresql
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Measures what clients notice when site changes a PostgreSQL. Run: make bench-changes"""
+"""Measures what clients notice when site changes a PostgreSQL. Run: make bench NAME=postgresql_changes"""
 
 from __future__ import annotations
 

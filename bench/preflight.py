@@ -2,7 +2,7 @@
 clusters.
 
 The 20 clusters are only API servers with a common etcd. They are compared with 3 of the same kind.
-Run: make bench-preflight
+Run: make bench NAME=preflight
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Measures switchover, repair, backup and restore while a client writes: how long each takes, and what the client sees.
 
-Uses the lab of the fault matrix. Run: make bench-repair
+Uses the lab of the fault matrix. Run: make bench NAME=repair
 """
 
 from __future__ import annotations

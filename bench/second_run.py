@@ -1,4 +1,7 @@
-"""Measures a ``site.yml`` that changes nothing beside a shell script, with etcd alone. Run: make bench"""
+"""Measures a ``site.yml`` that changes nothing beside a shell script, with etcd alone.
+
+Run: make bench NAME=second_run
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Measures a site that changes nothing, and status, with one PostgreSQL and with five. Run: make bench-several
+"""Measures a site that changes nothing, and status, with one PostgreSQL and with five. Run: make bench NAME=several
 
 All members share the processors with Ansible here, unlike in real clusters. So five are compared with two things: with
 the lab that had only one, and with a run that chooses one of the five.
