@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from lab import faults, firewall, inventory
-from lab.build.everything import build_everything
+from lab.build.everything import build_everything, build_without_pods
 from lab.build.store import Log
 from lab.cluster import cgroups, machine, network, pki
 from lab.cluster.processes import Process
@@ -40,7 +40,10 @@ def up(lab: Lab, log: Log, *, for_demo: bool = False) -> bool:
     ``for_demo``: without what ``make demo`` does not use.
     """
     require_root()
-    build_everything(log, lab.network, lab.kubernetes, lab.kubeblocks, for_demo=for_demo)
+    if lab.profile == "pods":
+        build_everything(log, lab.network, lab.kubernetes, lab.kubeblocks, for_demo=for_demo)
+    else:
+        build_without_pods(log, lab.kubernetes)
     for setting in raise_limits():
         log(f"kernel limit raised: {setting}")
     with locked(lab.name):

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 
-from lab.build import cilium, images, kubeblocks09, kubernetes, packages, postgresql
+from lab.build import cilium, images, kubeblocks09, kubernetes, packages, postgresql, programs
 from lab.build.charts import build_charts
 from lab.build.crds import KUBEBLOCKS, SNAPSHOTS
 from lab.build.oci import build_image
-from lab.build.programs import build_programs
 from lab.build.store import Log, reporting
 from lab.build.unpacked import unpack
 from lab.settings import CILIUM, KUBEBLOCKS_VERSION, KUBERNETES, OLDER_KUBEBLOCKS, ROUTES
@@ -25,18 +24,10 @@ def build_everything(
 ) -> None:
     """Build all that ``lab up`` needs for a network and these versions. Finished builds are in a cache. ``for_demo``:
     only what ``make demo`` uses."""
-    require_cgroups()  # checked first, not after minutes of compiling
-    with reporting(log, "installing Debian packages", 15):
-        installed = install_packages(network)
-    if installed:
-        log(f"Debian packages installed: {', '.join(installed)}")
-    with reporting(log, "installing packages of conda-forge", 10):
-        for needed in (packages.DNS, packages.KUBECTL, packages.clients()):
-            needed.install(log)
-    kubernetes.prepare(version, log)
+    _install_packages(log, network, version)
     with ThreadPoolExecutor() as pool:  # this mostly waits for downloads, while the compiler needs the processors
         installed_postgresql = pool.submit(postgresql.install, log)
-        build_programs(network, log, for_demo=for_demo)
+        programs.build_programs(network, log, for_demo=for_demo)
         with reporting(log, "installing PostgreSQL and Patroni", 30):
             installed_postgresql.result()
     with reporting(log, "creating container images", 20):
@@ -51,3 +42,25 @@ def build_everything(
         unpack(network, log)
     if kubeblocks == OLDER_KUBEBLOCKS:
         kubeblocks09.build_all(log)
+
+
+def build_without_pods(log: Log, version: str = KUBERNETES) -> None:
+    """Build what a lab without Pods needs. Such a lab runs no operator, so only etcd takes time to compile."""
+    _install_packages(log, ROUTES, version)
+    for name in ("etcd", "node"):
+        programs.build(programs.ALL[name], log)
+    with reporting(log, "downloading the CRDs of KubeBlocks and MetalLB", 10):
+        KUBEBLOCKS.build(log)
+        build_charts(log)
+
+
+def _install_packages(log: Log, network: str, version: str) -> None:
+    require_cgroups()  # checked first, not after minutes of compiling
+    with reporting(log, "installing Debian packages", 15):
+        installed = install_packages(network)
+    if installed:
+        log(f"Debian packages installed: {', '.join(installed)}")
+    with reporting(log, "installing packages of conda-forge", 10):
+        for needed in (packages.DNS, packages.KUBECTL, packages.clients()):
+            needed.install(log)
+    kubernetes.prepare(version, log)

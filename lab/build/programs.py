@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import sys
@@ -187,9 +188,10 @@ def _name_programs(folder: Path, module: Module) -> None:
 
 
 def find_sources(module: Module, name: str) -> Path:
-    """The folder with the sources of a Go module that this module requires, once its programs are compiled."""
-    command = [go(), "list", "-m", f"-modfile={module.versions}.mod", "-f", "{{.Dir}}", name]
-    return Path(run(command, what=f"find the sources of {name}", cwd=module.path, env=_environment()).stdout.strip())
+    """Return the folder with the sources of a Go module that this module requires. Download them if necessary."""
+    command = [go(), "mod", "download", "-json", f"-modfile={module.versions}.mod", name]
+    answer = run(command, what=f"download the sources of {name}", cwd=module.path, env=_environment())
+    return Path(json.loads(answer.stdout)["Dir"])
 
 
 def go() -> str:
