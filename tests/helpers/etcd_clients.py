@@ -26,6 +26,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.writ
 )
 from helpers.etcd_repairs import run_in_member
 from helpers.load_balancers import ETCD
+from helpers.local_etcd import make_time_limits
 from helpers.playbooks import call_module, kubectl, make_contexts
 from lab.build.programs import program
 from lab.settings import Lab
@@ -63,7 +64,7 @@ def request(lab: Lab, method: str, address: str, **options: Any) -> urllib3.Base
 
 def etcdctl(endpoint: str, *words: str, lab: Lab | None = None) -> str:
     """Run etcdctl on this host. ``lab``: of this etcd. Without one, it has no TLS."""
-    command = [str(program("etcd", "etcdctl")), f"--endpoints={endpoint}", "--command-timeout=30s", *words]
+    command = [str(program("etcd", "etcdctl")), f"--endpoints={endpoint}", *make_time_limits(30), *words]
     command += make_tls_options(lab) if lab else []
     done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == 0, f"{' '.join(command)}: {done.stderr}"
@@ -72,7 +73,7 @@ def etcdctl(endpoint: str, *words: str, lab: Lab | None = None) -> str:
 
 def exec_etcdctl(lab: Lab, context: str, pod: str, *words: str) -> str:
     """Run etcdctl in the Pod of a member."""
-    return run_in_member(lab, context, pod, "etcdctl", "--command-timeout=30s", *words)
+    return run_in_member(lab, context, pod, "etcdctl", *make_time_limits(30), *words)
 
 
 def get_services(lab: Lab, context: str, namespace: str = NAMESPACE) -> dict[str, dict[str, Any]]:

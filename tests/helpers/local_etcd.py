@@ -22,6 +22,11 @@ _FIRST_PORT = 20000 + 1000 * int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").re
 _PORTS = cycle(range(_FIRST_PORT, _FIRST_PORT + 1000))
 
 
+def make_time_limits(seconds: float) -> list[str]:
+    """Return both time limits of etcdctl. A login counts as dialing, for which etcdctl only allows 2 s by default."""
+    return [f"--dial-timeout={seconds:g}s", f"--command-timeout={seconds:g}s"]
+
+
 def run_command(*command: str | Path, timeout: float = 120) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, capture_output=True, text=True, timeout=timeout, check=False)
 
@@ -77,7 +82,7 @@ class LocalEtcd:
             self.stop()
 
     def etcdctl(self, port: int, *words: str) -> subprocess.CompletedProcess[str]:
-        return run_command(*self.command(port), f"--command-timeout={self.timeout}s", *words)
+        return run_command(*self.command(port), *make_time_limits(self.timeout), *words)
 
     def command(self, port: int) -> list[str]:
         secure = ["--insecure-transport=false", "--insecure-skip-tls-verify"] if self.scheme == "https" else []

@@ -36,7 +36,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     TRUSTED,
     Files,
 )
-from helpers.local_etcd import ProcessStream
+from helpers.local_etcd import ProcessStream, make_time_limits
 from helpers.networks import Network, Switch
 from helpers.processes import list_children
 from helpers.waiting import wait_until
@@ -199,13 +199,13 @@ class LocalPod:
         return ["etcdctl", f"--endpoints=127.0.0.1:{self.own_port}", *words]
 
     def etcdctl(self, *words: str) -> str:
-        done = self._run(self.make_etcdctl("--command-timeout=20s", *words))
+        done = self._run(self.make_etcdctl(*make_time_limits(20), *words))
         assert done.returncode == 0, done.stderr
         return done.stdout
 
     def try_etcdctl(self, *words: str) -> str:
         """The output with errors. For conditions to wait for, because any command can fail during an election."""
-        done = self._run(self.make_etcdctl("--command-timeout=5s", *words))
+        done = self._run(self.make_etcdctl(*make_time_limits(5), *words))
         return done.stdout + done.stderr
 
     @contextmanager

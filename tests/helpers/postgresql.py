@@ -11,6 +11,7 @@ from typing import Any
 import yaml
 
 from helpers import written_rows
+from helpers.etcd_clients import exec_etcdctl
 from helpers.etcd_repairs import run_in_member
 from helpers.playbooks import ROOT, call_module, kubectl, make_contexts
 from helpers.uninstall import list_everything
@@ -119,8 +120,9 @@ def await_no_postgresql(lab: Lab, contexts: Collection[str] = ()) -> None:
     """Its namespace is empty, and nothing else has its name, nor in etcd."""
     pattern = re.compile(r"postgresql/(?!default$|kube-root-ca)|patroni|-postgresql")
     wait_for(lambda: [each for each in list_everything(lab, contexts) if pattern.search(each)], lambda left: not left)
-    script = "export ETCDCTL_USER=root:of-root; etcdctl get / --prefix && etcdctl user list && etcdctl role list"
-    assert {*run_in_member(lab, "k8s-1", "etcd-etcd-0", "bash", "-c", script).split()} == {"root"}
+    commands = (("get", "/", "--prefix"), ("user", "list"), ("role", "list"))
+    outputs = [exec_etcdctl(lab, "k8s-1", "etcd-etcd-0", "--user=root:of-root", *words) for words in commands]
+    assert {*" ".join(outputs).split()} == {"root"}
 
 
 def await_leader(lab: Lab, database: Mapping[str, str] = DATABASE) -> str:

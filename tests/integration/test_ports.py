@@ -87,4 +87,4 @@ def test_check_that_could_not_run_is_tried_again(lab: Lab) -> None:
     unchecked.write_result(rules.UNKNOWN)
     audit = AuditLog(lab)
     assert not ports._check(module, unchecked)[1]
-    wait_until(lambda: any("/jobs" in line for line in audit.writes()[CONTEXT]), "a Job", timeout=10)
+    wait_until(lambda: any("/jobs" in line for line in audit.writes()[CONTEXT]), "a Job")

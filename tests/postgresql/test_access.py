@@ -77,7 +77,7 @@ def test_settings_of_an_intruder_are_shown_and_removed(database: LocalPostgreSQL
     apply_parameters(database, {})
     assert (read_findings(), list_effects()[::2]) == ("", ["0", ""])
     # Patroni writes recovery_conf in its next cycle, a second after all else.
-    wait_until(lambda: list_effects() == ["0", "", ""], "none is in effect", timeout=20)
+    wait_until(lambda: list_effects() == ["0", "", ""], "none is in effect")
 
 
 @pytest.mark.parametrize("planted", [{"ttl": "20"}, {"empty": None}, {"postgresql": {"parameters": None}}], ids=str)

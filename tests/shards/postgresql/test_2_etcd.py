@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PASSWORDS
-from helpers.etcd_repairs import run, run_in_member
+from helpers.etcd_clients import exec_etcdctl
+from helpers.etcd_repairs import run
 from helpers.kubeblocks import make_cluster
 from helpers.load_balancers import ETCD
 from helpers.objects import create_objects
@@ -35,7 +36,7 @@ def test_etcd_with_authentication(lab: Lab) -> None:
     assert not applied["changed"] and not applied.get("failed"), applied
     user = run_in_postgresql(lab, "k8s-1", "sh", "-c", f"echo $PATRONI_ETCD3_USERNAME:$(cat {PASSWORDS}/etcd)").strip()
     with pytest.raises(AssertionError, match="permission denied"):
-        run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", f"--user={user}", "get", "other")
+        exec_etcdctl(lab, "k8s-1", "etcd-etcd-0", f"--user={user}", "get", "other")
 
 
 def test_etcd_of_a_postgresql_is_not_moved(lab: Lab, tmp_path: Path) -> None:

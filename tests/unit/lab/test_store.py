@@ -106,7 +106,7 @@ def test_long_steps_say_how_far_they_are(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(store, "_REPORT_INTERVAL", 0.01)
     messages: list[str] = []
     with reporting(messages.append, "compiling x", 30, lambda: "2 of 3 packages, "):
-        wait_until(lambda: messages, "a message", timeout=10)
+        wait_until(lambda: messages, "a message")
     reported = len(messages)
     assert set(messages) == {"compiling x: 2 of 3 packages, 0 s so far, usually 30 s"}
     time.sleep(0.05)
