@@ -12,7 +12,7 @@ from pathlib import Path
 
 from lab import faults, lifecycle, status
 from lab.build import kubernetes
-from lab.build.everything import build_everything
+from lab.build.everything import build_everything, build_without_pods
 from lab.build.packages import tools
 from lab.build.store import Log
 from lab.settings import (
@@ -62,12 +62,9 @@ def _parser() -> argparse.ArgumentParser:
     command.add_argument(
         "--network", choices=(ROUTES, CILIUM), default=ROUTES, help="also build what this network needs"
     )
+    command.add_argument("--without-pods", action="store_true", help="only what make test needs: no operator")
     _add_build_options(command)
-    command.set_defaults(
-        run=lambda options, log: build_everything(
-            log, options.network, options.kubernetes, options.kubeblocks, for_demo=options.demo
-        )
-    )
+    command.set_defaults(run=_build)
 
     command = commands.add_parser("up", help="start the clusters; safe to repeat")
     _add_cluster_options(command)
@@ -156,6 +153,14 @@ def _lab(options: argparse.Namespace) -> Lab:
     if lab is None:
         raise LabError(f"there is no lab {options.name!r}: run lab --name {options.name} up")
     return lab
+
+
+def _build(options: argparse.Namespace, log: Log) -> int:
+    if options.without_pods:
+        build_without_pods(log, options.kubernetes)
+    else:
+        build_everything(log, options.network, options.kubernetes, options.kubeblocks, for_demo=options.demo)
+    return 0
 
 
 def _up(options: argparse.Namespace, log: Log) -> None:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 from lab.build import cilium, images, kubeblocks09, kubernetes, packages, postgresql, programs
 from lab.build.charts import build_charts
@@ -25,11 +27,8 @@ def build_everything(
     """Build all that ``lab up`` needs for a network and these versions. Finished builds are in a cache. ``for_demo``:
     only what ``make demo`` uses."""
     _install_packages(log, network, version)
-    with ThreadPoolExecutor() as pool:  # this mostly waits for downloads, while the compiler needs the processors
-        installed_postgresql = pool.submit(postgresql.install, log)
+    with _installing_postgresql(log):
         programs.build_programs(network, log, for_demo=for_demo)
-        with reporting(log, "installing PostgreSQL and Patroni", 30):
-            installed_postgresql.result()
     with reporting(log, "creating container images", 20):
         if network == CILIUM:
             cilium.build_sources(log)
@@ -45,13 +44,24 @@ def build_everything(
 
 
 def build_without_pods(log: Log, version: str = KUBERNETES) -> None:
-    """Build what a lab without Pods needs. Such a lab runs no operator, so only etcd takes time to compile."""
+    """Build what labs without Pods and members without Kubernetes need. They run no operator, so only etcd is large."""
     _install_packages(log, ROUTES, version)
-    for name in ("etcd", "node"):
-        programs.build(programs.ALL[name], log)
-    with reporting(log, "downloading the CRDs of KubeBlocks and MetalLB", 10):
-        KUBEBLOCKS.build(log)
-        build_charts(log)
+    with _installing_postgresql(log):
+        for name in ("etcd", "node"):
+            programs.build(programs.ALL[name], log)
+        with reporting(log, "downloading the CRDs of KubeBlocks and MetalLB", 10):
+            KUBEBLOCKS.build(log)
+            build_charts(log)
+
+
+@contextmanager
+def _installing_postgresql(log: Log) -> Iterator[None]:
+    """Install PostgreSQL while the block runs: that mostly waits for downloads, and a compiler needs the processors."""
+    with ThreadPoolExecutor() as pool:
+        installed = pool.submit(postgresql.install, log)
+        yield
+        with reporting(log, "installing PostgreSQL and Patroni", 30):
+            installed.result()
 
 
 def _install_packages(log: Log, network: str, version: str) -> None:
