@@ -1,19 +1,12 @@
 #: make demo    start four clusters with a PostgreSQL, and cut off its primary; make down stops them
-#: make test    run the linters and the tests of each change; single stages: lint unit api etcd postgresql life faults
-#: make sanity  run Ansible's sanity tests, as CI does
-#: make longer  run all other tests, which takes hours; SHARD=mesh runs one folder of tests/shards
+#: make test    run the linters, the unit tests, and some faults of real databases; NAME="lint unit" runs only these
+#: make ci      run the other tests of each change, on real clusters; NAME=life runs one stage
+#: make longer  run the stories, which takes hours; NAME=mesh runs one, and MINUTES=60 the oldest ones
+#: make bench   list the benchmarks; NAME=postgresql runs one, which needs an idle machine
 #: make docs    build the documentation as a site in build/site
 #: make release build the archive and the site, and check them; REPOSITORY=URL names the public repository
-#: make build   build the programs and images of the lab
-#: make cold    run make test in a new clone with empty caches
-#: make killed  kill site at each step, on a new lab each time;   make soak  start ten labs, create thirty databases
-#: make bench   list the benchmarks; NAME=postgresql runs one, which needs an idle machine
-#: make versions  run the playbooks with all supported versions, and update docs/reference/versions.md
-#: make fault-matrix  add missing rows to docs/explanation/test-results.md (MORE="--postgresql --only FAULT --rows N --minutes M --list")
-#: make chaos   add missing days of random steps to docs/explanation/test-results.md (MORE="--postgresql --minutes M --seed N --steps K")
-#: make random-faults  break a PostgreSQL of plain processes at random (MORE="--seed N --faults K --defect NAME")
-#: make recording  draw the picture of the demo in the README, after make demo
 #: make clean   delete the virtual environment and the caches of this checkout
+#: CONTRIBUTING.md has more: random-faults, fault-matrix, chaos, versions, soak, cold and recording
 SHELL := /bin/bash
 .ONESHELL:
 .SHELLFLAGS := -euo pipefail -c
@@ -22,10 +15,9 @@ ROOT := $(CURDIR)
 VENV := $(ROOT)/.venv
 BIN := $(VENV)/bin
 PYTHON ?= python3
-STAGES := lint unit sanity api etcd postgresql life faults
-SHARD ?= all
-# Only from the command line, because some systems have a variable NAME in their environment.
+# These only come from the command line, because some systems have a variable NAME in their environment.
 NAME :=
+MINUTES :=
 export REPOSITORY ?=
 # Ansible only finds collections in ansible_collections/NAMESPACE/NAME.
 TREE := $(ROOT)/.cache/tree
@@ -44,7 +36,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 
-.PHONY: help setup demo recording docs release test longer $(STAGES) build killed soak bench versions fault-matrix chaos random-faults down cold clean
+.PHONY: help setup demo recording docs release test ci longer soak bench versions fault-matrix chaos random-faults down cold clean
 
 help:
 	@sed -n 's/^#: //p' Makefile
@@ -71,23 +63,11 @@ docs: setup
 release: setup
 	@$(RUN) -m publish.release "$$REPOSITORY"
 
-test: setup
-	@$(RUN) -m stages
-
-$(STAGES): setup
-	@$(RUN) -m stages --stages $@
-
-longer: setup
-	@$(RUN) -m stages --shards $(SHARD)
-
-build: setup
-	@lab build
-
-killed: setup
-	@$(RUN) -m pytest -q -s --timeout=10800 tests/soak/test_killed.py
+test ci longer: setup
+	@$(RUN) -m stages $@ $(NAME) $(if $(MINUTES),--minutes=$(MINUTES)) $(MORE)
 
 soak: setup
-	@$(RUN) -m pytest -q -s --timeout=10800 tests/soak/test_soak.py
+	@$(RUN) -m pytest -q -s --timeout=10800 tests/soak
 
 bench: setup
 	@if [ -z "$(NAME)" ]; then grep --no-filename --only-matching 'make bench NAME=\w*' bench/*.py; exit; fi

@@ -19,6 +19,7 @@ from lab.settings import Lab, LabError
 from lab.system import require_root
 from publish.files import BUILD, ROOT, copy_sources
 from publish.website import SITE, build_site
+from stages import passes
 
 # galaxy-importer demands a repository.
 NO_REPOSITORY = "https://example.invalid"
@@ -42,6 +43,13 @@ def check_changelog() -> None:
     releases = yaml.safe_load((ROOT / "changelogs" / "changelog.yaml").read_text())["releases"]
     if VERSION not in releases or any(ROOT.glob("changelogs/fragments/*.yml")):
         sys.exit(f"release: the changelog of {VERSION} is not complete. Run: antsibull-changelog release")
+
+
+def describe_stories() -> str:
+    outdated = passes.list_outdated(passes.read_passes())
+    if not outdated:
+        return "All stories have passed since the product last changed."
+    return f"These stories have not passed since the product last changed. Run make longer: {' '.join(outdated)}"
 
 
 def build_archive(folder: Path, repository: str) -> Path:
@@ -131,6 +139,7 @@ def main() -> None:
             release(repository, Path(work))
     except LabError as error:
         sys.exit(f"release: {error}")
+    print(describe_stories())
     if repository:
         print(f"{archive} can be published.")
     else:

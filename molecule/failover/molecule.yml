@@ -1,5 +1,5 @@
 ---
-# The cluster is running. Dead clusters are tested in tests/e2e and tests/shards.
+# The cluster is running. Dead clusters are tested in tests/e2e and tests/stories.
 scenario:
   name: failover
 provisioner:

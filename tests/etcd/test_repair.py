@@ -79,6 +79,7 @@ def test_lost_disk(start: Start, module: str) -> None:
     assert repair(etcd) == ([], [])
 
 
+@pytest.mark.quick
 def test_lost_disk_with_authentication(start: Start) -> None:
     """A learner does not answer requests of a user."""
     etcd = start(3, bcrypt_cost="4")
@@ -196,6 +197,7 @@ def test_etcd_refuses_new_members_while_another_is_away(start: Start, monkeypatc
         repair(etcd, marked=("k8s-2",))
 
 
+@pytest.mark.quick
 def test_without_a_quorum_nothing_changes(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(repair_module, "_SETTLE_SECONDS", 5.0)
     etcd = start(3)
@@ -250,6 +252,7 @@ def test_member_whose_data_cannot_be_read(start: Start) -> None:
     assert have_all_data(etcd, "key")
 
 
+@pytest.mark.quick
 def test_leader_moves_away(start: Start) -> None:
     etcd = start(3)
 

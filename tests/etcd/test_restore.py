@@ -420,6 +420,7 @@ def test_lost_members_return_before_etcd_uses_the_new_data(start: Start, event: 
     assert [read_all(pod) for pod in etcd.pods] == 3 * [["later"]]
 
 
+@pytest.mark.quick
 def test_backup_is_restored_into_a_new_etcd(start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """It contains users, whom the restore does not need."""
     old = start(3)

@@ -1,4 +1,4 @@
-"""Fixtures of the tests with API servers, for make test and for their shard."""
+"""Fixtures of the tests with API servers, for tests/integration and for the story api."""
 
 from __future__ import annotations
 

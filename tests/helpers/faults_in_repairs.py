@@ -16,7 +16,7 @@ LAB, SITE = testbed.LAB, testbed.SITE
 BROKEN, POD = "k8s-3", "etcd-etcd-2"
 OTHER = "k8s-2"
 LOST = {OTHER: "etcd-etcd-1", BROKEN: POD, "k8s-4": "etcd-etcd-3"}
-# Words for the command lab. A shard has room for three repairs with a fault.
+# Words for the command lab. A story has room for three repairs with a fault.
 OUTAGES = {
     "partition": ("fail", OTHER, "--how", "partition"),
     "freeze": ("fail", OTHER, "--how", "freeze"),
@@ -71,7 +71,7 @@ def lose_clusters(inventory: Path) -> None:
 
 def restore_with_fault(inventory: Path, words: Sequence[str], record: Path) -> None:
     """Like ``run_with_fault``. Before it k8s-2 to k8s-4 are lost, so that both survivors are in one cluster. After it
-    they return. That takes five to ten minutes, so a shard has room for one such restore."""
+    they return. That takes five to ten minutes, so a story has room for one such restore."""
     lose_clusters(inventory)
     run_with_fault(inventory, "restore", words, record, restore_give_up=list(LOST.values()))
     testbed.heal()

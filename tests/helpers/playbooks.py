@@ -159,7 +159,7 @@ def run_in_both_ways(lab: Lab, name: str, arguments: dict[str, Any]) -> list[dic
 def call_module(name: str, options: dict[str, Any], *, check: bool = False, log: Log = print) -> dict[str, Any]:
     """The result of a module that runs in this process. ``log``: receives its messages.
 
-    tests/shards/api/test_bodies.py runs all modules with Ansible, and compares the results.
+    tests/stories/api/test_bodies.py runs all modules with Ansible, and compares the results.
     """
     # Imported here because the lab's own tests run without the collection.
     from ansible.module_utils.common.arg_spec import ArgumentSpecValidator

@@ -1,6 +1,6 @@
 """Preflight reports wrong input before anything is written. Compares the complete messages.
 
-tests/shards/api has more cases with ``site.yml``.
+tests/stories/api has more cases with ``site.yml``.
 """
 
 from __future__ import annotations
@@ -8,6 +8,8 @@ from __future__ import annotations
 import json
 from pathlib import Path
 from typing import Any
+
+import pytest
 
 from helpers.kubeblocks import make_small_crd
 from helpers.objects import create_objects
@@ -185,6 +187,7 @@ def test_unknown_context_in_placement(api_lab: Lab) -> None:
     )
 
 
+@pytest.mark.quick
 def test_site_stops_with_several_findings(api_lab: Lab, small_crds: str) -> None:
     check_refusal_of_site(
         api_lab,

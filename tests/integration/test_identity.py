@@ -61,6 +61,7 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 @pytest.mark.parametrize("name", CHECKED)
 @pytest.mark.parametrize("own", ["control", "k8s-1"])
 @pytest.mark.parametrize(("wrong", "finding"), [("k8s-1", "changed"), ("control", "other_control_plane")])
+@pytest.mark.quick
 def test_wrong_cluster_is_refused(lab: Lab, tmp_path: Path, name: str, own: str, wrong: str, finding: str) -> None:
     empty: dict[str, object] = {"list": [], "dict": {}}
     required = {key: empty.get(each["type"], "x") for key, each in SPECS[name].items() if each.get("required")}

@@ -98,6 +98,7 @@ def assert_hidden(planted: dict[str, str], result: PlaybookResult) -> None:
         assert encoded not in output, name
 
 
+@pytest.mark.quick
 def test_successful_runs(
     stocked_lab: Lab, tmp_path: Path, secrets: tuple[dict[str, str], str], small_crds: str
 ) -> None:

@@ -16,6 +16,7 @@ from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
 from helpers.waiting import wait_until
 
 
+@pytest.mark.quick
 def test_writes_go_on_and_no_row_is_lost(database: LocalPostgreSQL) -> None:
     old, *others = database.await_healthy()
     began = time.time()
@@ -30,6 +31,7 @@ def test_writes_go_on_and_no_row_is_lost(database: LocalPostgreSQL) -> None:
     assert len({row.server for row in database.read_rows() if row.began > began}) == 2
 
 
+@pytest.mark.quick
 def test_cancelled_commit_is_not_reported_and_lost(database: LocalPostgreSQL) -> None:
     check_cancelled_commits(database, PYTHON_DRIVERS)
     database.check_rows()

@@ -39,6 +39,7 @@ from helpers.waiting import wait_for, wait_until
 COPIED = "replica has been created using basebackup"
 
 
+@pytest.mark.quick
 def test_disk_of_a_replica_is_full_and_then_replaced(database: LocalPostgreSQL) -> None:
     primary, broken, other = database.await_healthy()
     count_errors, count_copies = broken.watch_log("No space left on device"), broken.watch_log(COPIED)

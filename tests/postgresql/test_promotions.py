@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
+import pytest
+
 from helpers.local_clients import make_checkpoints, make_wal_statement
 from helpers.local_faults import (
     cut_off,
@@ -39,6 +41,7 @@ def test_primary_is_lost_while_the_replicas_fetch_its_first_segment(database: Lo
     database.check_rows()
 
 
+@pytest.mark.quick
 def test_patroni_cannot_promote(database: LocalPostgreSQL) -> None:
     """Its hook reports success without an election, as a guard with an old observation could."""
     _primary, replica, _other = database.await_healthy()
@@ -56,6 +59,7 @@ def test_patroni_cannot_promote(database: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
+@pytest.mark.quick
 def test_all_lose_power_just_after_a_promotion(on_disks: LocalPostgreSQL) -> None:
     database = on_disks
     old, *others = database.await_healthy()

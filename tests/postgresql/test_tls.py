@@ -33,6 +33,7 @@ def run_as_client(cluster: LocalCluster, *command: str, stdin: str = "") -> tupl
     return cluster.writer.execute(NAMESPACE, "writer", "writer", command, TIMEOUT, stdin)
 
 
+@pytest.mark.quick
 def test_clients_need_tls(database: LocalPostgreSQL) -> None:
     """Also if somebody has allowed them in Patroni's keys."""
     primary, other, _third = database.await_healthy()

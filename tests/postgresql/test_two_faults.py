@@ -37,6 +37,7 @@ def await_leader_key(*holders: LocalCluster) -> None:
     wait_until(lambda: holders[0].read_leader_key() in names, f"one of {names} has the leader key")
 
 
+@pytest.mark.quick
 def test_replica_lags_and_the_other_restarts_when_the_primary_is_lost(database: LocalPostgreSQL) -> None:
     old, behind, latest = database.await_healthy()
     with ExitStack() as lost:

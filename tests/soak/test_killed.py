@@ -1,4 +1,4 @@
-"""Kills ``site.yml`` once on each of several new labs. The next run must continue. Not part of CI; run: make killed"""
+"""Kills ``site.yml`` once on each of several new labs. The next run must continue. Not part of CI; run: make soak"""
 
 from __future__ import annotations
 

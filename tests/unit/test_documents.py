@@ -43,7 +43,7 @@ def test_each_id_has_a_row_on_the_page_of_refusals() -> None:
 
 def test_findings_are_tested_in_the_lab() -> None:
     """Except those about versions of Kubernetes that the lab cannot run. They have unit tests."""
-    folders = [ROOT / "tests" / name for name in ("etcd", "integration", "e2e", "shards", "helpers")]
+    folders = [ROOT / "tests" / name for name in ("etcd", "integration", "e2e", "stories", "helpers")]
     texts = "\n".join(path.read_text() for folder in folders for path in folder.rglob("*.py"))
     findings = {name for name in find_ids_in_code() if re.match(rf"({_PREFIXES})\.", name)}
     untested = {finding for finding in findings if finding not in texts and re.escape(finding) not in texts}

@@ -1,4 +1,4 @@
-"""This network ignores NetworkPolicies. The shard mesh has one that obeys them."""
+"""This network ignores NetworkPolicies. The story mesh has one that obeys them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which proxy a request uses. tests/shards/api/test_proxy.py has a real one."""
+"""Which proxy a request uses. tests/stories/api/test_proxy.py has a real one."""
 
 from __future__ import annotations
 

@@ -55,7 +55,7 @@ def make_options(lab: Lab, crds: str = "", ports: Sequence[int] = ()) -> dict[st
         },
         "storage_class_copies": {**data, "classes": {}},
         "context_health_info": {"contexts": make_contexts(lab), "databases": [CLUSTER], **SHORT},
-        # Writes nothing, because no context is dead. tests/shards/failover tests it with an operator.
+        # Writes nothing, because no context is dead. tests/stories/failover tests it with an operator.
         "context_mark": {
             **control,
             "contexts": make_contexts(lab),
@@ -112,14 +112,14 @@ WRITERS = (
 )
 # Other tests compare what these write: they need MetalLB or Pods, or write other keys in each run.
 TESTED_ELSEWHERE = {
-    "metallb_configuration": "tests/shards/balancers/test_2_metallb.py",
-    "etcd_write_check": "tests/shards/etcd/test_write_check.py",
+    "metallb_configuration": "tests/stories/balancers/test_2_metallb.py",
+    "etcd_write_check": "tests/stories/etcd/test_write_check.py",
     "client_certificates": "tests/integration/test_tls.py",
     "etcd_certificates": "tests/integration/test_tls.py",
     "mesh_certificates": "tests/integration/test_mesh_certificates.py",
-    "mesh_connectivity": "tests/shards/mesh/test_2_connectivity.py",
+    "mesh_connectivity": "tests/stories/mesh/test_2_connectivity.py",
 }
-# Modules that need members in Pods. tests/shards/repair runs them with an operator.
+# Modules that need members in Pods. tests/stories/repair runs them with an operator.
 REPAIRS: dict[str, dict[str, Any]] = {
     "database_backup": {"folder": "none-such"},
     "database_leader": {"avoid": ["k8s-1"]},

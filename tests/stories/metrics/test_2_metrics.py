@@ -1,4 +1,4 @@
-"""What a Prometheus sees that only has one cluster, and the page of the status. See also the shard alerts."""
+"""What a Prometheus sees that only has one cluster, and the page of the status. See also the story alerts."""
 
 from __future__ import annotations
 

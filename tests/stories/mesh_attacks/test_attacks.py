@@ -1,6 +1,6 @@
 """A Pod of a stranger attacks a PostgreSQL and its etcd, in a real mesh. Each attack works with the key of a member.
 
-The shard mesh has the attack on the agent of KubeBlocks.
+The story mesh has the attack on the agent of KubeBlocks.
 """
 
 from __future__ import annotations

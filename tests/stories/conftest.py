@@ -1,4 +1,4 @@
-"""The labs of the shards. Each folder here is one story, and uses one of them."""
+"""The labs of the stories. Each folder here is one story, and uses one of these labs."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def mesh_site(mesh_lab: Lab) -> PlaybookResult:
 @pytest.fixture(scope="session")
 def matrix_inventory(start_lab: StartLab) -> Path:
     """Of the lab of the fault matrix: five members in four clusters, two of them in k8s-1. Its stories restart
-    members so often that they would mostly wait for Kubernetes. The shards repair and restore have the usual pauses."""
+    members so often that they would mostly wait for Kubernetes. The stories repair and restore have the usual pauses."""
     start_lab(testbed.LAB)
     inventory = testbed.prepare_lab()
     shorten_restart_pauses(testbed.LAB)

@@ -19,7 +19,7 @@ def before(empty_lab: Lab) -> set[str]:
 
 def test_site_after_repeated_kills(empty_lab: Lab) -> None:
     """After each task that writes, and during each wait of Helm. Each run finds the state that the killed one has left.
-    ``make killed`` uses a new lab for each kill, which takes much longer."""
+    ``make soak`` uses a new lab for each kill, which takes much longer."""
     for task, seconds in KILL_POINTS:
         kill_run(empty_lab, task, seconds)
     check_recovery(empty_lab)

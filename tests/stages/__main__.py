@@ -1,0 +1,125 @@
+"""Runs the stages of make test, make ci or make longer, each to its end, and lists all failures last."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import math
+import signal
+import sys
+import threading
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from datetime import date
+
+from lab.settings import CILIUM, LabError, cache_root
+from lab.system import require_root
+from stages import passes, suites
+from stages.running import Result, Run, Stage, summarize
+
+# With more labs on 2 cores, API servers miss their deadlines, and the whole is not faster.
+AT_ONCE = 2
+NAMES = {
+    "test": [stage.name for stage in (*suites.TEST_OF_CODE, *suites.TEST_OF_PROGRAMS)],
+    "ci": [stage.name for stage in suites.CI],
+    "longer": suites.STORIES,
+}
+
+
+def select(stages: Sequence[Stage], names: Sequence[str]) -> list[Stage]:
+    """Return the stages with these names, or all of them if there are no names."""
+    return [stage for stage in stages if stage.name in names or not names]
+
+
+def build(run: Run, *options: str, beside: Sequence[Stage] = ()) -> bool:
+    """Build programs and images, while other stages run, and return whether the build has worked."""
+    require_root()
+    stage = suites.make_build(*options)
+    run.run_stages([stage, *beside], 1 + len(beside))
+    return not any(result.failures for result in run.results if result.name == stage.name)
+
+
+def run_test(run: Run, names: Sequence[str]) -> None:
+    of_code, of_programs = select(suites.TEST_OF_CODE, names), select(suites.TEST_OF_PROGRAMS, names)
+    if not of_programs:
+        run.run_stages(of_code, AT_ONCE)
+    elif build(run, "--without-pods", beside=of_code):
+        run.run_stages(of_programs, AT_ONCE)
+
+
+def run_ci(run: Run, names: Sequence[str]) -> None:
+    stages = select(suites.CI, names)
+    if all(stage.in_background for stage in stages) or build(run):
+        run.run_stages(stages, AT_ONCE)
+
+
+def run_longer(run: Run, names: Sequence[str], minutes: float) -> None:
+    """Run the named stories, or else the oldest ones, as far as they fit into the minutes."""
+    known = passes.read_passes()
+    candidates = names or passes.sort_oldest_first(known, passes.list_outdated(known))
+    chosen = passes.choose_stories(candidates, known, suites.SOLITARY_STORIES, minutes, AT_ONCE)
+    if not chosen:
+        shortest = min(known[name].expected_minutes for name in candidates)
+        sys.exit(f"make longer: no story fits into {minutes:g} minutes. The shortest one takes {shortest:g}.")
+    run.left_out += [name for name in candidates if name not in chosen]
+    needs_cilium = any(name.startswith("mesh") for name in chosen)
+    if build(run, *(["--network", CILIUM] if needs_cilium else [])):
+        # On a slower machine than that of the table, the last stories no longer fit. The oldest one always runs.
+        first, *others = map(suites.make_story, chosen)
+        stages = [first, *(replace(each, minutes_needed=known[each.name].expected_minutes) for each in others)]
+        run.run_stages([stage for stage in stages if stage.name in suites.SOLITARY_STORIES], 1)
+        run.run_stages([stage for stage in stages if stage.name not in suites.SOLITARY_STORIES], AT_ONCE)
+
+
+def make_recorder() -> Callable[[Result], None]:
+    """Return a function that writes each story that has passed into the table, if it has run on one known commit."""
+    commit, lock = passes.find_clean_commit(), threading.Lock()
+
+    def record(result: Result) -> None:
+        if result.failures or result.name not in suites.STORIES:
+            return
+        if not commit or passes.find_clean_commit() != commit:
+            print(f"{result.name} is not written into {passes.PAGE}, because the checkout has changes.", flush=True)
+            return
+        with lock:
+            passes.write_pass(result.name, passes.Pass(commit, str(date.today()), math.ceil(result.seconds / 60)))
+
+    return record
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="make", description=__doc__)
+    parser.add_argument("suite", choices=NAMES)
+    parser.add_argument("names", nargs="*", metavar="NAME", help="run only these stages or stories")
+    parser.add_argument("--minutes", type=float, default=math.inf, help="leave out what would end later, if it may be")
+    parser.add_argument("--list", action="store_true", help="print the names of the stages as JSON, and run nothing")
+    options = parser.parse_args()
+    known = NAMES[options.suite]
+    if unknown := [name for name in options.names if name not in known]:
+        sys.exit(f"make {options.suite}: there is no {', '.join(unknown)}. NAME can be: {' '.join(known)}")
+    return options
+
+
+def main() -> int:
+    options = parse_options()
+    if options.list:
+        print(json.dumps(NAMES[options.suite]))
+        return 0
+    reports = cache_root() / "reports" / options.suite  # outlives this checkout
+    run = Run(reports, options.minutes, make_recorder()) if options.suite == "longer" else Run(reports, options.minutes)
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, run.interrupt)
+    print(f"Each stage writes its output to {reports}.", flush=True)
+    try:
+        if options.suite == "longer":
+            run_longer(run, options.names, options.minutes)
+        else:
+            (run_test if options.suite == "test" else run_ci)(run, options.names)
+    except LabError as error:
+        sys.exit(f'make {options.suite}: {error}. Without root, run: make test NAME="lint unit"')
+    print(summarize(run.results, run.left_out, run.minutes))
+    return int(any(result.failures for result in run.results))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,80 @@
+"""The stages of make test, of make ci, and of each story."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from helpers.playbooks import ROOT, TREE
+from stages.running import Command, Stage
+
+_COLLECTION = TREE / "ansible_collections" / "kubeblocks" / "multicluster"
+_PLUGINS = "ansible_collections.kubeblocks.multicluster.plugins"
+# Linux shares the processors between sessions, and each worker of Ansible has its own. Dozens of members in one session
+# need a larger part for their heartbeats. Linters have no deadlines, and take what the others leave.
+_MEMBERS_NICE, _TESTS_NICE, _BACKGROUND_NICE = -7, -2, 10
+
+STORIES = sorted({path.parent.name for path in ROOT.glob("tests/stories/*/test_*.py")})
+_OF_PROCESSES = (
+    *("archive", "backups", "calm", "elections", "faults", "mistakes", "model", "parameters", "progress", "random"),
+    *("repair", "steps"),
+)
+_IN_RANDOM_ORDER = ("api", "etcd", "newest", *(f"postgresql_{name}" for name in _OF_PROCESSES))
+# The first checks that a lab leaves nothing on the whole machine. The sixty Pods of the second take both processors.
+SOLITARY_STORIES = ("lab", "many_databases")
+
+
+def _make_tests(name: str, folder: str, *options: str, nice: int = _TESTS_NICE) -> Stage:
+    return Stage(name, [Command(["pytest", f"tests/{folder}", *options])], nice)
+
+
+def make_story(name: str) -> Stage:
+    """Return the stage of a folder in tests/stories. Tests that need what earlier ones have left end at a failure."""
+    return _make_tests(name, f"stories/{name}", "--random-order" if name in _IN_RANDOM_ORDER else "--exitfirst")
+
+
+def make_build(*options: str) -> Stage:
+    """Return the stage that builds programs and images. The time limits of tests leave no room for that."""
+    return Stage("build", [Command(["lab", "build", *options])])
+
+
+_CHECKS_OF_PYTHON = [
+    Command(["ruff", "check", "."]),
+    Command(["ruff", "format", "--check", "."]),
+    Command(["mypy", "lab", "bench", "demo", "publish", "tests"]),
+    Command(["mypy", "--config-file", str(ROOT / "pyproject.toml"), "-p", _PLUGINS], TREE),
+]
+_SCRIPTS = [path for folder in ("bench", "demo", "lab", "tests") for path in ROOT.glob(f"{folder}/**/*.sh")]
+_OTHER_CHECKS = [
+    Command(["yamllint", "--strict", "."]),
+    *(Command(["bash", "-n", str(script)]) for script in [*_SCRIPTS, ROOT / ".ci" / "run"]),
+    Command(["ansible-lint", "--offline", "--profile", "production"], _COLLECTION),
+    Command(["reuse", "lint", "--lines"]),
+    Command(["antsibull-changelog", "lint"]),
+    Command(["antsibull-docs", "lint-collection-docs", "--plugin-docs", "--skip-rstcheck", str(_COLLECTION)]),
+]
+
+# The first half of make test needs neither root nor the build, and runs beside the build.
+TEST_OF_CODE = [
+    Stage("lint", _CHECKS_OF_PYTHON),
+    _make_tests("unit", "unit", "--random-order", "--numprocesses=2"),
+]
+_QUICK, _NOT_QUICK = ("--random-order", "-m", "quick"), ("--random-order", "-m", "not quick")
+TEST_OF_PROGRAMS = [
+    _make_tests("postgresql", "postgresql", *_QUICK, nice=_MEMBERS_NICE),
+    _make_tests("etcd", "etcd", *_QUICK, "--numprocesses=2", nice=_MEMBERS_NICE),
+    _make_tests("api", "integration", *_QUICK),
+]
+
+# The stages with _MEMBERS_NICE come after those with Pods. Beside one of them on a slow machine, the Pods of a lab
+# answer so late that failback refuses again and again.
+CI = [
+    _make_tests("life", "e2e/life", "--exitfirst"),
+    _make_tests("faults", "e2e/faults", "--exitfirst"),
+    # It tests no danger, so it may be left out. The minutes are those of it and of all later stages on a slow machine.
+    replace(_make_tests("molecule", "e2e/roles"), minutes_needed=50),
+    _make_tests("api", "integration", *_NOT_QUICK),
+    _make_tests("etcd", "etcd", *_NOT_QUICK, "--numprocesses=4", nice=_MEMBERS_NICE),
+    _make_tests("postgresql", "postgresql", *_NOT_QUICK, "--numprocesses=2", nice=_MEMBERS_NICE),
+    Stage("lint", _OTHER_CHECKS, _BACKGROUND_NICE, in_background=True),
+    Stage("sanity", [Command(["bash", "tests/sanity.sh"])], _BACKGROUND_NICE, in_background=True),
+]
