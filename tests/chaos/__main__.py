@@ -1,4 +1,4 @@
-"""Runs the missing days, and writes the table in docs/explanation/test-results.md. Run: make chaos
+"""Runs the missing days, and writes the table in docs/reference/fault-tables.md. Run: make chaos
 
 Uses the lab of the fault matrix. A second run at the same time needs its own lab: set KUBEBLOCKS_LAB_RANGE. Both
 add to the same rows.

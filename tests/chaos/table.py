@@ -1,4 +1,4 @@
-"""Makes the table of days in docs/explanation/test-results.md. Pure functions, except ``update``."""
+"""Makes the table of days in docs/reference/fault-tables.md. Pure functions, except ``update``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Measures the missing rows of the fault matrix, and writes the tables of the test results. Run: make fault-matrix
+"""Measures the missing rows of the fault matrix, and writes the tables of faults in the docs. Run: make fault-matrix
 
 A second run at the same time needs its own lab: set KUBEBLOCKS_LAB_RANGE. Both add to the same rows.
 """

@@ -1,4 +1,4 @@
-"""Makes the tables in docs/explanation/test-results.md from the rows. Pure functions, except ``update``."""
+"""Makes the tables in docs/reference/fault-tables.md from the rows. Pure functions, except ``update``."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fault_matrix import ROOT
 from fault_matrix.kinds import DEFAULT, FALSE_VERDICTS, KINDS, POSTGRESQL_KINDS, SHORT, Kind
 from fault_matrix.rows import FAULT, POSTGRESQL, VERDICT, Row, get_percentile
 
-PAGE = ROOT / "docs" / "explanation" / "test-results.md"
+PAGE = ROOT / "docs" / "reference" / "fault-tables.md"
 BEGIN, END = "<!-- rows: made by make fault-matrix -->", "<!-- end of rows -->"
 POSTGRESQL_BEGIN, POSTGRESQL_END = "<!-- PostgreSQL: made by make fault-matrix -->", "<!-- end of PostgreSQL -->"
 _NONE = "-"
