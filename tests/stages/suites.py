@@ -46,6 +46,7 @@ _CHECKS_OF_PYTHON = [
 _SCRIPTS = [path for folder in ("bench", "demo", "lab", "tests") for path in ROOT.glob(f"{folder}/**/*.sh")]
 _OTHER_CHECKS = [
     Command(["yamllint", "--strict", "."]),
+    Command(["go", "run", "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12"]),
     *(Command(["bash", "-n", str(script)]) for script in [*_SCRIPTS, ROOT / ".ci" / "run"]),
     Command(["ansible-lint", "--offline", "--profile", "production"], _COLLECTION),
     Command(["reuse", "lint", "--lines"]),

@@ -85,8 +85,8 @@ def mesh_site(mesh_lab: Lab) -> PlaybookResult:
 
 @pytest.fixture(scope="session")
 def matrix_inventory(start_lab: StartLab) -> Path:
-    """Of the lab of the fault matrix: five members in four clusters, two of them in k8s-1. Its stories restart
-    members so often that they would mostly wait for Kubernetes. The stories repair and restore have the usual pauses."""
+    """Of the lab of the fault matrix: five members in four clusters, two of them in k8s-1. Its tests restart
+    members so often that they would mostly wait for Kubernetes. The story repair has the usual pauses."""
     start_lab(testbed.LAB)
     inventory = testbed.prepare_lab()
     shorten_restart_pauses(testbed.LAB)
