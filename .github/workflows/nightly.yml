@@ -17,7 +17,7 @@ jobs:
           persist-credentials: false
       - run: make setup
       - id: list
-        run: echo "stories=$(make --silent longer MORE=--list)" >>"$GITHUB_OUTPUT"
+        run: echo "stories=$(make longer MORE=--list)" >>"$GITHUB_OUTPUT"
   story:
     needs: list
     strategy:

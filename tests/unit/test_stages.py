@@ -99,7 +99,7 @@ def test_story_is_outdated_when_the_product_has_changed(tmp_path: Path) -> None:
     names = ("before", "after", "never", "unknown")
     first = commit_file(tmp_path, passes.PAGE, "".join(f"| `{name}` | | | |\n" for name in names))
     second = commit_file(tmp_path, "plugins/guard.py", "changed")
-    commit_file(tmp_path, "docs/page.md", "not the product")
+    commit_file(tmp_path, "README.md", "not the product")
     for name, commit in (("before", first), ("after", second), ("unknown", "0123456789")):
         passes.write_pass(name, Pass(commit, "2026-12-31", 7), tmp_path)
     known = passes.read_passes(tmp_path)
