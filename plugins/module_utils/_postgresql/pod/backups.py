@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
 """Takes base backups, and deletes those that have expired.
 
 This program runs beside the guard in each member. They agree by the store alone, and if two take a backup at once,

@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
 """What the playbooks run in the container of a member.
 
 The next version of the collection asks these Pods before it replaces them, so a command keeps its arguments. Secrets

@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
 """The first process in the container of a member. It keeps the guard and the schedule of backups running, and ends
 when Patroni does.
 

@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
 """The first process in the container of PgBouncer. It holds back transactions while the primary stops on purpose.
 
 It keeps a shared lock on the primary. Before that stops, it sends a notification and waits for the lock: see

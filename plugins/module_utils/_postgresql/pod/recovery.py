@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
 """Restores an archive into the volume, with a server that nobody else can reach and that never archives.
 
 As a program, it is Patroni's command for a new database.

@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
 """Reads and writes the objects of backups with rclone, which encrypts their contents."""
 
 from __future__ import annotations

@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
 """Checks an image, and starts an empty PostgreSQL with the parameters that the members are to get.
 
 It is passed to a Pod as text, so it imports nothing of the collection. It reads a line of JSON with ``programs`` (their

@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
 """The reserve on the volume, and what repair does to the volume of a member."""
 
 from __future__ import annotations

@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
 """Reads and repairs the files in ``pg_wal``. None of this needs a server that answers queries.
 
 A member's position in an election comes from these files, so they must never hold less than the member has confirmed.

@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
 """What Patroni runs in place of four programs of PostgreSQL, by its setting ``bin_name``.
 
 A position is only worth a vote if the data is whole, and if its WAL was written by the winner of that timeline.
