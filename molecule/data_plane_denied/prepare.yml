@@ -40,6 +40,8 @@
           - {apiGroups: [""], resources: [services/status], verbs: [patch]}
           - {apiGroups: [""], resources: [serviceaccounts], verbs: [patch]}
           - {apiGroups: [""], resources: [serviceaccounts/token], verbs: [create]}
+          - {apiGroups: [batch], resources: [jobs], verbs: [create, delete]}
+          - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, list, create, patch]}
           - {apiGroups: [networking.k8s.io], resources: [servicecidrs], verbs: [list]}
           - {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [list]}
           - {apiGroups: [rbac.authorization.k8s.io], resources: [clusterroles], verbs: [get, create, patch]}
