@@ -122,6 +122,14 @@ def heal(lab: Lab, context: str | None, log: Log, kept: Collection[Fault] = ()) 
     return healing
 
 
+def forget_replaced_clusters(lab: Lab) -> None:
+    """Keep each cluster that ``rebuild`` has made for good: ``heal`` no longer restores the old one."""
+    rebuilt = [fault for fault in active_faults(lab) if fault.how == "rebuild" and fault.done]
+    for fault in rebuilt:
+        shutil.rmtree(_old_data(lab.node(fault.context)), ignore_errors=True)
+    _save(lab, [fault for fault in active_faults(lab) if fault not in rebuilt])
+
+
 def enforce(lab: Lab) -> None:
     """Apply the saved faults: packet rules, delay programs and frozen cgroups."""
     _apply(lab, active_faults(lab))

@@ -37,12 +37,11 @@ def start_lab() -> Iterator[StartLab]:
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """The first test with a lab gets more time, because its fixtures start the lab and install everything."""
-    with_lab = [item for item in items if "start_lab" in getattr(item, "fixturenames", ())]
-    if with_lab:
-        first = with_lab[0]
-        usual, own = float(first.config.getini("timeout")), first.get_closest_marker("timeout")
-        first.add_marker(pytest.mark.timeout(usual + (own.args[0] if own else usual)), append=False)
+    """Give the tests with a lab more time, because the fixtures of any of them may have to install everything."""
+    for item in items:
+        if "start_lab" in getattr(item, "fixturenames", ()):
+            usual, own = float(item.config.getini("timeout")), item.get_closest_marker("timeout")
+            item.add_marker(pytest.mark.timeout(2 * usual + (own.args[0] if own else usual)), append=False)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -31,6 +31,13 @@ def succeed(lab: Lab, playbook: str, *words: str, **variables: Any) -> str:
     return result.joined_output
 
 
+def refuse(lab: Lab, playbook: str, *words: str, **variables: Any) -> str:
+    """Like ``succeed``, for a playbook that must fail."""
+    result = run(lab, f"playbooks/{playbook}.yml", *words, **variables)
+    assert result.code, result
+    return result.joined_output
+
+
 def run_in_member(
     lab: Lab, context: str, pod: str, *command: str, container: str = "etcd", namespace: str = ETCD["namespace"]
 ) -> str:

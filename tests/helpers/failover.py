@@ -6,7 +6,8 @@ import json
 import re
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +20,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     NOT_ALIVE,
 )
 from helpers.etcd_repairs import run_in_member
-from helpers.load_balancers import DATA_PLANES, LOAD_BALANCER_VARIABLES
+from helpers.load_balancers import DATA_PLANES, ETCD, LOAD_BALANCER_VARIABLES
 from helpers.playbooks import PlaybookResult, call_module, kubectl, make_contexts, run_playbook
 from helpers.waiting import poll, wait_for, wait_until
 from lab.build.packages import tools
@@ -34,6 +35,7 @@ CANARY = {"namespace": "plain", "name": "canary"}
 SHORT_WINDOW = {"failover_window": 10, "failover_samples": 4}
 OPERATOR_DEPLOYMENTS = ("kubeblocks", "kubeblocks-dataprotection")
 MARKS, OPERATOR_NAMESPACE = "kubeblocks-multicluster-marks", "kb-system"
+_OPERATOR = ("deployment", "-n", OPERATOR_NAMESPACE, "kubeblocks")
 
 
 def run_with_short_window(
@@ -182,6 +184,24 @@ def upgrade_manually(lab: Lab, marked: str) -> None:
     run_helm(lab, *words, "--set-string", f"multiCluster.contextsDisabled={marked}")
 
 
+@contextmanager
+def mark_in_operator(lab: Lab, context: str) -> Iterator[None]:
+    """Disable a context in the operator's arguments. The paused Deployment does not restart it."""
+    deployment = json.loads(kubectl(lab, "control", "get", *_OPERATOR, "-o", "json"))
+    arguments = deployment["spec"]["template"]["spec"]["containers"][0]["args"]
+    path = "/spec/template/spec/containers/0/args"
+    others = [argument for argument in arguments if not argument.startswith("--multi-cluster-contexts-disabled=")]
+    disabled = [*others, f"--multi-cluster-contexts-disabled={context}"]
+    pause = {"op": "add", "path": "/spec/paused", "value": True}
+    patch = [pause, {"op": "replace", "path": path, "value": disabled}]
+    kubectl(lab, "control", "patch", *_OPERATOR, "--type=json", "-p", json.dumps(patch))
+    try:
+        yield
+    finally:
+        restore = [{"op": "replace", "path": path, "value": arguments}, {"op": "remove", "path": "/spec/paused"}]
+        kubectl(lab, "control", "patch", *_OPERATOR, "--type=json", "-p", json.dumps(restore))
+
+
 def get_release_marks(lab: Lab) -> list[str]:
     """The contexts that the values of the operator's release disable."""
     values = json.loads(run_helm(lab, "get", "values", "kubeblocks", "-o", "json"))
@@ -222,3 +242,14 @@ def retry_until_unmarked(failback: Callable[[], PlaybookResult]) -> None:
     """Run failback until it succeeds."""
     result = poll(failback, lambda result: result.code == 0 or not is_too_early(result))
     assert result.code == 0, result.output
+
+
+def get_leader(lab: Lab, database: dict[str, str] = ETCD) -> dict[str, Any]:
+    """Wait until one member leads, and return it as the module database_members_info does."""
+
+    def list_leaders() -> list[dict[str, Any]]:
+        members = call_module("database_members_info", {"contexts": make_contexts(lab), **database})["members"]
+        return [member for member in members if member["member_id"] and member["member_id"] == member["leader_id"]]
+
+    (leader,) = wait_for(list_leaders, lambda leaders: len(leaders) == 1)
+    return leader

@@ -32,9 +32,14 @@ def prepare_lab(lab: Lab, store: S3Store) -> None:
         machine.import_images(node, build_image(RCLONE_IMAGE, print))
         rule = ["POSTROUTING", "--destination", lab.host_address, "-j", "MASQUERADE"]
         run_command(["ip", "netns", "exec", node.namespace, "iptables", "-t", "nat", "-A", *rule], what="add a rule")
+    create_store_secret(lab)
+    write_inventory(lab, backup_s3=store.options, postgresql_backup_key_file=str(store.key_file))
+
+
+def create_store_secret(lab: Lab) -> None:
+    """Give the control plane the credentials of the store."""
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s3"}, "stringData": CREDENTIALS}
     kubectl(lab, "control", "apply", "-n", "default", "-f", "-", stdin=json.dumps(secret))
-    write_inventory(lab, backup_s3=store.options, postgresql_backup_key_file=str(store.key_file))
 
 
 def write_inventory(lab: Lab, **variables: Any) -> None:

@@ -10,9 +10,10 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from lab import faults, lifecycle
+from lab import faults, inventory, lifecycle
 from lab.build.store import Log
 from lab.cluster import machine
+from lab.cluster.api import Api
 from lab.settings import RANGE_VARIABLE, Lab
 
 StartLab = Callable[[Lab], Lab]  # the fixture start_lab
@@ -42,6 +43,24 @@ def running(lab: Lab, log: Log = _discard, *, keep: bool = False) -> Iterator[La
         _RUNNING.remove(lab)
         if not keep:
             lifecycle.down(lab.name, log)
+
+
+def list_running_labs() -> list[Lab]:
+    """Return the labs that this process has started."""
+    return [*dict.fromkeys(_RUNNING)]
+
+
+def list_databases(lab: Lab) -> list[str]:
+    """Return namespace/name of each Cluster of KubeBlocks 1.0 that is not being deleted."""
+    clusters = Api(lab.node("control"), timeout=60).get("/apis/apps.kubeblocks.io/v1/clusters") or {"items": []}
+    listed = [cluster["metadata"] for cluster in clusters["items"]]
+    return [f"{each['namespace']}/{each['name']}" for each in listed if "deletionTimestamp" not in each]
+
+
+def reset_inventory(lab: Lab) -> None:
+    """Give the lab the inventory of a new one, without what earlier tests have added."""
+    shutil.rmtree(lab.inventory)
+    inventory.write(lab)
 
 
 def shorten_restart_pauses(lab: Lab) -> None:

@@ -64,6 +64,13 @@ def set_options(lab: Lab, **options: Any) -> None:
     )
 
 
+def read_options(lab: Lab) -> dict[str, Any]:
+    """Return the options of the PostgreSQL in that inventory, named as in the module."""
+    variables = json.loads((lab.inventory / "group_vars/all/postgresql.yml").read_text())
+    prefix = "postgresql_"
+    return {name.removeprefix(prefix): value for name, value in variables.items() if name.startswith(prefix)}
+
+
 def apply_postgresql(lab: Lab, **changed: Any) -> dict[str, Any]:
     """What site does with that inventory, without the time that Ansible takes."""
     defaults = yaml.safe_load((ROOT / "roles/postgresql/defaults/main.yml").read_text())
@@ -71,9 +78,7 @@ def apply_postgresql(lab: Lab, **changed: Any) -> dict[str, Any]:
     options = {"etcd": "etcd/etcd"} | {
         name: defaults[f"postgresql_{name}"] for name in ("resources", "proxy_resources")
     }
-    options |= {
-        name.removeprefix("postgresql_"): each for name, each in variables.items() if name.startswith("postgresql_")
-    }
+    options |= read_options(lab)
     if key_file := options.pop("backup_key_file", ""):
         options["backup"] = {"s3": variables["backup_s3"], "key_file": key_file, "image": RCLONE_IMAGE.reference}
     images = {"image": IMAGES[0].reference, "proxy_image": IMAGES[1].reference}

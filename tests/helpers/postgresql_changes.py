@@ -12,7 +12,7 @@ from typing import Any
 
 from helpers.etcd_repairs import MESH, succeed
 from helpers.failover import get_object, retry_until_unmarked, retry_while_uncertain, run_with_short_window
-from helpers.labs import inject_faults, shorten_restart_pauses
+from helpers.labs import inject_faults, list_databases, shorten_restart_pauses
 from helpers.playbooks import ROOT, SITE, get_control_plane_uid, make_command, make_environment
 from helpers.postgresql import (
     LOCAL,
@@ -27,8 +27,10 @@ from helpers.postgresql import (
     run_in_postgresql,
     set_options,
     start_writers,
+    stop_writers,
 )
 from helpers.sized_volumes import sized_volumes
+from helpers.uninstall import delete_databases
 from helpers.waiting import wait_until
 from helpers.written_rows import count_failures, find_longest_gap
 from lab.build.oci import build_image
@@ -41,7 +43,10 @@ from lab.settings import Lab
 
 @contextmanager
 def installed(lab: Lab, pause: float = 0.5, **options: Any) -> Iterator[Lab]:
-    """The lab with sized volumes, the image with 18.4, a PostgreSQL with these options, and its writers."""
+    """The lab with sized volumes, the image with 18.4, a PostgreSQL with these options, and its writers.
+
+    A PostgreSQL that the lab already has is deleted. The operator and etcd stay.
+    """
     OLDER_SERVER.install(print)
     for node in lab.nodes[1:]:
         machine.import_images(node, build_image(OLDER_IMAGE, print))
@@ -49,6 +54,9 @@ def installed(lab: Lab, pause: float = 0.5, **options: Any) -> Iterator[Lab]:
     add_postgresql(lab, load_balancer_addresses=[], postgresql_client_exposure="none", etcd_heartbeat_interval=100)
     set_options(lab, **options)
     with sized_volumes(lab):
+        if "postgresql/db" in list_databases(lab):
+            stop_writers(lab)
+            delete_databases(lab, "postgresql/db")
         succeed(lab, "site")
         start_writers(lab, pause)
         yield lab

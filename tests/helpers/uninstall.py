@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from helpers.playbooks import kubectl
+from helpers.etcd_repairs import succeed
+from helpers.playbooks import PATIENT, kubectl
 from helpers.waiting import wait_for
 from lab.settings import Lab
 
@@ -12,6 +13,11 @@ UNINSTALL = "playbooks/uninstall.yml"
 _LEFT_OUT = ("events", "events.events.k8s.io", "leases.coordination.k8s.io")
 _IN_EACH_NAMESPACE = ("{} ServiceAccount {}/default", "{} ConfigMap {}/kube-root-ca.crt")
 _LINES = 'jsonpath={range .items[*]}{.kind} {.metadata.namespace}/{.metadata.name}{"\\n"}{end}'
+
+
+def delete_databases(lab: Lab, *keys: str) -> None:
+    """Delete databases with the playbook, and keep the operator. ``keys``: their namespace/name."""
+    succeed(lab, "uninstall", uninstall_level="databases", uninstall_databases=",".join(keys), **PATIENT)
 
 
 def list_everything(lab: Lab, contexts: Collection[str] = ()) -> set[str]:

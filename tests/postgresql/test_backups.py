@@ -1,4 +1,4 @@
-"""A restore has exactly the rows of its time, or it fails. The story postgresql_backups has more."""
+"""A restore has exactly the rows of its time, or it fails. The story postgresql_data has more."""
 
 from __future__ import annotations
 

@@ -14,11 +14,7 @@ _PLUGINS = "ansible_collections.kubeblocks.multicluster.plugins"
 _MEMBERS_NICE, _TESTS_NICE, _BACKGROUND_NICE = -7, -2, 10
 
 STORIES = sorted({path.parent.name for path in ROOT.glob("tests/stories/*/test_*.py")})
-_OF_PROCESSES = (
-    *("archive", "backups", "calm", "elections", "faults", "mistakes", "model", "parameters", "progress", "random"),
-    *("repair", "steps"),
-)
-_IN_RANDOM_ORDER = ("api", "etcd", "newest", *(f"postgresql_{name}" for name in _OF_PROCESSES))
+_IN_RANDOM_ORDER = ("api", "etcd", "postgresql_data", "postgresql_elections")
 # The first checks that a lab leaves nothing on the whole machine. The sixty Pods of the second take both processors.
 SOLITARY_STORIES = ("lab", "many_databases")
 
@@ -28,8 +24,8 @@ def _make_tests(name: str, folder: str, *options: str, nice: int = _TESTS_NICE) 
 
 
 def make_story(name: str) -> Stage:
-    """Return the stage of a folder in tests/stories. Tests that need what earlier ones have left end at a failure."""
-    return _make_tests(name, f"stories/{name}", "--random-order" if name in _IN_RANDOM_ORDER else "--exitfirst")
+    """Return the stage of a folder in tests/stories. Tests with Pods keep their order, which saves installations."""
+    return _make_tests(name, f"stories/{name}", *(["--random-order"] if name in _IN_RANDOM_ORDER else []))
 
 
 def make_build(*options: str) -> Stage:

@@ -1,4 +1,4 @@
-"""The labs of the stories. Each folder here is one story, and uses one of these labs."""
+"""The labs of the stories. Each folder here is one story, and most of them use one of these labs."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ import pytest
 
 from fault_matrix import testbed
 from helpers.etcd_clients import Writer
-from helpers.etcd_repairs import MESH, succeed
-from helpers.failover import create_canary, create_plain_etcd
+from helpers.healing import pytest_runtest_makereport, pytest_runtest_setup, pytest_runtest_teardown
 from helpers.labs import StartLab, make_lab, shorten_restart_pauses
 from helpers.load_balancers import inventory_with_pools, run_site
 from helpers.mesh import get_node_readiness
 from helpers.playbooks import SITE, PlaybookResult, run_playbook
-from helpers.postgresql import add_postgresql, start_writers
 from lab.settings import CILIUM, OLDEST_KUBERNETES, Lab
+
+__all__ = ["pytest_runtest_makereport", "pytest_runtest_setup", "pytest_runtest_teardown"]
 
 
 @pytest.fixture(scope="session")
@@ -35,15 +35,6 @@ def lab(empty_lab: Lab) -> Lab:
 
 
 @pytest.fixture(scope="session")
-def postgresql_lab(empty_lab: Lab) -> Lab:
-    """With an etcd, a PostgreSQL, and a client in each cluster that writes to it."""
-    add_postgresql(empty_lab, **MESH)
-    succeed(empty_lab, "site")
-    start_writers(empty_lab)
-    return empty_lab
-
-
-@pytest.fixture(scope="session")
 def balanced_lab(start_lab: StartLab) -> Lab:
     """Four clusters for an etcd whose members use load balancers."""
     return start_lab(make_lab(kubernetes=OLDEST_KUBERNETES))
@@ -57,14 +48,6 @@ def balanced_inventory(balanced_lab: Lab, tmp_path_factory: pytest.TempPathFacto
 @pytest.fixture(scope="session")
 def balanced_site(balanced_lab: Lab, balanced_inventory: Path) -> PlaybookResult:
     return run_site(balanced_lab, balanced_inventory)
-
-
-@pytest.fixture(scope="session")
-def failover_lab(balanced_lab: Lab, balanced_site: PlaybookResult) -> Lab:
-    """With a second etcd without load balancers, and a canary that shows whether the operator works."""
-    create_plain_etcd(balanced_lab)
-    create_canary(balanced_lab)
-    return balanced_lab
 
 
 @pytest.fixture(scope="session")
@@ -86,7 +69,7 @@ def mesh_site(mesh_lab: Lab) -> PlaybookResult:
 @pytest.fixture(scope="session")
 def matrix_inventory(start_lab: StartLab) -> Path:
     """Of the lab of the fault matrix: five members in four clusters, two of them in k8s-1. Its tests restart
-    members so often that they would mostly wait for Kubernetes. The story repair has the usual pauses."""
+    members so often that they would mostly wait for Kubernetes. The story etcd_repairs has the usual pauses."""
     start_lab(testbed.LAB)
     inventory = testbed.prepare_lab()
     shorten_restart_pauses(testbed.LAB)

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import math
+import os
+import re
 import subprocess
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from helpers.playbooks import ROOT
+from helpers.playbooks import ROOT, TREE
 from stages import passes, suites
 from stages.passes import Pass
 from stages.running import Command, Run, Stage, describe_progress, summarize
@@ -22,6 +24,7 @@ def test_fails(): assert 0
 def test_is_skipped(): pytest.skip()
 def test_has_no_fixture(absent): pass
 """
+STORY = ROOT / "tests/unit/story_with_failures.py"
 
 
 def list_selections(stages: list[Stage]) -> set[tuple[str, str]]:
@@ -57,6 +60,21 @@ def test_everything_runs_after_a_failure(tmp_path: Path) -> None:
     assert lines[5:8] == ["linters: false first", "linters: false second", "tests: test_four::test_fails - assert 0"]
     assert lines[8].startswith("tests: test_four::test_has_no_fixture - failed on setup")
     assert lines[-1] == "FAILED (linters, tests): 1 tests passed, 2 failed and 1 were skipped, in 1.5 minutes."
+
+
+def test_story_gets_a_new_lab_after_each_failure(tmp_path: Path) -> None:
+    """Except after a lab that could not be made, because the next one would fail too."""
+    command = ["pytest", "-p", "helpers.healing", "--noconftest", "--capture=no", f"--basetemp={tmp_path}", str(STORY)]
+    variables = os.environ | {"PYTHONPATH": f"{ROOT}:{TREE}:{ROOT / 'tests'}"}
+    output = subprocess.run(command, env=variables, capture_output=True, text=True, check=False).stdout
+    events = re.findall(r"<(.* \d)>", output.partition("= ERRORS =")[0])
+    assert events == [
+        *("up 1", "passes on 1", "fails on 1", "down 1"),
+        *("up 2", "ends badly on 2", "down 2"),
+        *("up 3", "fails on 3", "down 3"),
+        "up 4",
+    ]
+    assert "2 failed, 2 passed, 3 errors" in output
 
 
 def test_only_stages_that_name_their_minutes_are_left_out(tmp_path: Path) -> None:

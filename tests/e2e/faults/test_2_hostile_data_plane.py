@@ -15,7 +15,7 @@ from lab.settings import Lab
 
 
 def test_playbooks_beside_a_hostile_data_plane(lab: Lab, tmp_path: Path) -> None:
-    """Those that hand on a password, data or objects. The story control_plane has the others."""
+    """Those that hand on a password, data or objects. The story site has the others."""
     attack(lab)
     check_playbooks(lab, ("endpoints", "backup", "repair", "switchover", "restore", "site"), tmp_path)
     rendered = "".join(path.read_text() for path in (tmp_path / "endpoints").iterdir())

@@ -129,7 +129,7 @@ def test_new_control_plane(lab: Lab) -> None:
 
 
 def test_new_cas_must_be_accepted(lab: Lab) -> None:
-    """The keys of the earlier ones were lost with the control plane. The story postgresql_ca changes them."""
+    """The keys of the earlier ones were lost with the control plane. See also the story postgresql_certificates."""
     before = [read_secret(lab, each, context="k8s-1")[SIGNERS] for each in BOTH]
     assert len(find_ca_risks(json.dumps(apply_both(lab)))) == 2
     assert before == [read_secret(lab, each, context="k8s-1")[SIGNERS] for each in BOTH]

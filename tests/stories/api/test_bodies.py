@@ -112,14 +112,14 @@ WRITERS = (
 )
 # Other tests compare what these write: they need MetalLB or Pods, or write other keys in each run.
 TESTED_ELSEWHERE = {
-    "metallb_configuration": "tests/stories/balancers/test_2_metallb.py",
+    "metallb_configuration": "tests/stories/load_balancers/test_2_metallb.py",
     "etcd_write_check": "tests/stories/etcd/test_write_check.py",
     "client_certificates": "tests/integration/test_tls.py",
     "etcd_certificates": "tests/integration/test_tls.py",
     "mesh_certificates": "tests/integration/test_mesh_certificates.py",
     "mesh_connectivity": "tests/stories/mesh/test_2_connectivity.py",
 }
-# Modules that need members in Pods. tests/stories/repair runs them with an operator.
+# Modules that need members in Pods. tests/stories/etcd_repairs runs them with an operator.
 REPAIRS: dict[str, dict[str, Any]] = {
     "database_backup": {"folder": "none-such"},
     "database_leader": {"avoid": ["k8s-1"]},

@@ -8,19 +8,23 @@ import signal
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
+import trustme
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.render import FORMATS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import RenderSettings
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import CLIENT, TRUSTED
 from helpers.endpoints import ENDPOINT_LISTS, endpoint
 from helpers.local_etcd import LocalEtcd, find_free_ports, run_command
 from helpers.waiting import wait_until
 from lab.system import PACKAGES
 
 NAMES = RenderSettings(name="etcd", namespace="demo", zone="etcd.example.org", serial=7, bind="127.0.0.1:2379")
+AUTHORITY = trustme.CA()
 
 
 def find_program(package: str) -> str:
@@ -32,8 +36,12 @@ def find_program(package: str) -> str:
 
 
 def write_file(folder: Path, file_format: str, endpoints: list[dict[str, Any]], names: RenderSettings = NAMES) -> Path:
+    """Write the rendered file, and beside it the files for TLS that it may name, as the playbook endpoints does."""
+    located = replace(names, folder=str(folder))
+    AUTHORITY.cert_pem.write_to_path(located.locate("etcd", TRUSTED))
+    AUTHORITY.issue_cert("client").private_key_and_cert_chain_pem.write_to_path(located.locate("etcd", CLIENT))
     path = folder / file_format
-    path.write_text(FORMATS[file_format](endpoints, names))
+    path.write_text(FORMATS[file_format](endpoints, located))
     return path
 
 
@@ -186,9 +194,10 @@ def test_writes_and_watches_after_fault_of_leader(
     wait_until(lambda: all(set(watch()) == set(keys) for watch in watches), "all watches receive them")
 
 
-def test_full_database_through_haproxy_with_tls(start_etcd: Callable[..., ProxiedEtcd]) -> None:
+def test_full_database_through_haproxy_with_tls(start_etcd: Callable[..., ProxiedEtcd], tmp_path: Path) -> None:
     """HAProxy checks the members with TLS, and keeps a member whose database is full."""
-    etcd = start_etcd(1, "https", "--auto-tls", "--quota-backend-bytes=65536")
+    AUTHORITY.issue_cert("127.0.0.1").private_key_and_cert_chain_pem.write_to_path(tmp_path / "server.pem")
+    etcd = start_etcd(1, "https", "--cert-file=server.pem", "--key-file=server.pem", "--quota-backend-bytes=65536")
 
     def has_alarm(port: int) -> bool:
         return "NOSPACE" in etcd.etcdctl(port, "alarm", "list").stdout

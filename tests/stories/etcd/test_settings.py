@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -78,6 +79,7 @@ def test_killed_update_leaves_nothing_behind(pods: LocalPods, monkeypatch: pytes
     monkeypatch.setattr(configured, "find_etcd", lambda *_: (etcd, ""))
     options = {"operator_namespace": NAMESPACE, "operator_release": "kubeblocks", "accept": [], "run_id": "a run"}
     module = Module({**options, "namespace": "db", "name": "one", "wait_timeout": TIMEOUT}, output=print)
+    monkeypatch.setattr(Module, "client", lambda _module: SimpleNamespace(line=etcd.database.line))
     ended = configured.apply_settings(module)
     assert (ended["changed"], len(ended["restarted"])) == (True, 3)
     assert [read_settings(pod.template.read_text()) for pod in pods.pods] == 3 * [before]

@@ -20,6 +20,7 @@ from helpers.playbooks import PATIENT, ROOT, PlaybookResult, kubectl, run_playbo
 from helpers.uninstall import await_same_objects, list_before_site, list_everything
 from helpers.waiting import wait_for, wait_until
 from lab import faults
+from lab.cluster.api import Api
 from lab.inventory import ACCEPTED
 from lab.settings import OLDER_KUBEBLOCKS, Lab
 
@@ -70,6 +71,13 @@ def await_running(lab: Lab) -> None:
     wait_until(lambda: get_cluster(lab)["status"]["phase"] == "Running" and len(list_leaders(lab)) == 1)
 
 
+def require_database(lab: Lab, example: dict[str, Any]) -> None:
+    """Create the etcd of an example, unless the test before has left it."""
+    if not Api(lab.node("control"), timeout=60).get("/apis/apps.kubeblocks.io/v1alpha1/namespaces/etcd/clusters/etcd"):
+        succeed(lab, "site", example)
+    await_running(lab)
+
+
 def check_cluster(lab: Lab, service_type: str, annotations: dict[str, str]) -> None:
     """It runs, and has what the manifest in the guide has."""
     await_running(lab)
@@ -108,6 +116,7 @@ def await_write(writer: Writer) -> None:
 
 
 def lose_the_leader(lab: Lab, example: dict[str, Any]) -> None:
+    require_database(lab, example)
     (lost,) = wait_for(lambda: list_leaders(lab), lambda leaders: len(leaders) == 1)
     with writing(lab, example) as writer:
         with inject_faults(lab, faults.Fault(lost, "partition")):
@@ -151,6 +160,7 @@ def test_own_machines(lab: Lab) -> None:
 
 
 def test_switchover_and_backup(lab: Lab, tmp_path: Path) -> None:
+    require_database(lab, OWN_MACHINES)
     (leader,) = list_leaders(lab)
     with writing(lab, OWN_MACHINES):
         succeed(lab, "switchover", OWN_MACHINES, switchover_avoid=[leader])
@@ -169,12 +179,14 @@ def test_switchover_and_backup(lab: Lab, tmp_path: Path) -> None:
     ],
 )
 def test_refusals(lab: Lab, playbook: str, more: dict[str, Any], expected: str) -> None:
+    require_database(lab, OWN_MACHINES)
     refused = run(lab, playbook, OWN_MACHINES | more)
     assert refused.code and expected in refused.joined_output and not any(refused.changed.values()), refused.output
 
 
 def test_it_fails_without_stubs(lab: Lab) -> None:
     """The agent keeps a Cluster that it has read, so each has to start again."""
+    require_database(lab, OWN_MACHINES)
     for context in DATA_PLANES:
         kubectl(lab, context, "delete", "crd", "clusters.apps.kubeblocks.io")
     for context, pod in zip(DATA_PLANES, PODS, strict=True):
@@ -214,5 +226,6 @@ def test_several_clouds(lab: Lab) -> None:
 
 
 def test_nothing_is_left(lab: Lab, before: set[str]) -> None:
+    require_database(lab, SEVERAL_CLOUDS)
     succeed(lab, "uninstall", SEVERAL_CLOUDS, uninstall_databases="etcd/etcd", **PATIENT)
     await_same_objects(lab, before)

@@ -5,18 +5,11 @@ from __future__ import annotations
 import json
 from itertools import permutations
 
-import pytest
-
 from helpers.etcd_repairs import check_write_and_read
 from helpers.mesh import KUBE_SYSTEM, get_mesh_info, list_contexts, list_objects
 from helpers.playbooks import SITE, AuditLog, PlaybookResult, kubectl, run_playbook
 from helpers.waiting import wait_until
 from lab.settings import Lab
-
-
-@pytest.fixture(scope="module")
-def lab(mesh_lab: Lab) -> Lab:
-    return mesh_lab
 
 
 def read_cilium_state(lab: Lab) -> dict[str, tuple[list[str], list[str]]]:

@@ -6,19 +6,12 @@ import json
 from pathlib import Path
 from xml.etree import ElementTree
 
-import pytest
-
 from helpers.mesh import check_connectivity, drop_packets, list_contexts
-from helpers.playbooks import PlaybookResult, kubectl, run_playbook
+from helpers.playbooks import kubectl, run_playbook
 from helpers.waiting import wait_until
 from lab.settings import Lab
 
 SOURCE, TARGET = "k8s-1", "k8s-2"
-
-
-@pytest.fixture(scope="module")
-def lab(mesh_lab: Lab, mesh_site: PlaybookResult) -> Lab:
-    return mesh_lab
 
 
 def list_test_objects(lab: Lab) -> list[str]:

@@ -1,20 +1,31 @@
-"""A lab whose inventory names a PostgreSQL."""
+"""The lab of this story."""
 
 from __future__ import annotations
 
 import pytest
 
-from helpers.postgresql import add_postgresql
+from helpers.etcd_repairs import succeed
+from helpers.postgresql import add_postgresql, enable_authentication, start_writers
 from helpers.uninstall import list_before_site
 from lab.settings import Lab
 
 
+@pytest.fixture(scope="session", autouse=True)
+def before(empty_lab: Lab) -> set[str]:
+    """Name a PostgreSQL in the inventory, and return the objects that the clusters have before site."""
+    add_postgresql(empty_lab)
+    return list_before_site(empty_lab)
+
+
 @pytest.fixture(scope="session")
 def lab(empty_lab: Lab) -> Lab:
-    add_postgresql(empty_lab)
+    """With an etcd, a PostgreSQL, and a client in each cluster that writes to it."""
+    succeed(empty_lab, "site")
+    start_writers(empty_lab)
     return empty_lab
 
 
-@pytest.fixture(scope="session", autouse=True)
-def before(lab: Lab) -> set[str]:
-    return list_before_site(lab)
+@pytest.fixture(scope="session")
+def authentication(lab: Lab) -> None:
+    """Let etcd require a password from now on."""
+    enable_authentication(lab)

@@ -33,7 +33,6 @@ from helpers.postgresql import (
     query,
     read_status,
     run_in_postgresql,
-    start_writers,
 )
 from helpers.waiting import wait_for, wait_until
 from lab.cluster import cgroups
@@ -41,12 +40,9 @@ from lab.faults import Fault
 from lab.settings import Lab
 
 
-def test_created(lab: Lab) -> None:
-    refused = run(lab, SITE, postgresql_placement=["k8s-1", "k8s-2"], preflight_in_cluster="never")
+def test_two_clusters_are_too_few(empty_lab: Lab) -> None:
+    refused = run(empty_lab, SITE, postgresql_placement=["k8s-1", "k8s-2"], preflight_in_cluster="never")
     assert refused.code != 0 and refused.output.count("[postgresql.domains]") == 1, refused.output
-    site = run(lab, SITE)
-    assert site.code == 0, site.output
-    start_writers(lab)
 
 
 def test_first_command_of_the_page_for_the_person_on_call(lab: Lab) -> None:

@@ -38,7 +38,10 @@ SETTINGS: dict[str, Any] = {
     "kubeblocks_node_selector": {"pool": "database"},
     "kubeblocks_priority_class": "high",
     "kubeblocks_pull_secrets": [PULL_NAME],
+    "etcd_storage_class": "database",
+    "postgresql_storage_class": "database",
 }
+VARIABLES = "group_vars/all/postgresql.yml"
 pytestmark = pytest.mark.timeout(900)
 
 
@@ -51,8 +54,11 @@ def restrict(lab: Lab, context: str) -> None:
 
 
 def set_variables(lab: Lab, **variables: Any) -> None:
-    path = lab.inventory / "group_vars/all/postgresql.yml"
-    path.write_text(json.dumps(json.loads(path.read_text()) | variables))
+    (lab.inventory / VARIABLES).write_text(json.dumps(read_variables(lab) | variables))
+
+
+def read_variables(lab: Lab) -> dict[str, Any]:
+    return dict(json.loads((lab.inventory / VARIABLES).read_text()))
 
 
 @pytest.fixture(scope="module")
@@ -80,7 +86,7 @@ def list_findings(lab: Lab) -> set[tuple[str, str]]:
 def test_preflight_says_what_is_missing(lab: Lab) -> None:
     of_data_planes = {(context, name) for context in MEMBERS for name in ("pods.no_node", "storage.default_class")}
     assert list_findings(lab) == {("control", "pods.no_node"), *of_data_planes}
-    set_variables(lab, **SETTINGS, etcd_storage_class="database", postgresql_storage_class="database")
+    set_variables(lab, **SETTINGS)
     names = ("pods.no_node", "pods.priority_class", "image.pull_secret_missing", "storage.class_missing")
     assert list_findings(lab) == {("control", names[2]), *((context, name) for context in MEMBERS for name in names)}
 
@@ -93,7 +99,9 @@ def list_pods(lab: Lab, context: str) -> list[dict[str, Any]]:
     ]
 
 
-def test_site_needs_only_the_listed_images(lab: Lab) -> None:
+@pytest.fixture(scope="module")
+def images(lab: Lab) -> set[str]:
+    """Run site with a registry that has only the images that the playbook images lists. Return those."""
     hosts = yaml.safe_load((lab.inventory / "hosts.yml").read_text())
     create_pull_secret(lab, "control", "kb-system")
     for context, variables in hosts["data_plane"]["hosts"].items():
@@ -104,21 +112,25 @@ def test_site_needs_only_the_listed_images(lab: Lab) -> None:
         for namespace in ("kb-system", "etcd", NAMESPACE, "metallb-system"):
             create_pull_secret(lab, context, namespace)
     (lab.inventory / "hosts.yml").write_text(yaml.safe_dump(hosts, sort_keys=False))
-    set_variables(lab, postgresql_proxy_resources=PROXY_RESOURCES)
+    set_variables(lab, **SETTINGS, postgresql_proxy_resources=PROXY_RESOURCES)
     listed = {*re.findall(r"- image (\S+)", succeed(lab, "images"))}
     push_images(lab, listed)
     succeed(lab, "site")
+    start_writers(lab)
+    return listed
+
+
+def test_site_needs_only_the_listed_images(lab: Lab, images: set[str]) -> None:
     specs = [pod["spec"] for node in lab.nodes for pod in list_pods(lab, node.name)]
     assert {
         each["image"] for spec in specs for each in [*spec["containers"], *spec.get("initContainers", [])]
-    } == listed
+    } == images
     assert all(
         spec["imagePullSecrets"] == [{"name": PULL_NAME}] and TOLERATION in spec["tolerations"] for spec in specs
     )
     check_databases(lab, "high")
     again = run(lab, SITE)
     assert again.code == 0 and not any(again.changed.values()), again
-    start_writers(lab)
 
 
 def check_databases(lab: Lab, priority_class: str) -> None:
@@ -137,6 +149,7 @@ def check_databases(lab: Lab, priority_class: str) -> None:
         assert kubectl(lab, context, "get", "pv", "-o", "jsonpath={..storageClassName}").split()[:2] == 2 * ["database"]
 
 
+@pytest.mark.usefixtures("images")
 def test_playbooks_with_temporary_pods(lab: Lab) -> None:
     assert "control: not tested from there" not in succeed(lab, "endpoints")
     assert retry_while_uncertain(lambda: run_with_short_window(lab, "drill", failover_names=["k8s-2"])).code == 0
@@ -148,6 +161,7 @@ def test_playbooks_with_temporary_pods(lab: Lab) -> None:
     check_rows(lab)
 
 
+@pytest.mark.usefixtures("images")
 def test_cluster_is_lost(lab: Lab) -> None:
     """Members must not restart for other settings meanwhile."""
     with inject_faults(lab, Fault("k8s-3", "partition")):
@@ -159,6 +173,7 @@ def test_cluster_is_lost(lab: Lab) -> None:
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback"))
 
 
+@pytest.mark.usefixtures("images")
 def test_another_priority_class(lab: Lab) -> None:
     set_variables(lab, kubeblocks_priority_class="higher")
     succeed(lab, "site")
@@ -167,6 +182,7 @@ def test_another_priority_class(lab: Lab) -> None:
     check_rows(lab)
 
 
+@pytest.mark.usefixtures("images")
 def test_new_control_plane(lab: Lab) -> None:
     def prepare() -> None:
         restrict(lab, "control")
@@ -176,10 +192,11 @@ def test_new_control_plane(lab: Lab) -> None:
     replace_control_plane(lab, prepare=prepare)
     assert before == {each["metadata"]["uid"] for context in MEMBERS for each in list_pods(lab, context)}
     definitions = kubectl(lab, "control", "get", "componentdefinitions", "-o", "jsonpath={..priorityClassName}")
-    assert definitions.split() == 2 * ["higher"]
+    assert definitions.split() == 2 * [read_variables(lab)["kubeblocks_priority_class"]]
     check_rows(lab)
 
 
+@pytest.mark.usefixtures("images")
 def test_uninstall_deletes_the_copies_of_storage_classes(lab: Lab) -> None:
     stop_writers(lab)
     succeed(lab, "uninstall", uninstall_databases="etcd/etcd,postgresql/db", **PATIENT)

@@ -1,4 +1,4 @@
-"""The first run of ``site.yml``, whose output these tests read."""
+"""The run of ``site.yml`` that most of these tests need. The first three files leave the clusters empty."""
 
 from __future__ import annotations
 

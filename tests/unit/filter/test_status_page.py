@@ -1,4 +1,4 @@
-"""The page of the status. The story metrics opens it in a browser."""
+"""The page of the status. The story monitoring opens it in a browser."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The rules of the election. tests/stories/postgresql_model searches more states."""
+"""The rules of the election. The story postgresql_elections searches more states."""
 
 from __future__ import annotations
 

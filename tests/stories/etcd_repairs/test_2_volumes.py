@@ -1,0 +1,70 @@
+"""Volumes that are full, lost or too small, and what status says about them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from helpers.etcd_repairs import REPAIR, run, run_in_member
+from helpers.failover import get_object, get_phase, is_healthy
+from helpers.killed_runs import kill_run
+from helpers.labs import inject_faults
+from helpers.load_balancers import DATA_PLANES, ETCD, PODS
+from helpers.playbooks import SITE, kubectl
+from helpers.postgresql import await_leader, call_for, read_status
+from helpers.waiting import wait_for
+from lab import faults
+from lab.settings import Lab
+
+CONTEXT, POD = "k8s-2", "etcd-etcd-1"
+COMMAND = f"run repair -e kubeblocks_database=etcd/etcd -e repair_new_volumes={POD}"
+
+
+def read_claims(lab: Lab) -> list[dict[str, Any]]:
+    return [
+        get_object(lab, "persistentvolumeclaims", f"data-{pod}", "etcd", context)
+        for pod, context in zip(PODS, DATA_PLANES, strict=True)
+    ]
+
+
+def test_full_volume(lab: Lab) -> None:
+    run_in_member(lab, CONTEXT, POD, "etcdctl", "put", "before", "it")
+    with inject_faults(lab, faults.Fault(CONTEXT, "full")):
+        first = f"etcd/etcd: {POD}: its volume is full: {COMMAND}"
+        report = wait_for(
+            lambda: read_status(lab, ETCD), lambda report: report["summary"][0] == first and not report["failures"]
+        )
+        assert report["summary"][1] == "etcd/etcd: 2 of 3 members vote: if k8s-1 or k8s-3 fails too, writes stop"
+        refused = call_for(lab, "database_repair", ETCD, new_volumes=["etcd-etcd-0"], storage="2Gi")
+        assert "all volumes must grow" in refused["msg"]
+        repaired = run(lab, REPAIR, "-e", f"repair_new_volumes={POD}")
+        assert repaired.code == 0, repaired.output
+    await_leader(lab, ETCD)
+    assert run_in_member(lab, CONTEXT, POD, "etcdctl", "get", "before", "--consistency=s") == "before\nit\n"
+    assert not call_for(lab, "database_repair", ETCD, new_volumes=[POD])["changed"]
+
+
+def test_volume_on_a_node_that_is_gone(lab: Lab) -> None:
+    """A stand-in, because each cluster of the lab has one node: only its PersistentVolume is gone."""
+    volume = f"pv/{read_claims(lab)[1]['spec']['volumeName']}"
+    kubectl(lab, CONTEXT, "delete", volume, "--wait=false")
+    kubectl(lab, CONTEXT, "patch", volume, "-p", '{"metadata": {"finalizers": null}}')
+    kubectl(lab, CONTEXT, "delete", "pod", "-n", "etcd", POD)
+    advice = f"If its node or disk is lost, {COMMAND}"
+    wait_for(lambda: read_status(lab, ETCD), lambda report: report["summary"][0].endswith(advice))
+    repaired = run(lab, REPAIR, repair_new_volumes=[POD])
+    assert repaired.code == 0 and is_healthy(lab, ETCD), repaired.output
+
+
+def test_larger_volumes(lab: Lab) -> None:
+    """The steps of docs/etcd/repair.md#larger-volumes."""
+    run_in_member(lab, CONTEXT, POD, "etcdctl", "put", "before", "it")
+    refused, option = run(lab, SITE, etcd_storage="2Gi"), f"repair_new_volumes={','.join(PODS)}"
+    assert refused.code != 0 and option in refused.output, refused.output
+    kill_run(lab, "Repair the members", "6", "-e", f"{option} etcd_storage=2Gi", playbook=REPAIR)
+    repaired = run(lab, REPAIR, "-e", option, etcd_storage="2Gi")
+    assert repaired.code == 0, repaired.output
+    assert [claim["status"]["capacity"]["storage"] for claim in read_claims(lab)] == 3 * ["2Gi"]
+    (lab.inventory / "group_vars/all/volumes.yml").write_text("etcd_storage: 2Gi\n")
+    site = run(lab, SITE)
+    assert site.code == 0 and get_phase(lab, ETCD) == "Running", site.output
+    assert run_in_member(lab, CONTEXT, POD, "etcdctl", "get", "before") == "before\nit\n"

@@ -1,0 +1,24 @@
+"""A short day of random steps. make chaos runs longer ones on a larger lab."""
+
+from __future__ import annotations
+
+import os
+import secrets
+from pathlib import Path
+
+import pytest
+
+from chaos.day import run_day
+from chaos.testbed import open_testbed
+from lab.settings import Lab
+
+STEPS = 5
+
+
+@pytest.mark.timeout(1800)
+def test_random_day(lab: Lab, inventory: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    seed = int(os.environ.get("SEED") or secrets.randbelow(10**6))
+    with capsys.disabled():
+        print(f"To repeat it: SEED={seed} make longer NAME=load_balancers")
+    row = run_day(open_testbed(lab, inventory, {}), seed, STEPS, print)
+    assert row["problem"] == ""

@@ -1,0 +1,53 @@
+"""Updates of Cilium: one cluster comes first, so that a version that does not work stops there."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from helpers.mesh import KUBE_SYSTEM, list_contexts, list_objects
+from helpers.playbooks import SITE, PlaybookResult, run_playbook
+from lab.build.programs import CILIUM_VERSION
+from lab.inventory import CHARTS
+from lab.settings import Lab
+
+FIRST = "k8s-1"
+NEW_VERSION = f"{CILIUM_VERSION}1"
+
+
+@pytest.fixture
+def chart(tmp_path: Path) -> Path:
+    """A copy of the lab's chart with a newer version. Its images are the same."""
+    folder = shutil.copytree(CHARTS / "cilium", tmp_path / "cilium")
+    description = folder / "Chart.yaml"
+    description.write_text(description.read_text().replace(f"\nversion: {CILIUM_VERSION}", f"\nversion: {NEW_VERSION}"))
+    return folder
+
+
+def count_revisions(lab: Lab) -> dict[str, int]:
+    """Context → how often Helm has installed or updated Cilium."""
+    labels = ("-l", "owner=helm,name=cilium")
+    return {
+        context: len(list_objects(lab, context, "secrets", "-n", KUBE_SYSTEM, *labels))
+        for context in list_contexts(lab)
+    }
+
+
+def update(lab: Lab, chart: Path, **variables: Any) -> PlaybookResult:
+    options = {"cluster_mesh_chart_ref": str(chart), "cluster_mesh_version": NEW_VERSION, **variables}
+    return run_playbook(lab, SITE, "-e", json.dumps(options))
+
+
+def test_update(lab: Lab, chart: Path) -> None:
+    before = count_revisions(lab)
+    missing_image = {"image": {"override": "lab.invalid/missing:1"}}
+    stopped = update(lab, chart, cluster_mesh_values=missing_image, kubeblocks_wait_timeout=20)
+    assert stopped.code != 0, stopped.output
+    assert count_revisions(lab) == {**before, FIRST: before[FIRST] + 1}
+    updated = update(lab, chart)
+    assert updated.code == 0, updated.output
+    assert all(count > before[context] for context, count in count_revisions(lab).items())

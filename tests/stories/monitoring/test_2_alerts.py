@@ -1,0 +1,116 @@
+"""Each alert by its real fault, in a Prometheus that only sees one cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager, ExitStack
+from pathlib import Path
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import VOLUME
+from helpers.certificates import apply_both, shorten_certificates
+from helpers.failover import get_object
+from helpers.mesh import drop_packets
+from helpers.postgresql import (
+    MEMBERS,
+    NAMESPACE,
+    await_leader,
+    await_writes,
+    check_rows,
+    move_leader,
+    query,
+    run_in_postgresql,
+)
+from helpers.prometheus import WATCHED, ask, list_alerts
+from helpers.s3_store import S3Store
+from helpers.waiting import wait_for, wait_until
+from helpers.watched_lab import FIRING, await_alerts, await_calm, between, dead, show_page
+from lab import system
+from lab.cluster import machine
+from lab.settings import Lab
+
+pytestmark = pytest.mark.timeout(1800)
+
+
+def list_faults(lab: Lab, store: S3Store) -> list[tuple[set[str], AbstractContextManager[None]]]:
+    """Each with the alerts that it adds to those before it. The primary is in k8s-2."""
+
+    def ask_primary(statement: str) -> None:
+        query(lab, await_leader(lab), statement)
+
+    def run_here(*command: str) -> Callable[[], object]:
+        """Until it works, since a cluster may just be returning."""
+        patient = ("sh", "-c", 'until "$@"; do sleep 2; done', "retry", *command)
+        return lambda: run_in_postgresql(lab, WATCHED, *patient)
+
+    def stall_replay() -> None:
+        """As a disk that hangs would. Patroni ends a pause that is asked for with SQL."""
+        run_in_postgresql(lab, WATCHED, "sh", "-c", f"kill -STOP {replay}")
+        query(lab, "k8s-2", "SELECT pg_logical_emit_message(true, '', repeat('x', 20000000))")
+
+    def lock_out() -> None:
+        ask_primary("ALTER ROLE exporter NOLOGIN")
+        wait_until(lambda: query(lab, WATCHED, "SELECT rolcanlogin FROM pg_roles WHERE rolname = 'exporter'") == "f")
+        query(lab, WATCHED, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'exporter'")
+
+    def fill() -> None:
+        """From the node: this volume is in memory, which would count against the limit of the container."""
+        size, free = (ask(lab, f"kubeblocks_postgresql_volume_{name}_bytes")[0][1] for name in ("size", "free"))
+        (node,) = (each for each in lab.nodes if each.name == WATCHED)
+        (folder,) = Path(f"/proc/{machine.supervisor(node).get_pid()}/root{node.volumes}").glob("sized-*")
+        system.run(["fallocate", "-l", f"{free - size / 5.5:.0f}", str(folder / "filler")], what="fill a volume")
+
+    replay = query(lab, WATCHED, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
+    address = get_object(lab, "pods", MEMBERS[WATCHED], NAMESPACE, WATCHED)["status"]["podIP"]
+    return [
+        ({"DatabaseCertificateExpires"}, between(lambda: shorten_certificates(lab, 20), lambda: renew(lab))),
+        ({"DatabaseMetricsAreMissing"}, between(lock_out, lambda: ask_primary("ALTER ROLE exporter LOGIN"))),
+        ({"PostgreSQLReplicaLags"}, between(stall_replay, run_here("sh", "-c", f"kill -CONT {replay}; true"))),
+        ({"PostgreSQLArchivingFails"}, store.hanging()),
+        ({"DatabaseVolumeIsFilling"}, between(fill, run_here("rm", "-f", f"{VOLUME}/filler"))),
+        ({"PatroniIsPaused"}, between(run_here("patronictl", "pause"), run_here("patronictl", "resume"))),
+        ({"PatroniCannotReachEtcd"}, drop_packets(lab, WATCHED, f"any -s {address} -p tcp --dport 2379")),
+        ({"PostgreSQLHasNoSpareMember", "EtcdLacksMember"}, dead(lab, "k8s-3")),
+        ({"PostgreSQLCannotWrite", "EtcdHasNoQuorum"}, dead(lab, "k8s-2")),
+    ]
+
+
+def renew(lab: Lab) -> None:
+    await_alerts(lab, {"DatabaseCertificateExpires"})
+    apply_both(lab)
+
+
+def check_waiting_commits(lab: Lab) -> None:
+    """The WAL receivers of both replicas hang. That stops writes, so it cannot be added to the other faults."""
+    receiver = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walreceiver'"
+    with ExitStack() as stack:
+        for context in ("k8s-1", "k8s-3"):
+            pid = query(lab, context, receiver)
+            run_in_postgresql(lab, context, "kill", "-STOP", pid)
+            stack.callback(run_in_postgresql, lab, context, "kill", "-CONT", pid)
+        expected = {"PostgreSQLCommitsWaitForReplicas", "PostgreSQLCannotWrite"}
+        wait_for(lambda: list_alerts(lab, FIRING), lambda found: found == expected, pause=5)
+    await_calm(lab)
+
+
+def test_each_alert_fires_by_its_fault_and_ends_with_it(lab: Lab, store: S3Store, tmp_path: Path) -> None:
+    """The faults add up, so that all wait for the same five minutes. They are cured in the opposite order."""
+    move_leader(lab, "k8s-2")
+    await_calm(lab)
+    check_waiting_commits(lab)
+    *warnings, (critical, last) = list_faults(lab, store)
+    active = set[str]()
+    with ExitStack() as stack:
+        for names, fault in warnings:
+            stack.enter_context(fault)
+            active |= names
+            await_alerts(lab, active)
+        wait_for(lambda: list_alerts(lab, FIRING), lambda found: found == active, timeout=420, pause=10)
+        stack.enter_context(last)
+        wait_for(lambda: list_alerts(lab, FIRING), lambda found: found >= critical, pause=5)
+        text = show_page(lab, "wrong", tmp_path)[0]
+        assert "Somebody has to act now" in text and "it cannot write" in text, text
+    await_alerts(lab, set())
+    await_writes(lab, MEMBERS)
+    check_rows(lab)

@@ -1,0 +1,38 @@
+"""A PostgreSQL loses its etcd, and a volume, while clients in each cluster write."""
+
+from __future__ import annotations
+
+import re
+
+from helpers.etcd_repairs import run, succeed
+from helpers.playbooks import SITE, kubectl
+from helpers.postgresql import (
+    MEMBERS,
+    NAMESPACE,
+    await_leader,
+    await_writes,
+    check_rows,
+    delete_volume,
+    move_leader,
+)
+from lab.inventory import ACCEPTED
+from lab.settings import Lab
+
+
+def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
+    kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "etcd")
+    accept = re.findall(r"cluster\.name_taken=\w+", run(lab, SITE, "--tags", "etcd").output)
+    succeed(lab, "site", kubeblocks_accept=[*ACCEPTED, *accept])
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
+
+
+def test_replica_gets_a_new_volume(lab: Lab) -> None:
+    """As docs/how-to/recover.md says. Like a new one, its cluster also lacks what the operator creates only once."""
+    context = max(MEMBERS.keys() - {await_leader(lab)})
+    settings = "configmap/db-postgresql-env"
+    kubectl(lab, context, "patch", "-n", NAMESPACE, settings, "-p", '{"metadata": {"finalizers": null}}')
+    delete_volume(lab, context, settings)
+    succeed(lab, "site", "--tags", "postgresql")
+    move_leader(lab, context)
+    check_rows(lab)

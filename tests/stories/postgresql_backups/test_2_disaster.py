@@ -1,0 +1,44 @@
+"""All four clusters are deleted, and the database is restored in new ones under its old name."""
+
+from __future__ import annotations
+
+import pytest
+
+from helpers.etcd_repairs import run
+from helpers.lab_backups import await_base, prepare_lab, read_keys, restore_in_new_clusters
+from helpers.labs import StartLab
+from helpers.playbooks import SITE
+from helpers.postgresql import check_rows, read_rows, start_writers
+from helpers.s3_store import S3Store
+from helpers.waiting import wait_until
+from helpers.written_rows import Row, find_missing_rows
+from lab.settings import Lab
+
+pytestmark = pytest.mark.usefixtures("backups")
+
+
+def await_archived_rows(lab: Lab, store: S3Store) -> list[Row]:
+    """Return acknowledged rows, after which nothing but archive_timeout has ended a segment."""
+
+    def count_segments() -> int:
+        return len({path.parent for path in store.list_files("**/db/*/wal/*/*")})
+
+    acknowledged, count = read_rows(lab), count_segments()
+    wait_until(lambda: count_segments() > count + 1)
+    return acknowledged
+
+
+def test_it_is_restored_in_new_clusters(lab: Lab, start_lab: StartLab, store: S3Store) -> None:
+    rows = await_archived_rows(lab, store)
+    start_lab(lab)
+    bases = len(store.list_files("**/done/*"))
+    before = {path: path.stat().st_mtime_ns for path in store.list_files()}
+    prepare_lab(lab, store)
+    assert "postgresql/db is restored, and its last commit is of 20" in restore_in_new_clusters(lab)
+    assert find_missing_rows(rows, read_keys(lab, "db")) == set()
+    start_writers(lab)
+    check_rows(lab)
+    await_base(store, bases + 1)
+    assert {path: path.stat().st_mtime_ns for path in before} == before
+    again = run(lab, SITE)
+    assert again.code == 0 and not any(again.changed.values()), again

@@ -1,0 +1,55 @@
+"""The store, the key and the credentials of backups are changed, and then backups are turned off."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from helpers.etcd_repairs import refuse, run, succeed
+from helpers.lab_backups import DB
+from helpers.playbooks import SITE, kubectl
+from helpers.postgresql import MEMBERS, NAMESPACE, check_rows
+from helpers.s3_store import CREDENTIALS, KEY, S3Store
+from helpers.waiting import wait_for
+from lab.settings import Lab
+
+ONLY_POSTGRESQL = ("--tags", "postgresql")
+pytestmark = pytest.mark.usefixtures("backups")
+
+
+def test_another_key_is_refused(lab: Lab, tmp_path: Path) -> None:
+    refused = run(lab, SITE, *ONLY_POSTGRESQL, postgresql_backup_key_file=str(tmp_path / "key"))
+    assert refused.code and "postgresql_backup_key_file is not a file" in refused.joined_output, refused
+    (tmp_path / "key").write_text("another key, which is long enough")
+    refused = run(lab, SITE, *ONLY_POSTGRESQL, postgresql_backup_key_file=str(tmp_path / "key"))
+    assert refused.code and "the key is another one" in refused.joined_output, refused
+
+
+def test_other_credentials_and_another_key_need_no_restart(lab: Lab, tmp_path: Path) -> None:
+    def list_containers() -> list[str]:
+        path = "jsonpath={.status.containerStatuses[0].containerID}"
+        return [
+            kubectl(lab, context, "get", "pod", pod, "-n", NAMESPACE, "-o", path) for context, pod in MEMBERS.items()
+        ]
+
+    other, before = S3Store(tmp_path, lab.host_address, 7071), list_containers()
+    other.key_file.write_text(f"not {KEY}")
+    key = {"postgresql_backup_key_file": str(other.key_file)}
+    assert "Another key needs another prefix" in refuse(lab, "site", *ONLY_POSTGRESQL, **key)
+    credentials = {name: f"other-{value}" for name, value in CREDENTIALS.items()}
+    kubectl(lab, "control", "patch", "secret", "s3", "-n", "default", "-p", json.dumps({"stringData": credentials}))
+    with other.serving(credentials=credentials):
+        succeed(lab, "site", *ONLY_POSTGRESQL, **key, backup_s3={**other.options, "prefix": "next/"})
+        wait_for(lambda: other.list_files("next/**/done/*"))
+    assert list_containers() == before
+
+
+def test_backups_only_end_with_an_acceptance(lab: Lab) -> None:
+    refused = run(lab, SITE, *ONLY_POSTGRESQL, backup_s3={})
+    assert refused.code and "[postgresql.no_backups]" in refused.joined_output, refused
+    succeed(lab, "site", *ONLY_POSTGRESQL, backup_s3={}, kubeblocks_accept=["postgresql.no_backups"])
+    assert "db-store" not in kubectl(lab, "k8s-1", "get", "secrets", "-n", NAMESPACE)
+    check_rows(lab)
+    assert "it has no store" in run(lab, "playbooks/backup.yml", **DB).joined_output

@@ -1,0 +1,184 @@
+"""PostgreSQL behind MetalLB, in clusters that have the same Pod network and no routes to each other's Pods."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import ETCD_CA, ETCD_CLIENT
+from helpers.etcd_repairs import run, run_in_member, succeed
+from helpers.failover import get_object, retry_until_unmarked, retry_while_uncertain, run_with_short_window
+from helpers.labs import inject_faults
+from helpers.playbooks import PATIENT, SITE, kubectl
+from helpers.postgresql import (
+    MEMBERS,
+    NAMESPACE,
+    add_postgresql,
+    apply_postgresql,
+    await_leader,
+    await_writes,
+    call_for,
+    check_rows,
+    query,
+    read_rows,
+    read_status,
+    run_in_postgresql,
+    start_writers,
+    stop_writers,
+)
+from helpers.postgresql_changes import change, make_resources, replace_control_plane, watching
+from helpers.uninstall import await_same_objects, list_before_site
+from helpers.waiting import wait_for, wait_until
+from helpers.written_rows import find_longest_gap
+from lab import faults
+from lab.settings import Lab
+
+HOME, OTHERS = "k8s-2", ["k8s-1", "k8s-3"]
+pytestmark = pytest.mark.timeout(900)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def before(empty_lab: Lab) -> set[str]:
+    return list_before_site(empty_lab)
+
+
+@pytest.fixture(scope="module")
+def lab(empty_lab: Lab) -> Lab:
+    add_postgresql(empty_lab, postgresql_client_exposure="none", postgresql_primary=HOME)
+    succeed(empty_lab, "site")
+    start_writers(empty_lab)
+    return empty_lab
+
+
+def move_address(lab: Lab, context: str, offset: int, service: tuple[str, str] | None = None) -> str:
+    """Let MetalLB give the member another one, counted from the end of its range. ``service``: of another database."""
+    namespace, name = service or (NAMESPACE, MEMBERS[context])
+    network, _dot, last = str(lab.node(context).pool).partition("-")[2].rpartition(".")
+    address, words = f"{network}.{int(last) - offset}", ("service", "-n", namespace, name, "--overwrite")
+    kubectl(lab, context, "annotate", *words, f"metallb.io/loadBalancerIPs={address}")
+    wait_until(lambda: address in str(get_object(lab, "services", name, namespace, context)["status"]))
+    return address
+
+
+@contextmanager
+def cordoned(lab: Lab, context: str) -> Iterator[None]:
+    kubectl(lab, context, "cordon", context)
+    yield
+    kubectl(lab, context, "uncordon", context)
+
+
+def test_site(lab: Lab) -> None:
+    networks = {kubectl(lab, each, "get", "nodes", "-o", "jsonpath={..podCIDR}") for each in MEMBERS}
+    assert len(networks) == 1 and await_leader(lab) == HOME
+    again = run(lab, SITE)
+    assert again.code == 0 and not any(again.changed.values()), again
+
+
+def test_endpoints_show_what_a_commit_costs(lab: Lab) -> None:
+    output = succeed(lab, "endpoints", kubeblocks_database="db")
+    costs = {context: float(time) for context, time in re.findall(r"from (k8s-\d) ([\d.]+) ms", output)}
+    assert costs.keys() == MEMBERS.keys() and " plain" not in output, output
+
+
+def test_primary_and_control_plane_are_lost(lab: Lab) -> None:
+    """While that cluster is marked, another member gets a new address, which it learns from failback."""
+    since = time.time()
+    with inject_faults(lab, faults.Fault(HOME, "partition"), faults.Fault("control", "partition")):
+        await_writes(lab, OTHERS)
+        print(f"Effect: {find_longest_gap(read_rows(lab, OTHERS), since):.1f} s without writes")
+        faults.heal(lab, "control", print)
+        marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover"))
+        assert marked.code == 0, marked
+        for context in OTHERS:
+            move_address(lab, context, 0)
+        repaired = apply_postgresql(lab)
+        assert not repaired.get("failed"), repaired
+        await_writes(lab, OTHERS)
+    retry_until_unmarked(lambda: run_with_short_window(lab, "failback"))
+    assert await_leader(lab) == HOME
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
+
+
+def test_primary_gets_another_address(lab: Lab) -> None:
+    with watching(lab):
+        address = move_address(lab, HOME, 0)
+        expected = f"{MEMBERS[HOME]} in {HOME} has the address {address}, which is unknown in k8s-1, k8s-3"
+        assert expected in " ".join(read_status(lab)["summary"])
+        assert apply_postgresql(lab)["changed"]
+    assert wait_for(lambda: read_status(lab), lambda report: not report["failures"])["problems"] == []
+
+
+def test_address_changes_and_then_the_primary_is_lost(lab: Lab) -> None:
+    """The two others cannot choose a primary, because one does not reach the other."""
+    move_address(lab, OTHERS[0], 2)
+    with inject_faults(lab, faults.Fault(HOME, "partition")):
+        marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover"))
+        assert marked.code == 0, marked
+        await_writes(lab, OTHERS)
+    retry_until_unmarked(lambda: run_with_short_window(lab, "failback"))
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
+
+
+def test_member_of_etcd_gets_another_address(lab: Lab) -> None:
+    with watching(lab):
+        address = move_address(lab, "k8s-3", 1, ("etcd", "etcd-etcd-2"))
+        assert f"etcd-etcd-2 in k8s-3 has the address {address}" in " ".join(read_status(lab)["summary"])
+        succeed(lab, "site")
+    assert f"https://{address}:2380" in run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "member", "list")
+    run_in_postgresql(
+        lab,
+        "k8s-1",
+        "curl",
+        "-sf",
+        "--cacert",
+        str(ETCD_CA),
+        "--cert",
+        str(ETCD_CLIENT),
+        "https://etcd-etcd-2-link.etcd.svc:2379/health",
+    )
+    assert read_status(lab)["failures"] == []
+
+
+def test_primary_stays_where_a_person_has_moved_it(lab: Lab) -> None:
+    assert call_for(lab, "database_leader", member=MEMBERS["k8s-3"])["changed"]
+    assert not apply_postgresql(lab)["changed"] and await_leader(lab) == "k8s-3"
+    assert f"its primary is in k8s-3, and not in {HOME}. switchover has moved it" in str(read_status(lab)["notes"])
+    with cordoned(lab, HOME):
+        assert f"the node of {MEMBERS[HOME]} is cordoned" in run_with_short_window(lab, "failback").joined_output
+        assert not apply_postgresql(lab)["changed"] and await_leader(lab) == "k8s-3"
+    assert apply_postgresql(lab)["changed"] and await_leader(lab) == HOME
+
+
+def test_primary_does_not_move_to_a_member_that_replays_nothing(lab: Lab) -> None:
+    """Its lag stays small, and it confirms commits. It could never be promoted."""
+    startup = query(lab, OTHERS[0], "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
+    run_in_postgresql(lab, OTHERS[0], "bash", "-c", f"kill -STOP {startup}")
+    try:
+        refused = call_for(lab, "database_leader", member=MEMBERS[OTHERS[0]])
+    finally:
+        run_in_postgresql(lab, OTHERS[0], "bash", "-c", f"kill -CONT {startup}")
+    assert "does not replay its WAL" in refused["msg"] and await_leader(lab) == HOME, refused
+
+
+def test_more_memory(lab: Lab) -> None:
+    with watching(lab):
+        assert len(change(lab, resources=make_resources("3Gi"))["restarted"]) == len(MEMBERS)
+    assert await_leader(lab) == HOME
+
+
+def test_new_control_plane(lab: Lab) -> None:
+    with watching(lab):
+        replace_control_plane(lab)
+    assert read_status(lab)["failures"] == []
+
+
+def test_nothing_is_left(lab: Lab, before: set[str]) -> None:
+    stop_writers(lab)
+    succeed(lab, "uninstall", uninstall_databases="etcd/etcd,postgresql/db", **PATIENT)
+    await_same_objects(lab, before)

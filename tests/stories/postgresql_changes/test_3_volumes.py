@@ -1,0 +1,130 @@
+"""A PostgreSQL gets new volumes, while clients in each cluster write."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
+from helpers.etcd_repairs import run, succeed
+from helpers.kubeblocks import make_client
+from helpers.playbooks import kubectl
+from helpers.postgresql import (
+    MEMBERS,
+    NAMESPACE,
+    apply_postgresql,
+    await_leader,
+    await_writes,
+    call_for,
+    check_rows,
+    query,
+    read_status,
+    run_in_postgresql,
+    set_options,
+)
+from helpers.postgresql_changes import (
+    change,
+    installed,
+    kill_site,
+    make_resources,
+    read_sizes,
+    read_uids,
+    watching,
+)
+from helpers.sized_volumes import RETAINED
+from helpers.waiting import wait_for, wait_until
+from lab.settings import Lab
+
+
+@pytest.fixture(scope="module")
+def lab(empty_lab: Lab) -> Iterator[Lab]:
+    """These volumes are in memory, and count towards the limit of their Pods."""
+    options: dict[str, Any] = {"resources": make_resources("5Gi"), "parameters": {"shared_buffers": "128MB"}}
+    with installed(empty_lab, storage_class=RETAINED, **options) as new_lab:
+        yield new_lab
+
+
+def accept(size: str) -> list[str]:
+    return [f"postgresql.new_volumes={size}"]
+
+
+def test_no_volume_is_given_up_without_a_new_one(lab: Lab) -> None:
+    claims = read_uids(lab, "persistentvolumeclaims")
+    assert "[postgresql.new_volumes=2Gi]" in apply_postgresql(lab, storage="2Gi", accept=accept("3Gi"))["msg"]
+    kubectl(lab, "k8s-3", "create", "quota", "-n", NAMESPACE, "small", "--hard=requests.storage=2Gi")
+    refused = apply_postgresql(lab, storage="2Gi", accept=accept("2Gi"), wait_timeout=30)
+    kubectl(lab, "k8s-3", "delete", "quota", "-n", NAMESPACE, "small")
+    assert "k8s-3: cannot get a volume of 2Gi" in refused["msg"], refused
+    assert read_uids(lab, "persistentvolumeclaims") == claims and not apply_postgresql(lab)["changed"]
+
+
+def test_larger_volumes_with_a_killed_run(lab: Lab) -> None:
+    set_options(lab, storage="2Gi")
+    with watching(lab) as effect:
+        kill_site(lab, "give a new volume", "db-postgresql", accept=accept("2Gi"))
+        change(lab, accept("2Gi"))
+    assert effect.pooled == 0 and read_sizes(lab) == {2}
+    check_retained_volumes(lab)
+
+
+def check_retained_volumes(lab: Lab) -> None:
+    """The old volumes are retained, and those that site has only tried are not."""
+    for context, pod in MEMBERS.items():
+        volumes = make_client(lab, context).list("/api/v1/persistentvolumes")
+        released = [volume["spec"] for volume in volumes if volume["status"]["phase"] == "Released"]
+        assert [spec["claimRef"]["name"] for spec in released if spec["storageClassName"] == RETAINED] == [
+            f"data-{pod}"
+        ]
+
+
+def test_member_runs_again_if_a_killed_run_has_only_deleted_its_claim(lab: Lab) -> None:
+    """Without it, the loss of the primary would leave nobody to elect another."""
+    context = min(MEMBERS.keys() - {await_leader(lab)})
+    claims, pod = read_uids(lab, "persistentvolumeclaims"), MEMBERS[context]
+    hold(make_client(lab, context), NAMESPACE, pod)
+    kubectl(lab, context, "delete", "-n", NAMESPACE, f"pvc/data-{pod}", "--wait=false")
+    wait_until(lambda: "stopped by a playbook" in str(read_status(lab)["summary"]))
+    repaired = call_for(lab, "database_repair")
+    assert repaired["steps"] == [f"start {pod}, which an earlier run has stopped"], repaired
+    await_leader(lab)
+    assert read_uids(lab, "persistentvolumeclaims") == claims
+    with watching(lab):
+        assert call_for(lab, "database_repair", new_volumes=[pod])["changed"]
+    assert {*dict(read_uids(lab, "persistentvolumeclaims").items() - claims.items())} == {context}
+
+
+def test_broken_volume(lab: Lab) -> None:
+    context = max(MEMBERS.keys() - {await_leader(lab)})
+    claims, pods = read_uids(lab, "persistentvolumeclaims"), [MEMBERS[context]]
+    assert not call_for(lab, "database_repair", new_volumes=pods)["changed"]
+    run_in_postgresql(lab, context, "sh", "-c", "chmod 0 /home/postgres/pgdata/pgroot; kill 1")
+    command = "run repair -e kubeblocks_database=postgresql/db"
+    wait_for(lambda: read_status(lab), lambda report: command in str(report["summary"]))
+    with watching(lab) as effect:
+        succeed(lab, "repair", kubeblocks_database="db", repair_new_volumes=MEMBERS[context])
+    assert {*dict(read_uids(lab, "persistentvolumeclaims").items() - claims.items())} == {context}
+    assert effect.pooled == 0 and not call_for(lab, "database_repair", new_volumes=pods)["changed"]
+
+
+def test_three_full_volumes_and_back(lab: Lab) -> None:
+    primary = await_leader(lab)
+    query(lab, primary, "CREATE TABLE big (filling text)")
+    fill = "INSERT INTO big SELECT repeat('x', 1000) FROM generate_series(1, 25000)"
+    while not re.search(r" (8[5-9]|9\d)%", run_in_postgresql(lab, primary, "df", "-P", "/home/postgres/pgdata")):
+        query(lab, primary, fill)
+    assert re.search(r"is [89]\d % full. Raise postgresql_storage", run(lab, "playbooks/status.yml").output)
+    with suppress(AssertionError):
+        for _step in range(40):
+            query(lab, primary, fill)
+    for context in MEMBERS:  # what the next commits would do
+        run_in_postgresql(lab, context, "sh", "-c", "cat /dev/zero >/home/postgres/pgdata/filling 2>&1; kill 1")
+    assert "is read-only, because its volumes are full" in succeed(lab, "repair", kubeblocks_database="db")
+    assert "it is read-only" in str(read_status(lab)["failures"])
+    change(lab, accept("3Gi"), storage="3Gi")
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
+    assert read_sizes(lab) == {3} and read_status(lab)["failures"] == []

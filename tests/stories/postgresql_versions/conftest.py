@@ -1,0 +1,26 @@
+"""The lab of this story. Each file installs its own inventory, and all but the last one remove everything again."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from helpers.labs import StartLab, make_lab, reset_inventory, shorten_restart_pauses
+from lab.settings import Lab
+
+
+@pytest.fixture(scope="session")
+def larger_lab(start_lab: StartLab) -> Lab:
+    """With a fourth data plane."""
+    new_lab = start_lab(make_lab(data_planes=4))
+    shorten_restart_pauses(new_lab)
+    return new_lab
+
+
+@pytest.fixture(scope="module")
+def empty_lab(larger_lab: Lab) -> Lab:
+    """The same clusters, with a new inventory that has only three data planes."""
+    smaller = replace(larger_lab, data_planes=3)
+    reset_inventory(smaller)
+    return smaller
