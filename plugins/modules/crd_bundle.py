@@ -42,7 +42,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-results:
+objects:
   description: The objects, in order.
   returned: success
   type: list
@@ -92,7 +92,7 @@ def run(module: Module) -> dict[str, Any]:
     }
     version = get_crd_version(source)
     if recorded.get("version") == version and recorded["generations"].items() <= live.items():
-        return {"results": [_make_result(name, "none") for name in sorted(recorded["generations"])]}
+        return {"objects": [_make_result(name, "none") for name in sorted(recorded["generations"])]}
     bodies = read_crds(source)
     drifted = [body for body in bodies if not _is_recorded(body, recorded, live, version)]
     names = [body["metadata"]["name"] for body in drifted]
@@ -106,8 +106,8 @@ def run(module: Module) -> dict[str, Any]:
         record = {"version": version, "generations": {name: generations[name] for name in sorted(desired)}}
         body = _make_record(module.params["namespace"], record)
         client.apply(object_path(body), body)
-    results = [_make_result(body["metadata"]["name"], "apply" if body in drifted else "none") for body in bodies]
-    return {"changed": True, "results": results, "diff": diff}
+    objects = [_make_result(body["metadata"]["name"], "apply" if body in drifted else "none") for body in bodies]
+    return {"changed": True, "objects": objects, "diff": diff}
 
 
 def _is_recorded(body: dict[str, Any], recorded: dict[str, Any], live: dict[str, int], version: str) -> bool:

@@ -72,7 +72,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-results:
+objects:
   description: The objects that were written or deleted, with C(kind), C(namespace) and C(name).
   returned: success
   type: list

@@ -37,7 +37,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-results:
+objects:
   description: The objects that were written, as in M(kubeblocks.multicluster.etcd_cluster).
   returned: with TLS
   type: list

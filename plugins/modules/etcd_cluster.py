@@ -172,7 +172,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-results:
+objects:
   description: The objects that were written.
   returned: success
   type: list

@@ -80,7 +80,7 @@ renewed:
   description: Secrets of the certificates that were signed, with the reason.
   returned: success
   type: dict
-results:
+objects:
   description: The objects that were written, or would be in check mode.
   returned: success
   type: list

@@ -53,7 +53,7 @@ healthy:
   description: Whether all tests succeeded.
   returned: always
   type: bool
-results:
+checks:
   description: The result of each test.
   returned: always
   type: list
@@ -163,7 +163,7 @@ def run(module: Module) -> dict[str, Any]:
         )
     if module.check_mode:
         module.warn("the mesh was not tested, because check mode creates no Pods")
-        return {"healthy": False, "results": [], "marked": marked, "table": [], "junit": ""}
+        return {"healthy": False, "checks": [], "marked": marked, "table": [], "junit": ""}
     record = read_record(control_plane, params["operator_namespace"]) or {}
     operator = get_pod_settings(list_operator_deployments(control_plane, params["operator_namespace"]))
     sites = {}
@@ -245,7 +245,7 @@ def _make_result(module: Module, results: Sequence[mesh_checks.Result], marked: 
     module.display(*lines)
     result = {
         "healthy": not failures,
-        "results": [asdict(result) for result in results],
+        "checks": [asdict(result) for result in results],
         "marked": list(marked),
         "table": lines,
         "junit": mesh_checks.render_junit(results),

@@ -71,7 +71,7 @@ outdated:
   returned: success
   type: list
   elements: str
-results:
+objects:
   description: The objects that were written, or would be in check mode.
   returned: success
   type: list

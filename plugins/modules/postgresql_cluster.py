@@ -166,7 +166,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-results:
+objects:
   description: The objects that were written, with C(kind), C(namespace) and C(name).
   returned: success
   type: list
@@ -360,7 +360,7 @@ def _create(module: Module, lock: Callable[[], object], stores: OpenStore) -> di
     etcd, state = _read_etcd(module, control)
     if module.check_mode and etcd is None and not restore:  # the same run would create it
         refuse(module, check_request(module, make_setup(params, None, ())), "create")
-        return {"changed": True, "results": []}
+        return {"changed": True, "objects": []}
     rendering, settings = plan_new_cluster(module, etcd, state)
     if module.check_mode:
         return create(module, rendering, settings, stores)

@@ -37,7 +37,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-results:
+objects:
   description: The objects that were written, with C(kind) and C(name).
   returned: success
   type: list

@@ -133,7 +133,7 @@ def test_secrets_of_another_helm_release_are_kept(clean_lab: Lab) -> None:
     names = [CA, *CERTIFICATES]
     secrets = ("secrets", "-n", NAMESPACE, *names)
     kubectl(clean_lab, "k8s-1", "annotate", *secrets, "meta.helm.sh/release-name=cilium", "helm.sh/resource-policy-")
-    assert len(run_certificates(clean_lab, "k8s-1", check=True)["results"]) == len(names)
+    assert len(run_certificates(clean_lab, "k8s-1", check=True)["objects"]) == len(names)
     assert run_certificates(clean_lab, "k8s-1")["changed"]
     bodies = json.loads(kubectl(clean_lab, "k8s-1", "get", *secrets, "-o", "json"))["items"]
     assert {body["metadata"]["annotations"]["helm.sh/resource-policy"] for body in bodies} == {"keep"}

@@ -190,7 +190,7 @@ def test_disconnecting_and_reconnecting(peers_lab: Lab, unreachable: str) -> Non
     assert (result["changed"], result["disconnected"], result["returned"]) == (True, [], [DEAD])
     (pod_diff,) = {json.dumps(each) for each in result["diff"] if each["after_header"] == "Pod cilium-x"}
     assert json.loads(pod_diff)["before"]["metadata"]["annotations"] == {_ANNOTATION: DEAD}
-    assert [each["method"] for each in result["results"] if each["name"] == KEPT_SECRET] == ["delete"] * len(ALIVE)
+    assert [each["method"] for each in result["objects"] if each["name"] == KEPT_SECRET] == ["delete"] * len(ALIVE)
     assert is_restored(peers_lab)
     assert not update_peers(peers_lab)["changed"]
 

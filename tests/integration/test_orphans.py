@@ -196,7 +196,7 @@ def test_api_server_without_clusters(setup: Setup) -> None:
 def test_adopted_orphans_are_kept_and_not_reported_again(setup: Setup) -> None:
     chosen = [each for each in setup.find_orphans() if str(each) in SCALED_IN]
     result = _orphans.adopt_orphans(setup.data, chosen)
-    assert [(step["kind"], step["method"]) for step in result["results"]] == [(each.kind, "apply") for each in chosen]
+    assert [(step["kind"], step["method"]) for step in result["objects"]] == [(each.kind, "apply") for each in chosen]
     assert result["changed"]
     assert result["diff"][0]["after"]["metadata"]["labels"] == {"kubeblocks.multicluster/adopted": "true"}
     assert {str(each) for each in setup.find_orphans()} == set(OLD)
@@ -210,8 +210,8 @@ def test_deletion(setup: Setup) -> None:
     before, audit = setup.list_names(), AuditLog(setup.lab)
     chosen = setup.find_orphans()
     result = _orphans.delete_orphans(setup.data, chosen, CLAIMS)
-    assert [step["kind"] for step in result["results"]] == [each.kind for each in chosen]
-    assert {step["method"] for step in result["results"]} == {"delete"}
+    assert [step["kind"] for step in result["objects"]] == [each.kind for each in chosen]
+    assert {step["method"] for step in result["objects"]} == {"delete"}
     await_deletion(setup, {*OLD, *SCALED_IN})
     assert setup.list_names() == before - {*OLD, *SCALED_IN}
     writes = audit.writes()

@@ -60,6 +60,12 @@ def exists(folder: Path, link: str) -> bool:
     return anchor in (re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings)
 
 
+def test_no_module_returns_results() -> None:
+    """In a loop, Ansible takes that key for its own list of items, and then shows no diff of the module."""
+    sources = {path: path.read_text() for path in ROOT.glob("plugins/**/*.py")}
+    assert [path for path, source in sources.items() if re.search(r'^results:|"results"', source, re.MULTILINE)] == []
+
+
 def test_links_between_documents() -> None:
     links = [
         (path, f"{path.name}{link}" if link.startswith("#") else link)

@@ -176,8 +176,8 @@ def await_deployment(client: Client, desired: dict[str, Any], timeout: float, di
 
 
 def summarize_steps(steps: Sequence[Change | Removal]) -> dict[str, Any]:
-    """``changed``, ``results`` and ``diff`` of a module."""
-    result: dict[str, Any] = {"changed": bool(steps), "results": [step.result() for step in steps]}
+    """``changed``, ``objects`` and ``diff`` of a module."""
+    result: dict[str, Any] = {"changed": bool(steps), "objects": [step.result() for step in steps]}
     return result | ({"diff": [step.diff() for step in steps]} if steps else {})
 
 

@@ -4,7 +4,7 @@
     image: "{{ cluster_mesh_connectivity_image }}"
   register: cluster_mesh_connectivity_result
   # The report is written even if connections failed. The last task stops the run.
-  failed_when: cluster_mesh_connectivity_result.results is not defined
+  failed_when: cluster_mesh_connectivity_result.checks is not defined
   tags: [cluster_mesh]
 
 - name: Connectivity | Write the JUnit report

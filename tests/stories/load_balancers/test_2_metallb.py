@@ -310,4 +310,4 @@ def remove_variable_parts(result: dict[str, Any]) -> dict[str, Any]:
     """The result without the times of MetalLB's checks, and without the number of used addresses."""
     states = [{**state, "at": ""} for state in result["states"]]
     pools = {name: pool["addresses"] for name, pool in result["pools"].items()}
-    return {"results": result["results"], "diff": result["diff"], "pools": pools, "states": states}
+    return {"objects": result["objects"], "diff": result["diff"], "pools": pools, "states": states}

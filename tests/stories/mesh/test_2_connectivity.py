@@ -36,7 +36,7 @@ def test_all_connections_work(lab: Lab, tmp_path: Path) -> None:
 def test_measured_values(lab: Lab) -> None:
     result = check_connectivity(lab)
     assert result["healthy"], result["table"]
-    values = {(each["source"], each["target"], each["check"]): each["value"] for each in result["results"]}
+    values = {(each["source"], each["target"], each["check"]): each["value"] for each in result["checks"]}
     assert values[SOURCE, "all clusters", "global"] == 4
     assert values[SOURCE, TARGET, "packet"] == 1450, "VXLAN needs 50 of 1500 bytes"
     assert 0 < values[SOURCE, TARGET, "round_trip"] < 1000
@@ -48,7 +48,7 @@ def test_broken_connection_is_reported(lab: Lab) -> None:
     with drop_packets(lab, SOURCE, f"in -s {address}", f"out -d {address}"):
         result = check_connectivity(lab)
     assert result["failed"] and not result["healthy"]
-    broken = {(each["source"], each["target"]) for each in result["results"] if not each["ok"]}
+    broken = {(each["source"], each["target"]) for each in result["checks"] if not each["ok"]}
     assert broken - {(SOURCE, "all clusters"), (TARGET, "all clusters")} == {(SOURCE, TARGET), (TARGET, SOURCE)}
     assert f"{SOURCE} -> {TARGET}: Pod to Pod: no answer within 2 s" in result["msg"]
     assert f"{SOURCE} -> control" not in result["msg"]
@@ -59,6 +59,6 @@ def test_lost_large_packets_are_reported(lab: Lab) -> None:
     """Only small packets arrive, as with a tunnel whose MTU is too large."""
     with drop_packets(lab, TARGET, "in -p udp --dport 8472 -m length --length 1400:"):
         result = check_connectivity(lab)
-    lost = [each for each in result["results"] if not each["ok"] and each["check"] == "packet"]
+    lost = [each for each in result["checks"] if not each["ok"] and each["check"] == "packet"]
     assert {each["target"] for each in lost} == {TARGET}
     assert all("a packet of 1450 bytes is lost, one of 13" in each["reason"] for each in lost)

@@ -289,4 +289,4 @@ def test_only_listed_claims_are_deleted() -> None:
 
 def test_no_requests_without_orphans() -> None:
     client: Any = None
-    assert delete_orphans(client, [], {"db/x"}) == adopt_orphans(client, []) == {"changed": False, "results": []}
+    assert delete_orphans(client, [], {"db/x"}) == adopt_orphans(client, []) == {"changed": False, "objects": []}
