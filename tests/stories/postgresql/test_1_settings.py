@@ -63,17 +63,19 @@ def test_first_command_of_the_page_for_the_person_on_call(lab: Lab) -> None:
 def test_connection_strings(lab: Lab, tmp_path: Path) -> None:
     """With a user whom PgBouncer has to look up."""
     shown = run(lab, "playbooks/endpoints.yml", endpoints_render=["env", "haproxy"], endpoints_directory=str(tmp_path))
-    assert shown.code == 0 and f"POSTGRESQL_URL=postgresql://postgres@{LOCAL}/postgres" in shown.output, shown.output
+    assert shown.code == 0 and f"POSTGRESQL_URL='postgresql://postgres@{LOCAL}/postgres?" in shown.output, shown.output
     names = {path.name for path in tmp_path.iterdir()}
     assert names == {"etcd.env", "etcd-ca.pem", "haproxy.cfg", "postgresql.env", "postgresql-ca.pem"}
     primary = await_leader(lab)
     query(lab, primary, "CREATE USER app PASSWORD 'of-app'")
     replica, answers = min(MEMBERS.keys() - {primary}), {}
+    authority = "/tmp/ca.pem"  # noqa: S108 - in the Pod
+    pem = (tmp_path / "postgresql-ca.pem").read_text()
+    run_in_postgresql(lab, replica, "sh", "-c", 'echo "$1" >"$0"', authority, pem)
     lines = shlex.split((tmp_path / "postgresql.env").read_text())
     for name, url in (line.split("=", 1) for line in lines if line.startswith("POSTGRESQL_")):
-        answers[name] = run_in_postgresql(
-            lab, replica, "psql", url.replace("postgres@", "app:of-app@"), "-XAtc", "SELECT pg_is_in_recovery()"
-        )
+        login = url.replace("postgres@", "app:of-app@") + f"&sslrootcert={authority}"
+        answers[name] = run_in_postgresql(lab, replica, "psql", login, "-XAtc", "SELECT pg_is_in_recovery()")
     assert answers == {
         f"POSTGRESQL_{kind}URL": "t\n" if kind == "READ_" else "f\n"
         for kind in ("", "READ_", "POOL_", "MEMBERS_", "EXTERNAL_")

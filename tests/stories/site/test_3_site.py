@@ -41,9 +41,8 @@ def test_key_is_readable_in_another_cluster(lab: Lab) -> None:
 
 
 def test_second_run_changes_nothing(lab: Lab) -> None:
-    """It also sends few requests to each data plane: each module verifies its identity, the members are queried twice,
-    and three requests look for what deleted databases have left and what somebody else has created. There are more if a
-    member responds late or an election is in progress."""
+    """It also sends few requests to each data plane: most objects are read once, and each module verifies the identity
+    of the cluster. There are more requests if a member responds late or an election is in progress."""
     for _try in range(3):
         audit = AuditLog(lab)
         repeated = run_playbook(lab, SITE)
@@ -52,7 +51,7 @@ def test_second_run_changes_nothing(lab: Lab) -> None:
         writes = [line for lines in audit.writes().values() for line in lines]
         assert all("/leases/kubeblocks-multicluster" in line for line in writes), writes
         requests = {node.name: audit.count(node.name).total() for node in lab.nodes[1:]}
-        if max(requests.values()) <= 49:
+        if max(requests.values()) <= 64:
             return
     raise AssertionError(requests)
 
@@ -121,12 +120,12 @@ def test_changed_placement_is_refused(lab: Lab) -> None:
     assert audit.writes() == {node.name: [] for node in lab.nodes}
 
 
-def test_removing_a_context_must_be_accepted(lab: Lab, tmp_path: Path) -> None:
+def test_context_with_a_member_cannot_be_removed(lab: Lab, tmp_path: Path) -> None:
     inventory = copy_inventory(lab, tmp_path, lambda hosts: hosts["data_plane"]["hosts"].pop("k8s-3"))
     audit = AuditLog(lab)
     refused = run_playbook(lab, SITE, inventory=inventory)
     assert refused.code != 0
-    assert "[inventory.context_dropped]" in refused.output
+    assert "[inventory.context_in_use]" in refused.output
     assert "[placement.unknown]" in refused.output
     writes = [line for lines in audit.writes().values() for line in lines]
     # The operator's kubeconfig would change, so preflight creates Pods.

@@ -26,8 +26,8 @@ FROM_INSIDE = {
 
 def run_preflight(lab: Lab, *, check: bool = False, **changed: Any) -> dict[str, Any]:
     contexts = make_contexts(lab, servers=changed.pop("servers", None))
-    options = make_preflight_options(contexts, databases=EXISTING, **FROM_INSIDE)
-    result = call_module("preflight_info", options | changed, check=check)
+    options = make_preflight_options(contexts, **{"databases": EXISTING, **FROM_INSIDE, **changed})
+    result = call_module("preflight_info", options, check=check)
     report: dict[str, Any] = result["preflight_report"]
     return report
 

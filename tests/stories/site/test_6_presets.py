@@ -112,10 +112,10 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
         "Service gets its own load balancer. [exposure.one_load_balancer]",
     ),
     "plain HTTP on the internet": (
-        {"peer_clouds": ["gke"], "peer_scope": "internet"},
+        {"peer_clouds": ["gke"], "peer_scope": "internet", "tls": False},
         "etcd would use plain HTTP on addresses that are reachable from the internet. Anybody who finds such an "
-        "address can read and write the database, or join it. Use internal addresses or a mesh. If a firewall protects "
-        "these addresses, accept this finding. [exposure.plain_internet]",
+        "address can read and write the database, or join it. Use etcd_tls, internal addresses or a mesh. If a "
+        "firewall protects these, accept this finding. [exposure.plain_internet]",
     ),
     "vke without a subnet": (
         {"peer_clouds": ["vke"]},
