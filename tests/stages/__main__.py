@@ -67,6 +67,7 @@ def run_longer(run: Run, names: Sequence[str], minutes: float) -> None:
         # On a slower machine than that of the table, the last stories no longer fit. The oldest one always runs.
         first, *others = map(suites.make_story, chosen)
         stages = [first, *(replace(each, minutes_needed=known[each.name].expected_minutes) for each in others)]
+        stages.sort(key=lambda stage: stage.name in suites.STORIES_OF_PROCESSES)
         run.run_stages([stage for stage in stages if stage.name in suites.SOLITARY_STORIES], 1)
         run.run_stages([stage for stage in stages if stage.name not in suites.SOLITARY_STORIES], AT_ONCE)
 

@@ -14,7 +14,9 @@ _PLUGINS = "ansible_collections.kubeblocks.multicluster.plugins"
 _MEMBERS_NICE, _TESTS_NICE, _BACKGROUND_NICE = -7, -2, 10
 
 STORIES = sorted({path.parent.name for path in ROOT.glob("tests/stories/*/test_*.py")})
-_IN_RANDOM_ORDER = ("api", "etcd", "postgresql_data", "postgresql_elections")
+# These come last. A lab that starts beside them takes the processors for so long that their members miss deadlines.
+STORIES_OF_PROCESSES = ("etcd", "postgresql_data", "postgresql_elections")
+_IN_RANDOM_ORDER = ("api", *STORIES_OF_PROCESSES)
 # The first checks that a lab leaves nothing on the whole machine. The sixty Pods of the second take both processors.
 SOLITARY_STORIES = ("lab", "many_databases")
 
