@@ -165,6 +165,7 @@ def remove_variable_parts(result: dict[str, Any]) -> dict[str, Any]:
     ignored = {"waited", "invocation", "warnings", "_ansible_no_log", "action"}
     stable = {key: value for key, value in result.items() if key not in ignored and not key.startswith("_ansible")}
     stable.get("identity", {}).pop("environment", None)  # has a random folder
+    stable.get("overview", {}).pop("time", None)
     if "cluster" in stable:  # a new etcd gets a random cluster token
         stable["diff"] = re.sub(r"two-[0-9a-f]{16}", "two-random", json.dumps(stable.get("diff")))
     for each in [*stable.get("samples", []), *stable.get("verdicts", {}).values()]:
