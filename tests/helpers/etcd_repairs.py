@@ -32,7 +32,7 @@ def succeed(lab: Lab, playbook: str, *words: str, **variables: Any) -> str:
 
 
 def refuse(lab: Lab, playbook: str, *words: str, **variables: Any) -> str:
-    """Like ``succeed``, for a playbook that must fail."""
+    """Run a playbook, named without folder and suffix, that must fail. Return its output on one line."""
     result = run(lab, f"playbooks/{playbook}.yml", *words, **variables)
     assert result.code, result
     return result.joined_output

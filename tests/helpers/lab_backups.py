@@ -19,6 +19,7 @@ from lab.settings import Lab
 from lab.system import run as run_command
 
 DB = {"kubeblocks_database": "db"}
+ONLY_POSTGRESQL = ("--tags", "postgresql")
 
 
 def make_store(lab: Lab, folder: Path) -> S3Store:

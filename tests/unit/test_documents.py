@@ -61,7 +61,7 @@ def exists(folder: Path, link: str) -> bool:
 
 
 def test_no_module_returns_results() -> None:
-    """In a loop, Ansible takes that key for its own list of items, and then shows no diff of the module."""
+    """In a loop, Ansible takes the key results for its own list of items, and then shows no diff of the module."""
     sources = {path: path.read_text() for path in ROOT.glob("plugins/**/*.py")}
     assert [path for path, source in sources.items() if re.search(r'^results:|"results"', source, re.MULTILINE)] == []
 

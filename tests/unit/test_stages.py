@@ -63,7 +63,7 @@ def test_everything_runs_after_a_failure(tmp_path: Path) -> None:
 
 
 def test_story_gets_a_new_lab_after_each_failure(tmp_path: Path) -> None:
-    """Except after a lab that could not be made, because the next one would fail too."""
+    """A lab that does not start is not made again, because the next one would fail in the same way."""
     command = ["pytest", "-p", "helpers.healing", "--noconftest", "--capture=no", f"--basetemp={tmp_path}", str(STORY)]
     variables = os.environ | {"PYTHONPATH": f"{ROOT}:{TREE}:{ROOT / 'tests'}"}
     output = subprocess.run(command, env=variables, capture_output=True, text=True, check=False).stdout

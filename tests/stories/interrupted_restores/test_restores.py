@@ -32,7 +32,7 @@ def lose_clusters(inventory: Path) -> None:
 
 @pytest.mark.parametrize("fault", FAULTS)
 def test_fault_in_the_middle_of_a_restore(matrix_inventory: Path, fault: str, tmp_path: Path) -> None:
-    """It begins after the first change. In the end the lost clusters return."""
+    """The fault begins after the first change that restore makes. In the end the lost clusters return."""
     lose_clusters(matrix_inventory)
     run_with_fault(matrix_inventory, "restore", FAULTS[fault], tmp_path / "changes", restore_give_up=[*LOST.values()])
     testbed.heal()
@@ -41,7 +41,7 @@ def test_fault_in_the_middle_of_a_restore(matrix_inventory: Path, fault: str, tm
 
 
 def test_killed_restore(matrix_inventory: Path) -> None:
-    """It is killed after each kind of change, and so is the repair of the lost members."""
+    """restore is killed after each kind of change, and so is the repair of the lost members."""
     lose_clusters(matrix_inventory)
     check_killed_runs(matrix_inventory, "restore", RESTORE_CHANGES, restore_give_up=list(LOST.values()))
     testbed.heal()

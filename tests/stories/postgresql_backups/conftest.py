@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from helpers.etcd_repairs import succeed
-from helpers.lab_backups import await_base, make_store, prepare_lab, write_inventory
+from helpers.lab_backups import ONLY_POSTGRESQL, await_base, make_store, prepare_lab, write_inventory
 from helpers.postgresql import start_writers
 from helpers.s3_store import S3Store
 from lab.settings import Lab
@@ -33,6 +33,6 @@ def store(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[S3Stor
 @pytest.fixture(scope="session")
 def backups(lab: Lab, store: S3Store) -> str:
     """Turn backups on, and wait for the first one. Return the full output of site."""
-    output = succeed(lab, "site", "--tags", "postgresql", "-vvv", "--diff")
+    output = succeed(lab, "site", *ONLY_POSTGRESQL, "-vvv", "--diff")
     await_base(store)
     return output

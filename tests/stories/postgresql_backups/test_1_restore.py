@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 import pytest
 
 from helpers.etcd_repairs import refuse, run, succeed
-from helpers.lab_backups import DB, read_keys
+from helpers.lab_backups import DB, ONLY_POSTGRESQL, read_keys
 from helpers.labs import inject_faults
 from helpers.local_backups import check_rows_until
 from helpers.playbooks import ROOT, kubectl, make_command, make_environment
@@ -31,8 +31,6 @@ from helpers.uninstall import delete_databases
 from helpers.waiting import wait_for
 from lab.faults import Fault
 from lab.settings import Lab
-
-ONLY_POSTGRESQL = ("--tags", "postgresql")
 
 
 def check_no_keys(text: str) -> None:

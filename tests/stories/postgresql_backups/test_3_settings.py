@@ -8,23 +8,22 @@ from pathlib import Path
 import pytest
 
 from helpers.etcd_repairs import refuse, run, succeed
-from helpers.lab_backups import DB
-from helpers.playbooks import SITE, kubectl
+from helpers.lab_backups import DB, ONLY_POSTGRESQL
+from helpers.playbooks import kubectl
 from helpers.postgresql import MEMBERS, NAMESPACE, check_rows
 from helpers.s3_store import CREDENTIALS, KEY, S3Store
 from helpers.waiting import wait_for
 from lab.settings import Lab
 
-ONLY_POSTGRESQL = ("--tags", "postgresql")
 pytestmark = pytest.mark.usefixtures("backups")
 
 
 def test_another_key_is_refused(lab: Lab, tmp_path: Path) -> None:
-    refused = run(lab, SITE, *ONLY_POSTGRESQL, postgresql_backup_key_file=str(tmp_path / "key"))
-    assert refused.code and "postgresql_backup_key_file is not a file" in refused.joined_output, refused
+    output = refuse(lab, "site", *ONLY_POSTGRESQL, postgresql_backup_key_file=str(tmp_path / "key"))
+    assert "postgresql_backup_key_file is not a file" in output, output
     (tmp_path / "key").write_text("another key, which is long enough")
-    refused = run(lab, SITE, *ONLY_POSTGRESQL, postgresql_backup_key_file=str(tmp_path / "key"))
-    assert refused.code and "the key is another one" in refused.joined_output, refused
+    output = refuse(lab, "site", *ONLY_POSTGRESQL, postgresql_backup_key_file=str(tmp_path / "key"))
+    assert "the key is another one" in output, output
 
 
 def test_other_credentials_and_another_key_need_no_restart(lab: Lab, tmp_path: Path) -> None:
@@ -47,8 +46,8 @@ def test_other_credentials_and_another_key_need_no_restart(lab: Lab, tmp_path: P
 
 
 def test_backups_only_end_with_an_acceptance(lab: Lab) -> None:
-    refused = run(lab, SITE, *ONLY_POSTGRESQL, backup_s3={})
-    assert refused.code and "[postgresql.no_backups]" in refused.joined_output, refused
+    output = refuse(lab, "site", *ONLY_POSTGRESQL, backup_s3={})
+    assert "[postgresql.no_backups]" in output, output
     succeed(lab, "site", *ONLY_POSTGRESQL, backup_s3={}, kubeblocks_accept=["postgresql.no_backups"])
     assert "db-store" not in kubectl(lab, "k8s-1", "get", "secrets", "-n", NAMESPACE)
     check_rows(lab)

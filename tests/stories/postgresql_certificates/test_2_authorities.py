@@ -44,7 +44,7 @@ NAMESPACES = [each["namespace"] for each in BOTH]
 
 @pytest.fixture(scope="module")
 def own_authorities(lab: Lab) -> None:
-    """Change to them with runs of site that are killed, and check that the writers lose no row."""
+    """Give both databases the CAs in AUTHORITIES, with runs of site that are killed. No row may be lost."""
     containers = list_containers(lab, *NAMESPACES)
     for secret in SECRETS:
         replace_secret(lab, secret)
