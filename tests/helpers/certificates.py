@@ -10,13 +10,12 @@ from typing import Any
 
 import pytest
 import trustme
-import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import decode_secret
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import tls as rules
-from helpers.failover import get_object
+from helpers.failover import ETCD_RESOURCES, get_object
 from helpers.load_balancers import ETCD
-from helpers.playbooks import ROOT, kubectl
+from helpers.playbooks import kubectl
 from helpers.postgresql import DATABASE, MEMBERS, NAMESPACE, apply_postgresql, call_for
 from helpers.waiting import wait_until
 from helpers.written_rows import WRITER_CA
@@ -32,8 +31,7 @@ def read_secret(lab: Lab, database: Mapping[str, str], suffix: str = "tls", cont
 
 def apply_etcd(lab: Lab, *accept: str, **options: Any) -> dict[str, Any]:
     """What site does, without the time that Ansible takes."""
-    resources = yaml.safe_load((ROOT / "roles/etcd/defaults/main.yml").read_text())["etcd_resources"]
-    return call_for(lab, "etcd_cluster", ETCD, resources=resources, accept=[*ACCEPTED, *accept], **options)
+    return call_for(lab, "etcd_cluster", ETCD, resources=ETCD_RESOURCES, accept=[*ACCEPTED, *accept], **options)
 
 
 def apply_both(lab: Lab, *accept: str, **options: Any) -> list[dict[str, Any]]:

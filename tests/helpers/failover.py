@@ -11,6 +11,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+import yaml
+
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.admission_policy import (
     POLICY_NAME,
 )
@@ -21,7 +23,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 )
 from helpers.etcd_repairs import run_in_member
 from helpers.load_balancers import DATA_PLANES, ETCD, LOAD_BALANCER_VARIABLES
-from helpers.playbooks import PlaybookResult, call_module, kubectl, make_contexts, run_playbook
+from helpers.playbooks import ROOT, PlaybookResult, call_module, kubectl, make_contexts, run_playbook
 from helpers.waiting import poll, wait_for, wait_until
 from lab.build.packages import tools
 from lab.cluster.api import Api
@@ -35,6 +37,8 @@ CANARY = {"namespace": "plain", "name": "canary"}
 SHORT_WINDOW = {"failover_window": 10, "failover_samples": 4}
 OPERATOR_DEPLOYMENTS = ("kubeblocks", "kubeblocks-dataprotection")
 MARKS, OPERATOR_NAMESPACE = "kubeblocks-multicluster-marks", "kb-system"
+# Those of the role. A member that requests nothing gets almost no processor time while another one on its node is busy.
+ETCD_RESOURCES = yaml.safe_load((ROOT / "roles/etcd/defaults/main.yml").read_text())["etcd_resources"]
 _OPERATOR = ("deployment", "-n", OPERATOR_NAMESPACE, "kubeblocks")
 
 
@@ -61,6 +65,7 @@ def create_etcd(lab: Lab, database: dict[str, str], **options: Any) -> None:
     """Create an etcd without TLS, whose peers use ClusterIP Services that the mesh makes available in all clusters."""
     control: dict[str, Any] = {"kubeconfig": str(lab.kubeconfig), "context": "control"}
     control |= {"version": LOAD_BALANCER_VARIABLES["etcd_version"], "request_timeout": 60.0, "tls": False}
+    control |= {"resources": ETCD_RESOURCES}
     result = call_module("etcd_cluster", {**control, **database, "placement": DATA_PLANES, **options})
     assert not result.get("failed"), result
 
