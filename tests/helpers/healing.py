@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from helpers.failover import get_marks
+from helpers.failover import get_marks, get_object
 from helpers.labs import list_databases, list_running_labs
 from helpers.mesh import await_healthy_mesh
 from helpers.playbooks import call_module, make_contexts
@@ -38,7 +38,9 @@ def heal(lab: Lab) -> None:
 
 def _read_members(lab: Lab, key: str) -> dict[str, Any]:
     namespace, name = key.split("/")
-    return call_module("database_members_info", {"contexts": make_contexts(lab), "namespace": namespace, "name": name})
+    (component,) = get_object(lab, "apps.kubeblocks.io/v1/clusters", name, namespace)["spec"]["componentSpecs"]
+    database = {"namespace": namespace, "name": name, "replicas": component["replicas"]}
+    return call_module("database_members_info", {"contexts": make_contexts(lab), **database})
 
 
 @pytest.hookimpl(wrapper=True)
