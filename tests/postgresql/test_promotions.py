@@ -6,16 +6,19 @@ from contextlib import ExitStack
 
 import pytest
 
-from helpers.local_clients import make_checkpoints, make_wal_statement
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import WARM
+from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement
 from helpers.local_faults import (
+    cut,
     cut_off,
     frozen,
+    restart,
     restart_with_key,
     set_leader_key,
     slow_link,
     without_power,
 )
-from helpers.local_postgresql import LocalPostgreSQL
+from helpers.local_postgresql import RETURN_SECONDS, LocalPostgreSQL
 from helpers.waiting import wait_until
 
 
@@ -38,6 +41,27 @@ def test_primary_is_lost_while_the_replicas_fetch_its_first_segment(database: Lo
         database.await_writes(*others)
         (new,) = (each for each in others if each.query("SELECT pg_is_in_recovery()") == "f")
         database.check_rows(new)
+    database.check_rows()
+
+
+def test_last_commits_are_only_in_a_replica_that_answers_no_queries(database: LocalPostgreSQL) -> None:
+    """It has restarted during a long transaction. It confirms commits all the same, so its vote must protect them."""
+    clusters = database.await_healthy()
+    old, warm, behind = clusters
+    begin_savepoints(old)
+    make_checkpoints(clusters)
+    restart(warm.member)
+    warm.await_role(WARM)
+    count_votes = warm.watch_log(f"voting for {behind.member.name}")
+    with ExitStack() as lost:
+        with cut([behind.member], [old.member]):
+            database.await_writes(old)
+            # Without etcd it cannot take the leader key, so the replica that lacks commits is the first candidate.
+            with cut([warm.member], database.etcd.pods):
+                lost.enter_context(cut_off(database, old))
+                set_leader_key(behind, behind)
+                wait_until(count_votes, "its vote")
+        database.await_writes(warm, behind, timeout=RETURN_SECONDS)
     database.check_rows()
 
 
