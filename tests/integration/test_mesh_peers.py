@@ -122,14 +122,16 @@ def update_peers(
     state: str = "disconnected",
     unmanaged: str = "",
     assume_dead: tuple[str, ...] = (),
+    mesh_name: str = DEAD,
 ) -> dict[str, Any]:
     """The result of mesh_peers. ``dead_kubeconfig``: kubeconfig of the dead cluster. ``unmanaged``: a context where
-    Cilium is not managed."""
+    Cilium is not managed. ``mesh_name``: the name of the dead cluster in the mesh."""
     contexts = make_contexts(lab)[:3]
     for number, context in enumerate(contexts, 1):
         context["mesh"] = {"id": number, "manage": context["name"] != unmanaged}
-        if context["name"] == DEAD and dead_kubeconfig:
-            context["kubeconfig"] = dead_kubeconfig
+        if context["name"] == DEAD:
+            context["mesh"]["name"] = mesh_name
+            context["kubeconfig"] = dead_kubeconfig or context["kubeconfig"]
     control = {"kubeconfig": str(lab.kubeconfig), "context": "control"}
     options = {**control, "contexts": contexts, "operator_namespace": NAMESPACE, "state": state}
     options["assume_dead"] = list(assume_dead)
@@ -193,6 +195,17 @@ def test_disconnecting_and_reconnecting(peers_lab: Lab, unreachable: str) -> Non
     assert [each["method"] for each in result["objects"] if each["name"] == KEPT_SECRET] == ["delete"] * len(ALIVE)
     assert is_restored(peers_lab)
     assert not update_peers(peers_lab)["changed"]
+
+
+def test_cluster_with_another_name_in_the_mesh(peers_lab: Lab, unreachable: str) -> None:
+    patch = json.dumps([{"op": "move", "from": f"/data/{DEAD}", "path": "/data/east"}])
+    for context in ALIVE:
+        kubectl(peers_lab, context, "patch", "secret", "-n", SYSTEM, *PEER_SECRETS, "--type=json", "-p", patch)
+    before = [read_peers(peers_lab, context) for context in ALIVE]
+    assert update_peers(peers_lab, unreachable, mesh_name="east")["disconnected"] == [DEAD]
+    assert not any("east" in entries for context in ALIVE for entries in read_peers(peers_lab, context).values())
+    assert update_peers(peers_lab, mesh_name="east")["returned"] == [DEAD]
+    assert [read_peers(peers_lab, context) for context in ALIVE] == before
 
 
 def test_only_clusters_marked_as_dead_are_disconnected(peers_lab: Lab, unreachable: str) -> None:
