@@ -221,6 +221,13 @@ class Archive:
         """Whether a base backup must be taken. ``hour``: of each day, in UTC."""
         return not self.is_whole or self.bases[-1].ended < now - (now - 3600 * hour) % DAY
 
+    def limit_time(self, now: float, new: Base) -> float:
+        """Return the earlier of a member's time and the time at which the store has received a new backup.
+
+        One clock that is ahead must not make all backups look old. If the store does not list the backup, return 0.
+        """
+        return min(now, self.objects.get(new.mark, 0))
+
     def select_expired(self, now: float, days: float) -> tuple[list[str], list[str]]:
         """Marks, and what may be deleted after them. Each second of the last ``days`` stays reachable, and 0 keeps all
         that can be restored."""

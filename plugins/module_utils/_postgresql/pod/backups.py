@@ -103,8 +103,7 @@ def take(store: Store) -> tuple[Base, int]:
                 store.delete([_RUNNING + get_name()])
     BACKUP_ERROR.unlink(missing_ok=True)
     archive = survey(store)
-    now = min(time.time(), archive.objects.get(base.mark, 0))  # one wrong clock must not make all backups look old
-    marks, files = archive.select_expired(now, store.settings["keep_days"])
+    marks, files = archive.select_expired(archive.limit_time(time.time(), base), store.settings["keep_days"])
     store.delete(marks)
     store.delete(files)
     return base, len(marks)

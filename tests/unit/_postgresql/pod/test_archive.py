@@ -106,6 +106,17 @@ def test_expiry_keeps_each_second_of_the_days(days: float) -> None:
         assert after.is_whole and sum(each.ended <= now - days * DAY for each in after.bases) <= (1 if days else 6)
 
 
+@pytest.mark.parametrize(("member_ahead", "store_ahead"), [(0, 0), (99, 0), (0, 99), (99, None)])
+def test_one_clock_that_is_ahead_deletes_nothing(member_ahead: int, store_ahead: int | None) -> None:
+    """The clocks are ahead by these days. With None, the store does not list the new backup yet."""
+    new = make_base(3)
+    objects = make_objects([make_base(1), make_base(2)], *map(make_segment, range(1, 4)))
+    if store_ahead is not None:
+        objects |= dict.fromkeys((new.mark, new.tar), new.ended + store_ahead * DAY)
+    archive = Archive(objects, "")
+    assert archive.select_expired(archive.limit_time(new.ended + member_ahead * DAY, new), 7) == ([], [])
+
+
 def test_unfinished_backup_is_deleted_after_a_day() -> None:
     old, young = make_base(1), make_base(3)
     archive = Archive({old.tar: old.ended, young.tar: young.ended}, "")
