@@ -218,8 +218,9 @@ def test_each_second_of_the_kept_days_stays(tmp_path: Path) -> None:
         assert backups.take(replica)["expired"] == 0
         time.sleep(kept)
         began = time.time()
-        assert sum(backups.take(replica)["expired"] for _backup in range(3)) == 1
-        assert len(backups.list_files("base/*")) == 4 and not backups.list_files(f"wal/{oldest}/*")
+        # The previous backup stays, however long this one takes: the kept seconds can only be restored from it.
+        assert backups.take(replica)["expired"] == 1
+        assert len(backups.list_files("base/*")) == 2 and not backups.list_files(f"wal/{oldest}/*")
         target = began - kept + 3
         check_rows_until(target, backups.database.read_rows(), backups.restore(target))
         backups.check_end()
