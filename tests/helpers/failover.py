@@ -37,7 +37,7 @@ CANARY = {"namespace": "plain", "name": "canary"}
 SHORT_WINDOW = {"failover_window": 10, "failover_samples": 4}
 OPERATOR_DEPLOYMENTS = ("kubeblocks", "kubeblocks-dataprotection")
 MARKS, OPERATOR_NAMESPACE = "kubeblocks-multicluster-marks", "kb-system"
-# Those of the role. A member that requests nothing gets almost no processor time while another one on its node is busy.
+# These are the defaults of the role etcd. A member without requests starves while another Pod on its node is busy.
 ETCD_RESOURCES = yaml.safe_load((ROOT / "roles/etcd/defaults/main.yml").read_text())["etcd_resources"]
 _OPERATOR = ("deployment", "-n", OPERATOR_NAMESPACE, "kubeblocks")
 

@@ -45,7 +45,7 @@ def test_primary_is_lost_while_the_replicas_fetch_its_first_segment(database: Lo
 
 
 def test_last_commits_are_only_in_a_replica_that_answers_no_queries(database: LocalPostgreSQL) -> None:
-    """It has restarted during a long transaction. It confirms commits all the same, so its vote must protect them."""
+    """A replica that restarts during a long transaction still confirms commits, so its vote must protect them."""
     clusters = database.await_healthy()
     old, warm, behind = clusters
     begin_savepoints(old)
@@ -56,7 +56,7 @@ def test_last_commits_are_only_in_a_replica_that_answers_no_queries(database: Lo
     with ExitStack() as lost:
         with cut([behind.member], [old.member]):
             database.await_writes(old)
-            # Without etcd it cannot take the leader key, so the replica that lacks commits is the first candidate.
+            # Without etcd the warm replica cannot take the leader key, so the other one is the first candidate.
             with cut([warm.member], database.etcd.pods):
                 lost.enter_context(cut_off(database, old))
                 set_leader_key(behind, behind)
