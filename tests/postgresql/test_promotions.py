@@ -48,6 +48,7 @@ def test_last_commits_are_only_in_a_replica_that_answers_no_queries(database: Lo
     """A replica that restarts during a long transaction still confirms commits, so its vote must protect them."""
     clusters = database.await_healthy()
     old, warm, behind = clusters
+    database.move_etcd_leader(old)
     begin_savepoints(old)
     make_checkpoints(clusters)
     restart(warm.member)
@@ -59,6 +60,7 @@ def test_last_commits_are_only_in_a_replica_that_answers_no_queries(database: Lo
             # Without etcd the warm replica cannot take the leader key, so the other one is the first candidate.
             with cut([warm.member], database.etcd.pods):
                 lost.enter_context(cut_off(database, old))
+                wait_until(lambda: database.etcd.can_read(behind.etcd), "a new leader of etcd")
                 set_leader_key(behind, behind)
                 wait_until(count_votes, "its vote")
         database.await_writes(warm, behind, timeout=RETURN_SECONDS)
