@@ -30,8 +30,10 @@ def python() -> Files:
     library = Path("/usr/lib") / program.name
     modules = [path for path in sorted(library.rglob("*")) if path.is_file() and not _is_unused(path, library)]
     plugins = [path for path in modules if path.suffix == ".so"]
+    # The C library loads libgcc_s if a thread still runs when Python ends. Without it, the process aborts.
+    (libc,) = (Path(path) for path in libraries(program).values() if Path(path).name == "libc.so.6")
     return {
-        **with_libraries([program, *plugins]),
+        **with_libraries([program, *plugins, libc.with_name("libgcc_s.so.1")]),
         **{str(path).lstrip("/"): path for path in modules},
         str(PYTHON).lstrip("/"): program.name,
     }
