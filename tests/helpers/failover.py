@@ -24,7 +24,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 from helpers.etcd_repairs import run_in_member
 from helpers.load_balancers import DATA_PLANES, ETCD, LOAD_BALANCER_VARIABLES
 from helpers.playbooks import ROOT, PlaybookResult, call_module, kubectl, make_contexts, run_playbook
-from helpers.waiting import poll, wait_for, wait_until
+from helpers.waiting import retry, wait_for, wait_until
 from lab.build.packages import tools
 from lab.cluster.api import Api
 from lab.inventory import CHARTS
@@ -230,7 +230,9 @@ def is_uncertain(result: PlaybookResult) -> bool:
 
 def retry_while_uncertain(run: Callable[[], PlaybookResult]) -> PlaybookResult:
     """Run a playbook until its result is certain."""
-    return wait_for(run, lambda result: not is_uncertain(result))
+    result = retry(run, lambda result: not is_uncertain(result))
+    assert not is_uncertain(result), result.output
+    return result
 
 
 def is_too_early(result: PlaybookResult) -> bool:
@@ -245,7 +247,7 @@ def is_too_early(result: PlaybookResult) -> bool:
 
 def retry_until_unmarked(failback: Callable[[], PlaybookResult]) -> None:
     """Run failback until it succeeds."""
-    result = poll(failback, lambda result: result.code == 0 or not is_too_early(result))
+    result = retry(failback, lambda result: result.code == 0 or not is_too_early(result))
     assert result.code == 0, result.output
 
 

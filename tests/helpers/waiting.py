@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import itertools
+import random
 import time
 from collections.abc import Callable
 from typing import TypeVar
@@ -9,6 +11,7 @@ from typing import TypeVar
 T = TypeVar("T")
 TIMEOUT = 240.0  # seconds; enough for a busy machine, and less than the time limit of a test
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 0.02, 1.0
+_RETRY_TIMEOUT, _RETRY_PAUSE = 600.0, 15.0  # seconds
 
 
 def poll(
@@ -48,3 +51,14 @@ def wait_until(condition: Callable[[], object], what: str = "", *, timeout: floa
     began = time.monotonic()
     assert poll(condition, timeout=timeout, pause=pause), f"not within {timeout:g} s: {what or 'the condition'}"
     return time.monotonic() - began
+
+
+def retry(run: Callable[[], T], is_final: Callable[[T], object]) -> T:
+    """Repeat a run that a busy machine can spoil. Return the first final result, or the last one after ten minutes.
+
+    The pauses have a random length, which grows. Without them, two labs that both retry keep each other too busy.
+    """
+    deadline, attempts = time.monotonic() + _RETRY_TIMEOUT, itertools.count()
+    while not is_final(result := run()) and time.monotonic() < deadline:
+        time.sleep(random.uniform(0, _RETRY_PAUSE * next(attempts)))
+    return result
