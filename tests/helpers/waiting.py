@@ -60,5 +60,5 @@ def retry(run: Callable[[], T], is_final: Callable[[T], object]) -> T:
     """
     deadline, attempts = time.monotonic() + _RETRY_TIMEOUT, itertools.count()
     while not is_final(result := run()) and time.monotonic() < deadline:
-        time.sleep(random.uniform(0, _RETRY_PAUSE * next(attempts)))
+        time.sleep(random.uniform(0, _RETRY_PAUSE * next(attempts)))  # noqa: S311 - not for cryptography
     return result
