@@ -74,8 +74,9 @@ def check_playbooks(lab: Lab, playbooks: Sequence[str], folder: Path) -> None:
         assumed = {"failover_names": ["k8s-2"]} if name == "drill" else {}
         result = run_playbook(lab, f"playbooks/{name}.yml", "-e", json.dumps(variables | assumed))
         assert result.code == 0, f"{name}: {result.output}"
-    assert read_objects(lab, OTHERS).items() ^ before.items() == set()
-    assert PASSWORD not in read_stolen(lab)
+    changed = {name for name, _content in read_objects(lab, OTHERS).items() ^ before.items()}
+    assert not changed, f"these objects have changed: {sorted(changed)}"
+    assert PASSWORD not in read_stolen(lab), "the impostor was given the password"
 
 
 def read_stolen(lab: Lab) -> str:
@@ -107,6 +108,9 @@ def _describe(body: dict[str, Any]) -> str:
     # The label with a member's role is its status too: it follows the leader.
     labels = {key: value for key, value in body["metadata"].get("labels", {}).items() if key != "kubeblocks.io/role"}
     metadata = {"uid": body["metadata"]["uid"], "labels": labels}
+    if (body["kind"], body["metadata"]["name"]) == ("Secret", "kubeblocks-contexts"):
+        # A CronJob replaces the operator's tokens whenever they are due.
+        body = body | {"data": {key: "" if key.startswith("token-") else text for key, text in body["data"].items()}}
     return json.dumps({key: value for key, value in body.items() if key != "status"} | {"metadata": metadata})
 
 
