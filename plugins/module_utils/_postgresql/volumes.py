@@ -91,7 +91,8 @@ def _require_shared_history(roll: MemberRoll, pod: str) -> None:
     position = find_own_transactions(roll.get_client(pod), roll.database.namespace, pod, primary.report)
     risk = f"postgresql.own_wal={pod}.{position}"
     if position and risk not in roll.module.params["accept"]:
-        reason = "its WAL cannot be read" if position == "unknown" else f"it has transactions that {primary.pod} lacks"
+        evidence = "its WAL cannot be read, so it may have" if position == "unknown" else "it has"
+        reason = f"{evidence} transactions that {primary.pod} lacks"
         raise ModuleError(
             f"{pod}: will not delete its data, because {reason}. A former primary usually has some that it never "
             f"acknowledged. If your applications miss no rows, accept [{risk}]. Otherwise save its volume first."

@@ -104,8 +104,11 @@ def test_broken_volume(lab: Lab) -> None:
     run_in_postgresql(lab, context, "sh", "-c", "chmod 0 /home/postgres/pgdata/pgroot; kill 1")
     command = "run repair -e kubeblocks_database=postgresql/db"
     wait_for(lambda: read_status(lab), lambda report: command in str(report["summary"]))
+    risk = f"postgresql.own_wal={MEMBERS[context]}.unknown"
+    assert f"accept [{risk}]" in call_for(lab, "database_repair", new_volumes=pods)["msg"]
+    assert read_uids(lab, "persistentvolumeclaims") == claims
     with watching(lab) as effect:
-        succeed(lab, "repair", kubeblocks_database="db", repair_new_volumes=MEMBERS[context])
+        succeed(lab, "repair", kubeblocks_database="db", repair_new_volumes=MEMBERS[context], repair_accept=risk)
     assert {*dict(read_uids(lab, "persistentvolumeclaims").items() - claims.items())} == {context}
     assert effect.pooled == 0 and not call_for(lab, "database_repair", new_volumes=pods)["changed"]
 
