@@ -162,11 +162,12 @@ class Schedule:
     def _take(self, store: Store) -> None:
         _logger.info("taking a base backup")
         try:
-            _logger.info("%s is complete, and %d have expired", *take(store))
+            base, expired = take(store)
         except (StoreError, ServerError) as problem:
             BACKUP_ERROR.write_text(str(problem))
             self._next = time.monotonic() + _RETRY_SECONDS  # meanwhile the others have their turn
             raise
+        _logger.info("%s is complete, and %d have expired", base.tar, expired)
         self._due, self._next = None, time.monotonic() + _DUE_SECONDS
 
 
