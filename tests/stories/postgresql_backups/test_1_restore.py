@@ -90,7 +90,9 @@ def test_dropped_table_is_back(lab: Lab, store: S3Store) -> None:
     assert re.search(r"Add this to postgresql_clusters: .*name\W+back", output)
     check_no_keys(output)
     check_rows_until(target, read_rows(lab), read_keys(lab, "back"))
-    assert len(wait_for(lambda: store.list_files("prod/postgresql/postgresql/back/*/done/*"))) == 1
+    # It has one archive of its own. Two members that start at once may both take its first backup.
+    marks = wait_for(lambda: store.list_files("prod/postgresql/postgresql/back/*/done/*"))
+    assert len({mark.parent for mark in marks}) == 1
     delete_databases(lab, "postgresql/back")
     start_writers(lab)
 
