@@ -18,7 +18,6 @@ from .._kubeblocks.rules.pod_settings import adapt_pod_settings
 from .._module import Module
 
 _START_SECONDS = 20.0  # for the Pod to start
-_QUERY_SECONDS = 5.0
 
 
 @dataclass(frozen=True)
@@ -31,13 +30,13 @@ class ControlPlaneProbe:
     contexts: Sequence[str] = ()
     command: Sequence[str] = field(default_factory=tuple)
 
-    def query(self) -> dict[str, bool]:
-        """Context → whether the Pod reaches its API server. Empty if the Pod did not respond."""
+    def query(self, timeout: float) -> dict[str, bool]:
+        """Context → whether the Pod reaches its API server. Empty if it did not respond in ``timeout`` seconds."""
         if self.pod is None:
             return {}
         client, namespace, name = self.pod
         try:
-            output = client.execute(namespace, name, "probe", self.command, _QUERY_SECONDS)[1]
+            output = client.execute(namespace, name, "probe", self.command, timeout)[1]
         except ApiError:
             return {}
         problems = parse_reach_results(output, list(self.contexts))

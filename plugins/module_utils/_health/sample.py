@@ -35,6 +35,7 @@ from .rules.verdict import HOST, Reachability, Sample
 
 MemberResult = tuple[Database, str, MemberView]  # database, Pod, what it observed
 SAMPLE_TIMEOUT = 6.0  # seconds for one sample: a request, and a script whose parts take up to two seconds each
+_INCLUDED_REQUEST_SECONDS = 3.0  # the part of SAMPLE_TIMEOUT that is meant for the request
 _MAX_CONCURRENT = 16  # members of one cluster that are queried at once
 _SECONDS_PER_ROUND = 3.0  # additional seconds for each further round
 _MADE_BY_KUBEBLOCKS = "app.kubernetes.io/managed-by=kubeblocks"
@@ -52,11 +53,23 @@ class HealthSample(Sample):
     problems: dict[str, str]
 
 
-def get_sample_timeout(databases: Databases, contexts: Collection[str]) -> float:
-    """Seconds for one sample. Longer if a cluster has more members than can be queried at once."""
+def get_sample_timeout(databases: Databases, contexts: Contexts) -> float:
+    """Return the seconds for one sample.
+
+    They grow with the option ``request_timeout``, and if a cluster has more members than can be queried at once.
+    """
     members = [sum(len(each.members_in(context)) for each in databases.supported) for context in contexts]
     rounds = math.ceil(max([1, *members]) / _MAX_CONCURRENT)
-    return SAMPLE_TIMEOUT + _SECONDS_PER_ROUND * (rounds - 1)
+    return _get_round_timeout(contexts) + _SECONDS_PER_ROUND * (rounds - 1)
+
+
+def _get_round_timeout(contexts: Contexts) -> float:
+    return SAMPLE_TIMEOUT + max(0.0, contexts.timeout - _INCLUDED_REQUEST_SECONDS)
+
+
+def _get_command_timeout(contexts: Contexts) -> float:
+    """Return the seconds for a command in a Pod. One second of the round is left for the requests before it."""
+    return _get_round_timeout(contexts) - 1
 
 
 @dataclass(frozen=True)
@@ -104,7 +117,7 @@ class HealthSampler:
         def query_members(context: str) -> Any:
             if context == control:
                 direct[context] = self._read_control_plane()
-                return probe.query()
+                return probe.query(_get_command_timeout(self.contexts))
             pods = self._list_member_pods(context, previous)
             views: list[MemberResult] = []
             direct[context] = {"views": views, "queried": len(pods)}
@@ -172,6 +185,7 @@ class HealthSampler:
         client = self.clients[context]
         others = {name: self.contexts[name].get("server") or each.server for name, each in self.clients.items()}
         apis = {name: server for name, server in others.items() if name != context}
+        timeout = _get_command_timeout(self.contexts)
         problems = list[ApiError]()
 
         def query(number: int) -> None:
@@ -181,7 +195,7 @@ class HealthSampler:
             command = engine.make_probe(name, apis if number < _MAX_CONCURRENT else {})
             try:
                 if time.monotonic() < deadline:
-                    text = client.execute(database.namespace, name, engine.name, command, SAMPLE_TIMEOUT - 1)[1]
+                    text = client.execute(database.namespace, name, engine.name, command, timeout)[1]
                     views.append((database, name, engine.parse_probe(text)))
             except ApiError as problem:
                 problems.append(problem)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 import signal
+import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -146,6 +147,15 @@ def test_api_is_up_while_commands_in_pods_time_out(lab: Lab, monkeypatch: pytest
     last = result["samples"][-1]
     assert last["views"]["host"][VICTIM]["api"] and VICTIM not in last["views"]
     assert last["problems"][VICTIM] == "its API server responds, but its members do not: timeout after 3 s"
+
+
+def test_longer_request_timeout_waits_for_slow_members(lab: Lab) -> None:
+    """The kubelet responds later than a sample waits by default."""
+    with ExitStack() as stopped:
+        stopped.enter_context(stop_kubelet(lab, VICTIM))
+        threading.Timer(2 * _sample.SAMPLE_TIMEOUT, stopped.close).start()
+        first = check_health(lab, check=True, request_timeout=60)["samples"][0]
+    assert VICTIM in first["views"], first["problems"]
 
 
 def test_check_mode_uses_only_existing_pods(lab: Lab) -> None:

@@ -25,10 +25,20 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 DATA_PLANES = ["k8s-1", "k8s-2", "k8s-3"]
 
 
+def make_contexts(request_timeout: float) -> Contexts:
+    entries = [{"context": name, "plane": "data"} for name in DATA_PLANES]
+    return Contexts({"contexts": entries, "request_timeout": request_timeout})
+
+
 @pytest.mark.parametrize(("count", "additional"), [(0, 0), (1, 0), (16, 0), (17, 3), (32, 3), (33, 6), (60, 9)])
 def test_timeout_grows_with_the_databases(count: int, additional: int) -> None:
     databases = Databases([Database("db", f"d{number}", "etcd", DATA_PLANES, 3) for number in range(count)])
-    assert get_sample_timeout(databases, DATA_PLANES) == SAMPLE_TIMEOUT + additional
+    assert get_sample_timeout(databases, make_contexts(3)) == SAMPLE_TIMEOUT + additional
+
+
+@pytest.mark.parametrize(("request_timeout", "expected"), [(1, 6), (3, 6), (4, 7), (20, 23)])
+def test_timeout_grows_with_the_request_timeout(request_timeout: float, expected: float) -> None:
+    assert get_sample_timeout(Databases([]), make_contexts(request_timeout)) == expected
 
 
 def test_one_member_of_each_database_is_queried_first() -> None:
