@@ -235,6 +235,13 @@ def retry_while_uncertain(run: Callable[[], PlaybookResult]) -> PlaybookResult:
     return result
 
 
+def retry_until_output(run: Callable[[], PlaybookResult], text: str) -> PlaybookResult:
+    """Run a playbook until its output has this text. Line breaks in the output do not count."""
+    result = retry(run, lambda result: text in result.joined_output)
+    assert text in result.joined_output, result.output
+    return result
+
+
 def is_too_early(result: PlaybookResult) -> bool:
     """Whether failback was refused because the cluster has not been healthy for long enough or a member could not be
     read yet, or failed because of a late response."""

@@ -10,13 +10,14 @@ from helpers.failover import (
     get_marks,
     have_marks,
     is_healthy,
+    retry_until_output,
     retry_until_unmarked,
     retry_while_uncertain,
     run_with_short_window,
 )
 from helpers.load_balancers import ETCD
 from helpers.playbooks import SITE, kubectl
-from helpers.waiting import wait_for, wait_until
+from helpers.waiting import wait_until
 from lab import faults
 from lab.settings import Lab
 
@@ -86,9 +87,7 @@ def test_lost_disk_in_a_marked_cluster(lab: Lab) -> None:
     left_out = run(lab, REPAIR)
     assert left_out.code == 0 and set(left_out.changed.values()) == {0}, left_out.output
     advice = f"Run repair with repair_marked: [{BROKEN}]"
-    wait_for(
-        lambda: run_with_short_window(lab, "failback", **MESH), lambda result: advice in " ".join(result.output.split())
-    )
+    retry_until_output(lambda: run_with_short_window(lab, "failback", **MESH), advice)
     repaired = run(lab, REPAIR, repair_marked=[BROKEN])
     assert repaired.code == 0, repaired.output
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))

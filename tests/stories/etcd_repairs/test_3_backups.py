@@ -14,7 +14,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.etcd
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.snapshot import save_snapshot
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exec_stream import ExecStream
 from helpers.etcd_repairs import MESH, REPAIR, RISKS, run, run_in_member, succeed
-from helpers.failover import get_marks, have_marks, is_healthy, retry_until_unmarked, run_with_short_window
+from helpers.failover import (
+    get_marks,
+    have_marks,
+    is_healthy,
+    retry_until_output,
+    retry_until_unmarked,
+    run_with_short_window,
+)
 from helpers.kubeblocks import make_client
 from helpers.labs import inject_faults
 from helpers.load_balancers import ETCD
@@ -127,9 +134,7 @@ def test_two_of_three_clusters_are_lost_and_return(lab: Lab, backup: Path) -> No
         run_in_member(lab, *SURVIVOR, "etcdctl", "put", "after", "it")
         repeated = run(lab, RESTORE, restore_give_up=list(LOST.values()))
         assert repeated.code == 0 and set(repeated.changed.values()) == {0}, repeated.output
-    refused = wait_for(
-        lambda: run_with_short_window(lab, "failback", **MESH), lambda result: "repair_marked" in result.output
-    )
+    refused = retry_until_output(lambda: run_with_short_window(lab, "failback", **MESH), "repair_marked")
     assert refused.code != 0 and "without its old data" in refused.output, refused.output
     repaired = run(lab, REPAIR, repair_marked=list(LOST))
     assert repaired.code == 0, repaired.output

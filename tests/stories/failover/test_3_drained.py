@@ -16,7 +16,7 @@ from helpers.failover import (
 )
 from helpers.load_balancers import ETCD
 from helpers.playbooks import kubectl
-from helpers.waiting import wait_for, wait_until
+from helpers.waiting import retry, wait_until
 from lab.settings import Lab
 
 MARKED = "k8s-2"
@@ -44,10 +44,10 @@ def test_failback_without_pods(lab: Lab) -> None:
         lambda: get_object(lab, "pods", "plain-etcd-1", PLAIN["namespace"], MARKED)["status"]["phase"] == "Failed"
     )
     # On a busy machine a late response can cause other refusals, too.
-    refused = wait_for(
+    refused = retry(
         lambda: run_with_short_window(lab, "failback"), lambda result: get_refusals(result) == {WEAK_EVIDENCE}
     )
-    assert refused.code != 0, refused.output
+    assert refused.code != 0 and get_refusals(refused) == {WEAK_EVIDENCE}, refused.output
     assert refused.output.count(f"[{WEAK_EVIDENCE}]") >= 2
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", failover_accept=[WEAK_EVIDENCE]))
     assert have_marks(lab) and get_marks(lab) == {} and is_healthy(lab, ETCD) and is_healthy(lab, PLAIN)

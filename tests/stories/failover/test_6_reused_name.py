@@ -15,6 +15,7 @@ from helpers.failover import (
     get_marks,
     have_marks,
     is_healthy,
+    retry_until_output,
     retry_until_unmarked,
     retry_while_uncertain,
     run_with_short_window,
@@ -22,7 +23,7 @@ from helpers.failover import (
 from helpers.labs import inject_faults
 from helpers.load_balancers import ETCD
 from helpers.playbooks import kubectl
-from helpers.waiting import wait_for, wait_until
+from helpers.waiting import wait_until
 from lab import faults
 from lab.inventory import ACCEPTED
 from lab.settings import Lab
@@ -112,7 +113,7 @@ def test_old_members_do_not_affect_new_database(lab: Lab) -> None:
 def test_old_members_are_reported(lab: Lab) -> None:
     for playbook in ("status", "preflight", "failover"):
         run = partial(run_with_short_window, lab, playbook, failover_names=[MARKED])
-        result = wait_for(run, lambda result: "mark.former_members" in result.output)
+        result = retry_until_output(run, "mark.former_members")
         assert result.code == 0 and "again/again-etcd-1" in result.output, result.output
 
 

@@ -6,7 +6,7 @@ import re
 from functools import partial
 
 from helpers.etcd_repairs import MESH, RISKS, run, succeed
-from helpers.failover import retry_until_unmarked, run_with_short_window
+from helpers.failover import retry_until_output, retry_until_unmarked, run_with_short_window
 from helpers.labs import inject_faults
 from helpers.postgresql import (
     MEMBERS,
@@ -33,9 +33,10 @@ def test_two_clusters_are_lost_and_return(lab: Lab) -> None:
         succeed(lab, "restore", kubeblocks_database="etcd", restore_give_up=["etcd-etcd-1", "etcd-etcd-2"])
         asked = wait_for(lambda: call_for(lab, "database_restore"), lambda result: "[postgresql.alone=" in str(result))
         assert asked["failed"] and "nothing was changed" in asked["msg"]
-    wait_for(lambda: run_with_short_window(lab, "failback", **MESH), lambda result: "repair_marked" in result.output)
+    failback = partial(run_with_short_window, lab, "failback", **MESH)
+    retry_until_output(failback, "repair_marked")
     succeed(lab, "repair", kubeblocks_database="etcd", repair_marked=lost)
-    retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **MESH))
+    retry_until_unmarked(failback)
     await_writes(lab, MEMBERS)
     check_rows(lab)
 
@@ -51,7 +52,7 @@ def test_two_volumes_are_lost_with_the_primary(lab: Lab) -> None:
     for context in MEMBERS.keys() - {last}:
         delete_volume(lab, context, "--grace-period=1")
     restore = partial(run, lab, "playbooks/restore.yml", kubeblocks_database="postgresql/db")
-    refused = wait_for(restore, lambda result: "[postgresql.alone=" in result.output)
+    refused = retry_until_output(restore, "[postgresql.alone=")
     accepted = restore(restore_accept=re.findall(r"postgresql\.alone=[\w.-]+", refused.output)[0])
     assert refused.code != 0 and accepted.code == 0, accepted.output
     succeed(lab, "site", "--tags", "postgresql")
