@@ -8,9 +8,9 @@ from helpers.etcd_repairs import run
 from helpers.lab_backups import await_base, prepare_lab, read_keys, restore_in_new_clusters
 from helpers.labs import StartLab
 from helpers.playbooks import SITE
-from helpers.postgresql import check_rows, read_rows, start_writers
+from helpers.postgresql import await_leader, check_rows, query, read_rows, start_writers
 from helpers.s3_store import S3Store
-from helpers.waiting import wait_until
+from helpers.waiting import TIMEOUT, wait_until
 from helpers.written_rows import Row, find_missing_rows
 from lab.settings import Lab
 
@@ -18,13 +18,10 @@ pytestmark = pytest.mark.usefixtures("backups")
 
 
 def await_archived_rows(lab: Lab, store: S3Store) -> list[Row]:
-    """Return acknowledged rows, after which nothing but archive_timeout has ended a segment."""
-
-    def count_segments() -> int:
-        return len({path.parent for path in store.list_files("**/db/*/wal/*/*")})
-
-    acknowledged, count = read_rows(lab), count_segments()
-    wait_until(lambda: count_segments() > count + 1)
+    """Return acknowledged rows when the store has their last segment. Nothing but archive_timeout ends it."""
+    acknowledged = read_rows(lab)
+    segment = query(lab, await_leader(lab), "SELECT pg_walfile_name(pg_current_wal_flush_lsn())")
+    wait_until(lambda: store.list_files(f"**/db/*/wal/{segment}/*"), f"{segment} in the store", timeout=2 * TIMEOUT)
     return acknowledged
 
 
