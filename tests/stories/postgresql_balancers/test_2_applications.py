@@ -208,13 +208,15 @@ def test_a_thousand_clients_in_one_pod(lab: Lab, outside: dict[str, Any]) -> Non
 
 def test_one_team_does_not_hold_up_the_others(lab: Lab) -> None:
     """With its Secrets. And a user that cannot be dropped keeps them."""
-    patches = {"k8s-1": {"metadata": {"labels": None}}, "k8s-2": {"immutable": True}}
     before = read_login(lab)["password"]
-    for context, patch in patches.items():
-        kubectl(lab, context, "patch", "-n", SHOP, "secret/db-login-shop", "--type=merge", "-p", json.dumps(patch))
-    result = try_to_apply(lab, new_passwords=[SHOP])
+    kubectl(lab, "k8s-1", "patch", "-n", SHOP, "secret/db-login-shop", "-p", '{"metadata": {"labels": null}}')
+    # No Pod mounts this Secret. A kubelet that has seen one as immutable keeps its old content.
+    other = ("-n", "other", kubectl(lab, "k8s-2", *LIST_OTHER).strip())
+    kubectl(lab, "k8s-2", "patch", *other, "-p", '{"immutable": true}')
+    result = try_to_apply(lab, new_passwords=[SHOP], users=[USERS[0], USERS[1] | {"password": f"new {GIVEN}"}])
     assert result["failed"] and result["msg"].startswith("k8s-1: ") and "\n" not in result["msg"], result
     assert before != read_login(lab, "k8s-2")["password"] == read_login(lab, "k8s-3")["password"]
+    assert decode_secret(json.loads(kubectl(lab, "k8s-2", "get", *other, "-o", "json")))["password"] == f"new {GIVEN}"
     kubectl(lab, "k8s-1", "delete", "-n", SHOP, "secret/db-login-shop")
     absent = {"name": "Other Team", "state": "absent"}
     result = try_to_apply(lab, users=[USERS[0], absent], databases=DATABASES[:1])
