@@ -194,7 +194,8 @@ class Gateway:
         try:
             self._run_step(connection.connect, REFUSED)  # nothing was sent yet
             connection.sock.settimeout(max(_MIN_SECONDS, end - time.monotonic()))
-            headers = {"Content-Type": "application/json", "Connection": "close"}
+            # Without Accept, etcd can take the name in its own certificate for that of the user.
+            headers = {"Content-Type": "application/json", "Accept": "application/json", "Connection": "close"}
             headers |= {"Authorization": self._token} if self._token else {}
             self._run_step(lambda: connection.request("POST", path, text, headers), UNKNOWN)
             return self._run_step(lambda: _read_response(connection), UNKNOWN)

@@ -16,6 +16,10 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import (
+    CertificateSpec,
+    sign_certificate,
+)
 from helpers.etcd_clients import Writer
 from helpers.local_etcd import LocalEtcd, SteadyEtcd
 from helpers.playbooks import BIN, ROOT, make_environment, run_module
@@ -26,6 +30,7 @@ from lab.settings import Lab
 NAME, DEFAULT_PREFIX = "etcd_write_check", "kubeblocks.multicluster/write-check/"
 PLUGINS = ("action", "module")
 CLOSED_PORT = "127.0.0.1:1"
+NAMELESS = CertificateSpec("", "")  # as that of clients. With authentication, the gateway refuses a common name
 # Long enough that only the stop file ends it.
 DEFAULTS: dict[str, Any] = {"seconds": 300, "pause": 0.02}
 # For tests that expect every write to be acknowledged, also on a busy machine.
@@ -364,6 +369,13 @@ def test_client_certificates(
         result = run_check("action", **{"endpoints": endpoints(etcd), "seconds": 1, "check_timeout": 0, **options})
         assert result["failed"]
         assert re.search(message, result["msg"]), result["msg"]
+    assert etcd.etcdctl(etcd.clients[0], "user", "add", "root:of-root").returncode == 0
+    assert etcd.etcdctl(etcd.clients[0], "auth", "enable").returncode == 0
+    nameless = sign_certificate({name: (folder / name).read_bytes() for name in ("ca.crt", "ca.key")}, NAMELESS, 1)
+    (tmp_path / "nameless.pem").write_bytes(nameless["tls.crt"] + nameless["tls.key"])
+    client = dict.fromkeys(("client_cert", "client_key"), str(tmp_path / "nameless.pem"))
+    refused = run_check("action", endpoints=endpoints(etcd), check_timeout=0, ca_cert=ca, **client, **LONG_TIMEOUT)
+    assert "Set credentials_secret" in refused["msg"], refused["msg"]
 
 
 def add_arguments(command: Callable[[LocalEtcd, int], list[str]], *more: str) -> Callable[[LocalEtcd, int], list[str]]:
