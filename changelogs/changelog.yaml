@@ -41,4 +41,5 @@ releases:
         - PostgreSQL only gets another major version by a copy, and only has full backups. Its default images were not tested.
         - A commit that is cancelled just after its cluster is cut off, or while the replicas lag, can be reported as done and then be lost.
         - Each client of the etcd of a PostgreSQL controls that PostgreSQL. Only ``site`` renews certificates, so it must run once a year.
+        - If an etcd 3.6 has authentication, KubeBlocks cannot read the roles of its members, and no longer reports its Cluster as running.
     release_date: "2026-12-27"
