@@ -56,7 +56,7 @@ def wait_until(condition: Callable[[], object], what: str = "", *, timeout: floa
 def retry(run: Callable[[], T], is_final: Callable[[T], object]) -> T:
     """Repeat a run that a busy machine can spoil. Return the first final result, or the last one after ten minutes.
 
-    The pauses have a random length, which grows. Without them, two labs that both retry keep each other too busy.
+    The pauses have a random length, which grows, so that two labs that both retry leave each other processor time.
     """
     deadline, attempts = time.monotonic() + _RETRY_TIMEOUT, itertools.count()
     while not is_final(result := run()) and time.monotonic() < deadline:
