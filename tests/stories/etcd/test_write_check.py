@@ -373,7 +373,7 @@ def test_client_certificates(
     assert etcd.etcdctl(etcd.clients[0], "auth", "enable").returncode == 0
     nameless = sign_certificate({name: (folder / name).read_bytes() for name in ("ca.crt", "ca.key")}, NAMELESS, 1)
     (tmp_path / "nameless.pem").write_bytes(nameless["tls.crt"] + nameless["tls.key"])
-    client = dict.fromkeys(("client_cert", "client_key"), str(tmp_path / "nameless.pem"))
+    client: dict[str, Any] = dict.fromkeys(("client_cert", "client_key"), str(tmp_path / "nameless.pem"))
     refused = run_check("action", endpoints=endpoints(etcd), check_timeout=0, ca_cert=ca, **client, **LONG_TIMEOUT)
     assert "Set credentials_secret" in refused["msg"], refused["msg"]
 
