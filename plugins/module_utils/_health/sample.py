@@ -56,7 +56,7 @@ class HealthSample(Sample):
 def get_sample_timeout(databases: Databases, contexts: Contexts) -> float:
     """Return the seconds for one sample.
 
-    They grow with the option ``request_timeout``, and if a cluster has more members than can be queried at once.
+    A sample gets more time if ``request_timeout`` is raised, or a cluster has more members than can be queried at once.
     """
     members = [sum(len(each.members_in(context)) for each in databases.supported) for context in contexts]
     rounds = math.ceil(max([1, *members]) / _MAX_CONCURRENT)

@@ -30,7 +30,8 @@ from lab.settings import Lab
 NAME, DEFAULT_PREFIX = "etcd_write_check", "kubeblocks.multicluster/write-check/"
 PLUGINS = ("action", "module")
 CLOSED_PORT = "127.0.0.1:1"
-NAMELESS = CertificateSpec("", "")  # as that of clients. With authentication, the gateway refuses a common name
+# With authentication, etcd's gateway refuses a client whose certificate has a common name.
+NAMELESS = CertificateSpec("", "")
 # Long enough that only the stop file ends it.
 DEFAULTS: dict[str, Any] = {"seconds": 300, "pause": 0.02}
 # For tests that expect every write to be acknowledged, also on a busy machine.

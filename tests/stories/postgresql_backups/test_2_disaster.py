@@ -18,7 +18,7 @@ pytestmark = pytest.mark.usefixtures("backups")
 
 
 def await_archived_rows(lab: Lab, store: S3Store) -> list[Row]:
-    """Return acknowledged rows when the store has their last segment. Nothing but archive_timeout ends it."""
+    """Return acknowledged rows when the store has their last WAL segment, which only archive_timeout ends."""
     acknowledged = read_rows(lab)
     segment = query(lab, await_leader(lab), "SELECT pg_walfile_name(pg_current_wal_flush_lsn())")
     wait_until(lambda: store.list_files(f"**/db/*/wal/{segment}/*"), f"{segment} in the store", timeout=2 * TIMEOUT)
