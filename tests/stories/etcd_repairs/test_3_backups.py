@@ -27,7 +27,7 @@ from helpers.labs import inject_faults
 from helpers.load_balancers import ETCD
 from helpers.playbooks import SITE, kubectl
 from helpers.uninstall import delete_databases
-from helpers.waiting import TIMEOUT, wait_for, wait_until
+from helpers.waiting import TIMEOUT, retry, wait_until
 from lab import faults
 from lab.settings import Lab
 
@@ -127,7 +127,7 @@ def test_two_of_three_clusters_are_lost_and_return(lab: Lab, backup: Path) -> No
         assert unnamed.code != 0 and "[restore.names]" in unnamed.output, unnamed.output
         restart_etcd(lab)
         give_up = list(LOST.values())
-        restored = wait_for(
+        restored = retry(
             lambda: run(lab, RESTORE, restore_give_up=give_up), lambda result: "no_survivor" not in result.output
         )
         assert restored.code == 0, restored.output

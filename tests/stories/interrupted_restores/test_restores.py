@@ -11,7 +11,7 @@ from fault_matrix.kinds import INTACT, SHORT
 from helpers.etcd_repairs import RISKS
 from helpers.faults_in_repairs import LOST, OTHER, check_killed_runs, run, run_with_fault
 from helpers.interrupted_runs import REPAIR_CHANGES, RESTORE_CHANGES
-from helpers.waiting import wait_for
+from helpers.waiting import retry
 
 pytestmark = pytest.mark.usefixtures("matrix_writer")
 # Words for the command lab.
@@ -45,9 +45,10 @@ def test_killed_restore(matrix_inventory: Path) -> None:
     lose_clusters(matrix_inventory)
     check_killed_runs(matrix_inventory, "restore", RESTORE_CHANGES, restore_give_up=list(LOST.values()))
     testbed.heal()
-    wait_for(
+    refused = retry(
         lambda: testbed.run_playbook("failback", matrix_inventory, failover_window=SHORT),
         lambda outcome: "repair_marked" in outcome.errors,
     )
+    assert "repair_marked" in refused.errors, refused.errors
     check_killed_runs(matrix_inventory, "repair", REPAIR_CHANGES[1:3], repair_marked=list(LOST))
     assert testbed.run_failback(matrix_inventory, SHORT).code == 0
