@@ -21,6 +21,8 @@ from helpers.labs import StartLab, copy_logs, running, save_logs  # noqa: E402 -
 from lab.settings import cache_root  # noqa: E402
 
 pytest_plugins = ["helpers.api_fixtures", "helpers.postgresql_fixtures", "helpers.tokens"]
+# Seconds. On a slow machine, the installation takes up to 10 minutes, and the longest test 25.
+_TIMEOUT_WITH_LAB = 3000
 
 
 def _log(text: str) -> None:
@@ -40,8 +42,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Give the tests with a lab more time, because the fixtures of any of them may have to install everything."""
     for item in items:
         if "start_lab" in getattr(item, "fixturenames", ()):
-            usual, own = float(item.config.getini("timeout")), item.get_closest_marker("timeout")
-            item.add_marker(pytest.mark.timeout(2 * usual + (own.args[0] if own else usual)), append=False)
+            item.add_marker(pytest.mark.timeout(_TIMEOUT_WITH_LAB))
 
 
 @pytest.hookimpl(wrapper=True)

@@ -18,7 +18,7 @@ permissions:
 jobs:
   make:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 240
     container:
       image: buildpack-deps:trixie
       options: --privileged --cgroupns=host --init

@@ -28,7 +28,6 @@ _PAGE = (ROOT / "docs" / "explanation" / "kubeblocks-guide.md").read_text()
 ONE_CLOUD, SEVERAL_CLOUDS, OWN_MACHINES = map(yaml.safe_load, re.findall(r"```yaml\n(.*?)```", _PAGE, re.S))
 _KEY = "service.beta.kubernetes.io/"
 _UNIQUE = {"apps.kubeblocks.io/multi-cluster-service-placement": "unique"}
-pytestmark = pytest.mark.timeout(1800)
 
 
 @pytest.fixture(scope="module")

@@ -15,7 +15,6 @@ from lab.settings import Lab
 STEPS = 5
 
 
-@pytest.mark.timeout(1800)
 def test_random_day(lab: Lab, inventory: Path, capsys: pytest.CaptureFixture[str]) -> None:
     seed = int(os.environ.get("SEED") or secrets.randbelow(10**6))
     with capsys.disabled():

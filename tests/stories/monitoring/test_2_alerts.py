@@ -6,8 +6,6 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
 from pathlib import Path
 
-import pytest
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import VOLUME
 from helpers.certificates import apply_both, shorten_certificates
 from helpers.failover import get_object
@@ -29,8 +27,6 @@ from helpers.watched_lab import FIRING, await_alerts, await_calm, between, dead,
 from lab import system
 from lab.cluster import machine
 from lab.settings import Lab
-
-pytestmark = pytest.mark.timeout(1800)
 
 
 def list_faults(lab: Lab, store: S3Store) -> list[tuple[set[str], AbstractContextManager[None]]]:

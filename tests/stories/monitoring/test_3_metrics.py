@@ -26,7 +26,6 @@ from helpers.watched_lab import FIRING, await_calm, dead, show_page
 from lab.settings import Lab
 
 ONLY_METRICS = ("--tags", "metrics")
-pytestmark = pytest.mark.timeout(900)
 
 
 def test_all_programs_are_scraped(lab: Lab) -> None:

@@ -38,7 +38,6 @@ from lab import faults
 from lab.settings import Lab
 
 HOME, OTHERS = "k8s-2", ["k8s-1", "k8s-3"]
-pytestmark = pytest.mark.timeout(900)
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -52,7 +52,6 @@ DATABASES = [{"name": SHOP, "owner": SHOP, "extensions": ["pg_trgm"]}, {"name": 
 ROOT: dict[str, Any] = {"kubeblocks_credentials_secret": "root"}
 LIST_OTHER = ["get", "secrets", "-n", "other", "-o", "name"]
 PORTS, ROUNDS = [5432, 6432], 8  # each request to cancel reaches one of two Pods
-pytestmark = pytest.mark.timeout(900)
 
 
 @pytest.fixture(scope="module")

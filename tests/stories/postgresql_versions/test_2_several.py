@@ -58,7 +58,6 @@ def site(lab: Lab) -> str:
     return succeed(lab, "site")
 
 
-@pytest.mark.timeout(900)
 def test_creation_that_fails_does_not_stop_the_others(lab: Lab) -> None:
     """PostgreSQL refuses the first, and no node takes the second."""
     refused = {"name": "shop", "parameters": {"shared_preload_libraries": ["absent"]}}

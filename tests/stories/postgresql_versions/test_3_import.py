@@ -42,7 +42,6 @@ echo 'hostssl all all all scram-sha-256' >>data/pg_hba.conf
 exec postgres -D data -k /tmp -h '*' --wal_level=logical --ssl=on \\
   --ssl_cert_file={LOGIN}/cert.pem --ssl_key_file={LOGIN}/key.pem
 """
-pytestmark = pytest.mark.timeout(900)
 
 
 @pytest.fixture(scope="module")

@@ -42,7 +42,6 @@ SETTINGS: dict[str, Any] = {
     "postgresql_storage_class": "database",
 }
 VARIABLES = "group_vars/all/postgresql.yml"
-pytestmark = pytest.mark.timeout(900)
 
 
 def restrict(lab: Lab, context: str) -> None:
