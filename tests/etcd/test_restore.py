@@ -306,7 +306,7 @@ def test_prepared_data_is_not_used_after_later_writes(start: Start) -> None:
         continue_alone(make_target(etcd, control, [survivor], give_up=names))
     survivor.on_command = lambda _command: None
     connect_others(etcd, are_connected=True)
-    wait_until(lambda: all(etcd.can_read(pod) for pod in etcd.pods), "all have the quorum")
+    etcd.await_members()
     assert continue_alone(make_target(etcd, control))["changed"]
     assert json.loads(control.get(RESTORES)["data"]["restores"]) == {}
     assert all(etcd.can_read(pod) for pod in etcd.pods), "nobody was given up, so nothing was set aside"
@@ -393,7 +393,7 @@ def test_lost_members_return_before_etcd_uses_the_new_data(start: Start, event: 
     client: Any = control
     require_finished_restores(Module(PARAMS), client, etcd.clients)
     connect_others(etcd, are_connected=True)
-    wait_until(lambda: all(etcd.can_read(pod) for pod in etcd.pods), "all have the quorum")
+    etcd.await_members()
     survivor.etcdctl("put", "later", "it")
     if event == "they are lost again":
         connect_others(etcd, are_connected=False)

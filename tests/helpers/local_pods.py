@@ -345,7 +345,11 @@ class LocalPods:
         peers = ",".join(f"{pod.name}:{pod.address}" for pod in self.pods)
         for pod in self.pods:
             pod.start(peers, len(self.pods), self.configuration)
-        wait_until(lambda: all(self.can_read(pod) for pod in self.pods), "all members have joined")
+        self.await_members()
+
+    def await_members(self) -> None:
+        """Wait until each member serves requests. After a cut, TCP can pause for as long as the cut has lasted."""
+        wait_until(lambda: all(self.can_read(pod) for pod in self.pods), "all members of etcd serve requests")
 
     def set_connected(self, pod: LocalPod, *, is_connected: bool) -> None:
         """Connect a member to the others, or disconnect it. It runs on."""

@@ -49,8 +49,10 @@ def database(
     tmp_path_factory: pytest.TempPathFactory,
     request: pytest.FixtureRequest,
 ) -> Iterator[LocalPostgreSQL]:
-    """All its members work, and all writers write. A start takes as long as a test, so the next test gets the same one,
-    unless this has failed."""
+    """All its members and those of its etcd work, and all writers write.
+
+    A start takes as long as a test, so the next test gets the same one, unless this test has failed.
+    """
     stack, kept = kept_postgresql
     if not kept:
         stack.close()
@@ -60,6 +62,7 @@ def database(
     used, failures = kept.pop(), request.session.testsfailed
     yield used
     if request.session.testsfailed == failures:
+        used.etcd.await_members()
         used.await_healthy()
         used.await_writes()
         kept.append(used)
