@@ -74,7 +74,7 @@ def test_data_plane_without_a_member(lab: Lab) -> None:
     """It has the address, but no password."""
     address = kubectl(lab, "k8s-4", "get", "pods", "-n", NAMESPACE, "-o", "jsonpath={.items[0].status.podIP}")
     login = f"PGPASSWORD=$(cat {PASSWORDS}/rewinder)"
-    script = f"{login} psql -h {address} -U rewinder postgres -XAtc 'SELECT pg_is_in_recovery()'"
+    script = f"{login} PGHOSTADDR={address} psql -h db -U rewinder postgres -XAtc 'SELECT pg_is_in_recovery()'"
     assert run_in_postgresql(lab, "k8s-1", "sh", "-c", script) == "f\n"
     assert kubectl(lab, "k8s-4", "get", "secrets", "-n", NAMESPACE, "-o", "name") == ""
     wait_for(lambda: read_status(lab), lambda report: report["failures"] == [])
