@@ -10,6 +10,7 @@ import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.probe_pod import PROBE_LABEL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PASSWORDS
 from helpers.etcd_repairs import MESH, run, succeed
 from helpers.killed_runs import kill_run
@@ -112,7 +113,14 @@ def test_member_starts_while_the_first_cluster_is_lost(lab: Lab) -> None:
     check_rows(lab)
 
 
-@pytest.mark.usefixtures("removed")
+@pytest.fixture(scope="module")
+def without_probes(lab: Lab) -> None:
+    """Wait until Kubernetes has deleted a probe that the killed run has left. Its Job may have twelve minutes."""
+    words = ("get", "jobs,pods", "-n", NAMESPACE, "-l", PROBE_LABEL, "-o", "name")
+    wait_for(lambda: "".join(kubectl(lab, each, *words) for each in MEMBERS), lambda left: not left, timeout=900)
+
+
+@pytest.mark.usefixtures("removed", "without_probes")
 def test_cluster_is_deleted_with_kubectl(lab: Lab) -> None:
     stop_writers(lab)
     enable_authentication(lab)
@@ -125,7 +133,7 @@ def test_cluster_is_deleted_with_kubectl(lab: Lab) -> None:
     kubectl(lab, "control", "delete", "secret", "-n", "etcd", "root")
 
 
-@pytest.mark.usefixtures("removed")
+@pytest.mark.usefixtures("removed", "without_probes")
 def test_interrupted_uninstall(lab: Lab, before: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
     """Each run ends after a few new writes. At first, somebody else's Cluster keeps the CRDs."""
     request, writes, earlier = Client._request, set[str](), set[str]()
