@@ -44,7 +44,7 @@ def choose_leader(candidates: Sequence[Candidate], avoided: Collection[str] = ()
     """
     leader = next((candidate for candidate in candidates if candidate.is_leader), None)
     if leader is None:
-        return LeaderChoice(None, problem="it has no leader. It may be electing one, or have lost its quorum")
+        return LeaderChoice(None, problem=_explain_missing_leader(candidates))
     if leader.pod == requested or (not requested and leader.context not in avoided):
         return LeaderChoice(leader)
     if leader.problem:
@@ -57,6 +57,14 @@ def choose_leader(candidates: Sequence[Candidate], avoided: Collection[str] = ()
         return LeaderChoice(leader, possible[0])
     others = "; ".join(f"{candidate}: {reason}" for candidate, reason in reasons.items() if candidate != leader)
     return LeaderChoice(leader, problem=f"no other member can lead: {others or 'there is none'}")
+
+
+def _explain_missing_leader(candidates: Sequence[Candidate]) -> str:
+    """Say why no leader is known. A member that cannot be asked may still lead."""
+    unasked = "; ".join(f"{candidate}: {candidate.problem}" for candidate in candidates if candidate.problem)
+    if unasked:
+        return f"no leader was found, but not every member can be asked: {unasked}. Run status"
+    return "it has no leader that works. It may be electing one, or have lost its quorum. Run status"
 
 
 def _choose_requested(

@@ -75,7 +75,13 @@ CASES: dict[str, tuple[Sequence[Candidate], list[str], str, str]] = {
         [HEALTHY[0]],
         [],
         "",
-        "it has no leader. It may be electing one, or have lost its quorum",
+        "it has no leader that works. It may be electing one, or have lost its quorum. Run status",
+    ),
+    "a member that may lead does not respond": (
+        [HEALTHY[0], make_candidate(1, problem="it does not respond")],
+        [],
+        "",
+        "no leader was found, but not every member can be asked: etcd-1 (k8s-2): it does not respond. Run status",
     ),
 }
 
