@@ -12,6 +12,7 @@ from .._failover.rules.orphans import KINDS, KUBEBLOCKS_LABEL
 from .._helm.releases import list_releases
 from .._kube.objects import collection_path, object_path
 from .._kube.ownership import is_own_object, make_selector
+from .._kube.probe_pod import PROBE_LABEL
 from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import get_copy_name
 from .._kubeblocks.clusters import cluster_path, list_clusters
@@ -207,11 +208,22 @@ def remove_namespaces(remover: Remover, names: Sequence[str]) -> None:
     metallb = [_METALLB] if "MetalLB" not in remover.kept else []
     ordered = dict.fromkeys([*(name for name in names if name != operator), *metallb, operator])
     found = [body for name in ordered for body in remover.list_kind("v1", "Namespace", name=name)]
+    _remove_probes(remover, [body["metadata"]["name"] for body in found if is_created_here(body)])
     empty = [body["metadata"]["name"] for body in found if _is_unneeded(remover, body)]
     remover.delete_all(lambda: [body for name in empty for body in remover.list_kind("v1", "Namespace", name=name)])
     for body in found:
         if body["metadata"]["name"] not in empty and get_control_plane_uid(body) and not remover.module.check_mode:
             remover.client.patch(body["path"], {"metadata": {"annotations": {CONTROL_PLANE_ANNOTATION: None}}})
+
+
+def _remove_probes(remover: Remover, namespaces: Sequence[str]) -> None:
+    """Delete the probes of a run that was killed. They would keep their namespace from being empty for minutes."""
+
+    def list_probes() -> list[Body]:
+        jobs = [body for name in namespaces for body in remover.list_kind("batch/v1", "Job", name)]
+        return [body for body in jobs if PROBE_LABEL in (body["metadata"].get("labels") or {})]
+
+    remover.delete_all(list_probes)
 
 
 def _is_unneeded(remover: Remover, namespace: Body) -> bool:

@@ -5,9 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import probe_pod
 from helpers.etcd_repairs import run
+from helpers.kubeblocks import make_client
 from helpers.playbooks import PATIENT, AuditLog, call_module, make_contexts, write_kubeconfig
-from helpers.postgresql import stop_writers
+from helpers.postgresql import NAMESPACE, stop_writers
 from helpers.uninstall import UNINSTALL, await_same_objects
 from lab.settings import Lab
 
@@ -35,8 +37,16 @@ def test_uninstall_is_refused(lab: Lab, tmp_path: Path) -> None:
     assert not any(audit.writes().values()) and not (tmp_path / "record").exists()
 
 
+def leave_probe(lab: Lab) -> None:
+    """Create the Job that stays behind if site is killed while one of its probes runs."""
+    probe = probe_pod.ProbePod(NAMESPACE, "image", ["true"], {})
+    job = probe_pod._make_job(probe, f"{probe_pod.PROBE_PREFIX}killed", seconds=3600)
+    make_client(lab, "k8s-1").create(f"/apis/batch/v1/namespaces/{NAMESPACE}/jobs", job)
+
+
 def test_nothing_is_left(lab: Lab, before: set[str]) -> None:
     stop_writers(lab)
+    leave_probe(lab)
     removed = run(lab, UNINSTALL, uninstall_databases="etcd/etcd,postgresql/db", **PATIENT)
     assert removed.code == 0, removed.output
     await_same_objects(lab, before)

@@ -133,7 +133,7 @@ def test_cluster_is_deleted_with_kubectl(lab: Lab) -> None:
     kubectl(lab, "control", "delete", "secret", "-n", "etcd", "root")
 
 
-@pytest.mark.usefixtures("removed", "without_probes")
+@pytest.mark.usefixtures("removed")
 def test_interrupted_uninstall(lab: Lab, before: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
     """Each run ends after a few new writes. At first, somebody else's Cluster keeps the CRDs."""
     request, writes, earlier = Client._request, set[str](), set[str]()
