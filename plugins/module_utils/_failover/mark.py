@@ -82,7 +82,8 @@ def _require_verdicts(plan: FailoverPlan) -> None:
         lines = "\n".join(f"  {context}: {problems[context]}" for context in verdicts)
         raise ModuleError(
             "cannot check whether clusters are dead, because no command can be run in any member from this host. "
-            f"Nothing was written. Repair that first, or name the dead clusters in failover_names:\n{lines}"
+            "Nothing was written. If the clusters are only slow, run again with -e kubeblocks_request_timeout=10. "
+            f"Otherwise repair that first, or name the dead clusters in failover_names:\n{lines}"
         )
 
 

@@ -47,7 +47,7 @@ def test_host_that_can_ask_no_member() -> None:
 
     check(["k8s-1"], "k8s-1", "k8s-2")
     check([], "k8s-1")
-    with pytest.raises(ModuleError, match="no command can be run in any member from this host"):
+    with pytest.raises(ModuleError, match=r"no command can be run in any member from this host.*request_timeout"):
         check([], "k8s-1", "k8s-2")
 
 
