@@ -223,7 +223,9 @@ def is_uncertain(result: PlaybookResult) -> bool:
     of healthy voters. Of a successful run only the last verdict of each context counts."""
     rows = re.findall(r"^(\S+) +([A-Z_]+)  ", result.output, re.M)
     verdicts = {verdict for _context, verdict in (rows if result.code else dict(rows).items())}
-    late = re.search(r"\[(reach\.control_plane|probe\.failed)\]|(not respond|members do not): timeout", result.output)
+    late = re.search(
+        r"\[(reach\.control_plane|probe\.failed)\]|(does not respond|its members do not): timeout", result.output
+    )
     has_doubt = late or get_refusals(result) == {QUORUM_LOST}
     return bool(verdicts & {"UNKNOWN", "OBSERVER_ISOLATED"} or (result.code and has_doubt))
 
