@@ -22,5 +22,7 @@ def larger_lab(start_lab: StartLab) -> Lab:
 def empty_lab(larger_lab: Lab) -> Lab:
     """The same clusters, with a new inventory that has only three data planes."""
     smaller = replace(larger_lab, data_planes=3)
+    kubeconfig = larger_lab.kubeconfig.read_text()
     reset_inventory(smaller)
+    larger_lab.kubeconfig.write_text(kubeconfig)  # the healing between two tests asks all clusters
     return smaller
