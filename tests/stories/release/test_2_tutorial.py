@@ -21,7 +21,7 @@ STEPS = re.findall(
     re.MULTILINE | re.DOTALL,
 )
 END_OF_STEP = "=== end of a step ==="
-SECONDS = 1800
+SECONDS = 3000  # enough for a slow machine
 
 
 @pytest.fixture

@@ -19,7 +19,7 @@ COMMANDS = {
 }
 
 
-@pytest.mark.timeout(1200)
+@pytest.mark.timeout(3000)
 @pytest.mark.parametrize("name", COMMANDS)
 def test_with_the_newest_ansible(name: str) -> None:
     environment = create_environment(PYTHON, print)
