@@ -1,4 +1,4 @@
-"""What uninstall refuses for databases that only the data planes know, as after the loss of a control plane."""
+"""What uninstall does after a loss: with databases that only the data planes know, and with a Pod on a lost node."""
 
 from __future__ import annotations
 
@@ -10,17 +10,20 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import read_cluster_uid
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import (
     delete_copy,
     save_copy,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import ANNOTATION, Setup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall import remover
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.journal import Journal, write_journal
 from helpers.kubeblocks import make_client, make_manifest, make_namespace, make_object
-from helpers.objects import create_objects
+from helpers.objects import create_node, create_objects
 from helpers.playbooks import call_module, make_contexts
 from helpers.preflight import DATA_PLANES
 from lab.settings import Lab
@@ -113,3 +116,22 @@ def test_invalid_copy_is_a_warning(uninstall: Uninstall) -> None:
 
 def test_databases_of_tenants_are_not_offered(uninstall: Uninstall) -> None:
     assert f"uninstall_databases={OWN}/orders,{OWN}/protected" in uninstall(level="namespaces")["msg"].split()
+
+
+def test_pod_of_a_lost_node_is_given_up_only_when_it_is_overdue(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """These clusters have no kubelets, so nothing confirms that the Pod has ended."""
+    spec = {"nodeName": "node", "terminationGracePeriodSeconds": 1, "containers": [{"name": "a", "image": "a"}]}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": OWN, "name": "stuck"}, "spec": spec}
+    client = make_client(lab, "k8s-1")
+
+    def delete(seconds: float) -> None:
+        deletion = remover.Remover(Module({"wait_timeout": seconds}, output=print), client)
+        deletion.delete_all(lambda: deletion.list_kind("v1", "Pod", OWN))
+
+    with create_node(lab, "k8s-1"), create_objects(lab, "k8s-1", pod):
+        monkeypatch.setattr(remover, "_LOST_NODE_SECONDS", 3600.0)
+        with pytest.raises(ModuleError, match=f"cannot delete Pod {OWN}/stuck: it is still there"):
+            delete(4)
+        monkeypatch.setattr(remover, "_LOST_NODE_SECONDS", 0.0)
+        delete(60)
+        assert client.get(object_path(pod)) is None

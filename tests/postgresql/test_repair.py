@@ -15,7 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
-from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, frozen, lagging
+from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, frozen, frozen_child, lagging
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
@@ -54,6 +54,20 @@ def test_data_is_kept_while_the_other_replica_lacks_commits(
     deletion.result()
     database.check_rows()
     assert count_copies() == 1
+
+
+def test_data_is_kept_while_the_member_has_not_stopped(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It could still confirm a commit. After the refusal, it starts again by itself."""
+    hung = database.await_healthy()[1]
+    count_copies = hung.watch_log("replica has been created")
+    monkeypatch.setattr(volumes, "_STOP_SECONDS", 3.0)
+    with frozen_child(hung.member, "checkpointer"), pytest.raises(ModuleError) as refusal:
+        delete_data(database, hung)
+    assert f"{hung.member.name} has not stopped. No data was deleted." in str(refusal.value)
+    database.check_rows()
+    assert count_copies() == 0
 
 
 def test_members_that_do_not_hear_the_last_one_are_not_given_up(database: LocalPostgreSQL) -> None:
