@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import random
 import time
+import warnings
 from collections.abc import Callable
 from typing import TypeVar
 
@@ -12,6 +13,7 @@ T = TypeVar("T")
 TIMEOUT = 240.0  # seconds; enough for a busy machine, and less than the time limit of a test
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 0.02, 1.0
 _RETRY_TIMEOUT, _RETRY_PAUSE = 600.0, 15.0  # seconds
+_SHOWN_CHARACTERS = 1000
 
 
 def poll(
@@ -57,8 +59,10 @@ def retry(run: Callable[[], T], is_final: Callable[[T], object]) -> T:
     """Repeat a run that a busy machine can spoil. Return the first final result, or the last one after ten minutes.
 
     The pauses have a random length, which grows, so that two labs that both retry leave each other processor time.
+    Each repetition is a warning in the summary of pytest, because a user would have had to repeat that run too.
     """
     deadline, attempts = time.monotonic() + _RETRY_TIMEOUT, itertools.count()
     while not is_final(result := run()) and time.monotonic() < deadline:
+        warnings.warn(f"A run is repeated. It has ended with: {str(result)[-_SHOWN_CHARACTERS:]}", stacklevel=2)
         time.sleep(random.uniform(0, _RETRY_PAUSE * next(attempts)))  # noqa: S311 - not for cryptography
     return result
