@@ -75,6 +75,17 @@ def shorten_restart_pauses(lab: Lab) -> None:
             machine.supervisor(node).set_running("kubelet", is_running)
 
 
+@contextmanager
+def without_kubelet(lab: Lab, context: str) -> Iterator[None]:
+    """Stop the kubelet of this cluster. Its containers go on running, and a Pod that is deleted does not end."""
+    supervisor = machine.supervisor(lab.node(context))
+    supervisor.set_running("kubelet", False)
+    try:
+        yield
+    finally:
+        supervisor.set_running("kubelet", True)
+
+
 def save_logs(folder: Path) -> None:
     """Copy the logs of Pods and nodes of the labs that this process runs. That needs no API server."""
     for node in (node for lab in _RUNNING for node in lab.nodes):

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from helpers.etcd_repairs import REPAIR, run, run_in_member
 from helpers.failover import get_object, get_phase, is_healthy
 from helpers.killed_runs import kill_run
-from helpers.labs import inject_faults
+from helpers.kubeblocks import make_client
+from helpers.labs import inject_faults, without_kubelet
 from helpers.load_balancers import DATA_PLANES, ETCD, PODS
 from helpers.playbooks import SITE, kubectl
 from helpers.postgresql import await_leader, call_for, read_status
@@ -53,6 +55,25 @@ def test_volume_on_a_node_that_is_gone(lab: Lab) -> None:
     wait_for(lambda: read_status(lab, ETCD), lambda report: report["summary"][0].endswith(advice))
     repaired = run(lab, REPAIR, repair_new_volumes=[POD])
     assert repaired.code == 0 and is_healthy(lab, ETCD), repaired.output
+
+
+def test_volume_on_a_node_that_does_not_answer(lab: Lab) -> None:
+    """Kubernetes would keep the old Pod, and with it the claim, for as long as the node is away."""
+    run_in_member(lab, CONTEXT, POD, "etcdctl", "put", "before", "the node")
+    client, path = make_client(lab, CONTEXT), f"/api/v1/namespaces/etcd/pods/{POD}"
+
+    def read_uid() -> str:
+        return str((client.get(path) or {}).get("metadata", {}).get("uid", ""))
+
+    old_pod, old_claim = read_uid(), read_claims(lab)[1]["metadata"]["uid"]
+    with ThreadPoolExecutor() as pool, without_kubelet(lab, CONTEXT):
+        repair = pool.submit(run, lab, REPAIR, repair_new_volumes=[POD])
+        wait_for(read_uid, lambda uid: uid != old_pod or repair.done(), timeout=900)
+        assert read_uid() != old_pod, repair.result().output
+    assert repair.result().code == 0, repair.result().output
+    assert read_claims(lab)[1]["metadata"]["uid"] != old_claim
+    await_leader(lab, ETCD)
+    assert run_in_member(lab, CONTEXT, POD, "etcdctl", "get", "before", "--consistency=s") == "before\nthe node\n"
 
 
 def test_larger_volumes(lab: Lab) -> None:
