@@ -18,9 +18,10 @@ from fault_matrix.kinds import INTACT, ISOLATED, VICTIM, Kind
 from fault_matrix.outcome import Outcome, describe_outcome
 from fault_matrix.rows import Row
 from helpers import failover
+from helpers.labs import without_program
 from helpers.processes import kill_tree
 from helpers.waiting import poll
-from lab.cluster import cgroups, machine
+from lab.cluster import cgroups
 from lab.cluster.api import Api
 from lab.settings import LabError
 
@@ -84,13 +85,9 @@ def restart_operator(run: FaultRun) -> None:
 
 def remove_sources(run: FaultRun) -> None:
     """Charts and images cannot be downloaded, and DNS does not work. The images on the nodes remain."""
-    control = machine.supervisor(testbed.LAB.node("control"))
-    control.set_running("dns", False)
-    try:
+    with without_program(testbed.LAB, "control", "dns"):
         run.run_failover(**_NO_SOURCES)
         run.change_canary()
-    finally:
-        control.set_running("dns", True)
 
 
 def remove_image(run: FaultRun) -> None:

@@ -76,14 +76,14 @@ def shorten_restart_pauses(lab: Lab) -> None:
 
 
 @contextmanager
-def without_kubelet(lab: Lab, context: str) -> Iterator[None]:
-    """Stop the kubelet of this cluster. Its containers go on running, and a Pod that is deleted does not end."""
+def without_program(lab: Lab, context: str, program: str) -> Iterator[None]:
+    """Stop a program of this cluster's node, such as ``kubelet`` or ``dns``, until the block ends."""
     supervisor = machine.supervisor(lab.node(context))
-    supervisor.set_running("kubelet", False)
+    supervisor.set_running(program, False)
     try:
         yield
     finally:
-        supervisor.set_running("kubelet", True)
+        supervisor.set_running(program, True)
 
 
 def save_logs(folder: Path) -> None:

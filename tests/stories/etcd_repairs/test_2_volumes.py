@@ -9,7 +9,7 @@ from helpers.etcd_repairs import REPAIR, run, run_in_member
 from helpers.failover import get_object, get_phase, is_healthy
 from helpers.killed_runs import kill_run
 from helpers.kubeblocks import make_client
-from helpers.labs import inject_faults, without_kubelet
+from helpers.labs import inject_faults, without_program
 from helpers.load_balancers import DATA_PLANES, ETCD, PODS
 from helpers.playbooks import SITE, kubectl
 from helpers.postgresql import await_leader, call_for, read_status
@@ -66,7 +66,7 @@ def test_volume_on_a_node_that_does_not_answer(lab: Lab) -> None:
         return str((client.get(path) or {}).get("metadata", {}).get("uid", ""))
 
     old_pod, old_claim = read_uid(), read_claims(lab)[1]["metadata"]["uid"]
-    with ThreadPoolExecutor() as pool, without_kubelet(lab, CONTEXT):
+    with ThreadPoolExecutor() as pool, without_program(lab, CONTEXT, "kubelet"):
         repair = pool.submit(run, lab, REPAIR, repair_new_volumes=[POD])
         wait_for(read_uid, lambda uid: uid != old_pod or repair.done(), timeout=900)
         assert read_uid() != old_pod, repair.result().output

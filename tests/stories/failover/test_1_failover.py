@@ -27,7 +27,7 @@ from helpers.failover import (
     run_with_short_window,
     upgrade_manually,
 )
-from helpers.labs import inject_faults
+from helpers.labs import inject_faults, without_program
 from helpers.load_balancers import (
     await_endpoints_info,
     client_targets,
@@ -37,7 +37,6 @@ from helpers.playbooks import (
     kubectl,
 )
 from helpers.waiting import wait_until
-from lab.cluster import machine
 from lab.settings import Lab
 
 pytestmark = pytest.mark.unhealed
@@ -53,16 +52,6 @@ def write_continuously(lab: Lab, prefix: str) -> Iterator[Writer]:
         before = len(writer.acknowledged)
         wait_until(lambda: len(writer.acknowledged) > before + 10)
     assert writer.find_lost(targets["etcd-etcd-0"]) == []
-
-
-@contextmanager
-def stop_dns(lab: Lab) -> Iterator[None]:
-    """Stop the DNS server of the control plane."""
-    machine.supervisor(lab.node("control")).set_running("dns", False)
-    try:
-        yield
-    finally:
-        machine.supervisor(lab.node("control")).set_running("dns", True)
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -91,7 +80,7 @@ def marked(lab: Lab) -> None:
         "kubeblocks_chart_ref": "/nowhere",
         "kubeblocks_probe_image": "lab.invalid/nowhere:1",
     }
-    with stop_dns(lab):
+    with without_program(lab, "control", "dns"):
         result = retry_while_uncertain(
             lambda: run_with_short_window(lab, "failover", failover_reason="fire", **unavailable)
         )
