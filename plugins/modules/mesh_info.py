@@ -36,7 +36,10 @@ options:
     type: bool
     default: false
   wait_for_probes:
-    description: Whether to wait until each node was probed once, which takes Cilium up to two minutes.
+    description:
+      - Whether to wait until each node was probed once.
+      - Cilium probes in rounds, and a new node may have to wait for two of them. With four nodes, a round takes about
+        two minutes. With more nodes it takes longer.
     type: bool
     default: true
   wait_timeout:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import Any
 
 from helpers.playbooks import call_module, kubectl, make_contexts
-from helpers.waiting import wait_for, wait_until
+from helpers.waiting import TIMEOUT, wait_for
 from lab.build.images import PYTHON
 from lab.cluster.network import UPLINK
 from lab.settings import Lab
@@ -17,6 +17,9 @@ from lab.system import run as run_command
 KUBE_SYSTEM = "kube-system"
 PYTHON_IMAGE = PYTHON.reference
 MESH_API = "clustermesh-apiserver"
+# An agent probes four nodes in rounds of 132 seconds, and nothing starts a probe earlier. A node that has just returned
+# waits for the next round, and may be the last one in it.
+_PROBES_TIMEOUT = TIMEOUT + 2 * 132
 
 
 def list_contexts(lab: Lab) -> list[str]:
@@ -50,7 +53,12 @@ def get_mesh_info(lab: Lab, **changed: Any) -> dict[str, Any]:
 
 def await_mesh_info(lab: Lab, condition: Callable[[dict[str, Any]], bool], **changed: Any) -> dict[str, Any]:
     """The first result of mesh_info that meets the condition. An agent may respond late."""
-    return wait_for(lambda: get_mesh_info(lab, **changed), condition)
+    return wait_for(lambda: get_mesh_info(lab, **changed), condition, timeout=_PROBES_TIMEOUT)
+
+
+def await_healthy_mesh(lab: Lab) -> dict[str, Any]:
+    """Wait until all links are healthy, and return that result of mesh_info."""
+    return await_mesh_info(lab, lambda result: bool(result["healthy"]))
 
 
 def check_connectivity(lab: Lab) -> dict[str, Any]:
@@ -69,10 +77,11 @@ def get_link(result: dict[str, Any], source: str, target: str) -> dict[str, Any]
 def await_reason(lab: Lab, source: str, target: str, text: str, **changed: Any) -> dict[str, Any]:
     """Wait until this text is among the problems of a link. Also prints whether its agents report that it is ready."""
 
-    def has_problem(link: dict[str, Any]) -> bool:
+    def has_problem(result: dict[str, Any]) -> bool:
+        link = get_link(result, source, target)
         return any(text in problem for problem in (*link["problems"], *link["unprobed"]))
 
-    link = wait_for(lambda: get_link(get_mesh_info(lab, **changed), source, target), has_problem)
+    link = get_link(await_mesh_info(lab, has_problem, **changed), source, target)
     print(f"{source} -> {target}: {text!r}; agents_ready: {link['agents_ready']}")
     return link
 
@@ -110,15 +119,3 @@ def run_in_agent(lab: Lab, context: str, *words: str) -> Any:
     (pod,) = list_objects(lab, context, "pods", "-n", KUBE_SYSTEM, "-l", "k8s-app=cilium")
     command = ("exec", "-n", KUBE_SYSTEM, pod["metadata"]["name"], "-c", "cilium-agent", "--")
     return json.loads(kubectl(lab, context, *command, *words, "-o", "json"))
-
-
-def await_healthy_mesh(lab: Lab) -> None:
-    """Wait until all links are healthy. Starts probes, because the agents do that only every two minutes."""
-
-    def is_healthy() -> bool:
-        for name in list_contexts(lab):
-            with suppress(AssertionError, ValueError):  # the agent is starting, or another one is ending
-                run_in_agent(lab, name, "cilium-health", "status", "--probe")
-        return bool(get_mesh_info(lab)["healthy"])
-
-    wait_until(is_healthy)

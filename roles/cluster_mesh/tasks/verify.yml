@@ -2,7 +2,7 @@
 - name: Verify | Wait until all clusters are connected
   kubeblocks.multicluster.mesh_info:
     wait: true
-    # Probes take another minute or two. The playbook status shows missing ones.
+    # Probes take several more minutes. The playbook status shows missing ones.
     wait_for_probes: false
   register: __cluster_mesh_info
   run_once: true

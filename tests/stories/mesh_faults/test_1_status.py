@@ -18,6 +18,7 @@ from helpers.failover import get_object
 from helpers.mesh import (
     KUBE_SYSTEM,
     MESH_API,
+    await_healthy_mesh,
     await_mesh_info,
     await_reason,
     find_broken_links,
@@ -34,7 +35,7 @@ LOST = "lost"  # a node
 
 
 def test_matrix_of_a_healthy_mesh(lab: Lab) -> None:
-    result = await_mesh_info(lab, lambda result: bool(result["healthy"]))
+    result = await_healthy_mesh(lab)
     assert find_broken_links(result) == set()
     assert result["table"][0].split() == ["MESH", "control", FIRST, SECOND, THIRD]
     assert [line.split()[1:].count("ok") for line in result["table"][1:]] == [3, 3, 3, 3]

@@ -54,7 +54,7 @@ def get_release_peers(lab: Lab, context: str) -> set[str]:
 
 
 def is_synced(lab: Lab) -> bool:
-    """Probes do not count: those that failed are repeated within two minutes."""
+    """Probes do not count: those that failed are repeated minutes later."""
     return all(link["connected"] and link["synced"] for link in get_mesh_info(lab)["links"])
 
 

@@ -136,7 +136,7 @@ class MeshLink:
 
     ``agents_ready``: what all agents report themselves. ``problems``: empty if the connection works. ``last_contact``:
     seconds since a successful probe of the peer's nodes, None if there was none. ``nodes`` and ``services``: how many
-    of the peer's are known. ``unprobed``: nodes that were not probed yet; Cilium does that within two minutes.
+    of the peer's are known. ``unprobed``: nodes that were not probed yet, which can take Cilium five minutes.
     """
 
     source: str
