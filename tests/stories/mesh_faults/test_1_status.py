@@ -112,8 +112,9 @@ def replace_ca(lab: Lab, context: str) -> Iterator[None]:
 
 
 def patch_secret(lab: Lab, context: str, secret: str, data: dict[str, str]) -> None:
-    patch = json.dumps({"data": data})
-    kubectl(lab, context, "patch", "secret", "-n", KUBE_SYSTEM, secret, "--type=merge", "-p", patch)
+    """Replace all files of a Secret. A merge would leave the key of the other CA in a data plane, which has none."""
+    patch = json.dumps([{"op": "replace", "path": "/data", "value": data}])
+    kubectl(lab, context, "patch", "secret", "-n", KUBE_SYSTEM, secret, "--type=json", "-p", patch)
 
 
 def test_lost_node(lab: Lab, tmp_path: Path) -> None:
