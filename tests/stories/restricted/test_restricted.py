@@ -91,8 +91,9 @@ def test_preflight_says_what_is_missing(lab: Lab) -> None:
 
 
 def list_pods(lab: Lab, context: str) -> list[dict[str, Any]]:
-    """Not those of the lab and of the tests."""
-    pods = json.loads(kubectl(lab, context, "get", "pods", "-A", "-o", "json"))["items"]
+    """Return the Pods of the product, without those that an earlier update has replaced and that are still ending."""
+    all_pods = json.loads(kubectl(lab, context, "get", "pods", "-A", "-o", "json"))["items"]
+    pods = [each for each in all_pods if not each["metadata"].get("deletionTimestamp")]
     return [
         each for each in pods if each["metadata"]["namespace"] != "kube-system" and each["metadata"]["name"] != "writer"
     ]
@@ -135,7 +136,7 @@ def test_site_needs_only_the_listed_images(lab: Lab, images: set[str]) -> None:
 def check_databases(lab: Lab, priority_class: str) -> None:
     for context in MEMBERS:
         pods = [each for each in list_pods(lab, context) if each["metadata"]["namespace"] in ("etcd", NAMESPACE)]
-        specs = [each["spec"] for each in pods if not each["metadata"].get("deletionTimestamp")]
+        specs = [each["spec"] for each in pods]
         assert [(each["nodeSelector"], each["priorityClassName"]) for each in specs] == 4 * [
             ({"pool": "database"}, priority_class)
         ]
