@@ -65,4 +65,12 @@ def database(
         used.etcd.await_members()
         used.await_healthy()
         used.await_writes()
+        # Otherwise only the next test that restores etcd would fail, and only if the same worker runs it.
+        assert _list_other_keys(used) == [], "the test has left keys in etcd"
         kept.append(used)
+
+
+def _list_other_keys(database: LocalPostgreSQL) -> list[str]:
+    """Return the keys in its etcd that are not Patroni's."""
+    keys = database.etcd.pods[0].etcdctl("get", "", "--prefix", "--keys-only").split()
+    return [key for key in keys if not key.startswith(database.setup.prefix)]

@@ -59,6 +59,7 @@ def test_network_shows_no_row_and_no_key(database: LocalPostgreSQL) -> None:
             insert = f"INSERT INTO written VALUES ('planted-row {port}')"  # noqa: S608 - constants
             assert run_as_client(other, "psql", f"postgresql://postgres@db:{port}", "-c", insert)[0] == 0
         primary.etcd.etcdctl("put", "planted-key", "x")
+        primary.etcd.etcdctl("del", "planted-key")
         count_copies = replica.watch_log("replica has been created")
         request_new_copy(replica)
         wait_until(count_copies, "a new copy")
