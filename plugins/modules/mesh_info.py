@@ -43,9 +43,9 @@ options:
     type: bool
     default: true
   wait_timeout:
-    description: Seconds to wait.
+    description: Seconds to wait. The default leaves time for the connections and for two rounds of probes.
     type: int
-    default: 300
+    default: 900
   wait_sleep:
     description: Seconds between two checks. If a check takes longer, the pause is as long as the check.
     type: float
@@ -139,7 +139,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "namespace": {"type": "str", "default": "kube-system"},
     "wait": {"type": "bool", "default": False},
     "wait_for_probes": {"type": "bool", "default": True},
-    "wait_timeout": {"type": "int", "default": 300},
+    "wait_timeout": {"type": "int", "default": 900},
     "wait_sleep": {"type": "float", "default": 2.0},
     "request_timeout": {"type": "float", "default": 10.0},
     "deadline": {"type": "float", "default": 30.0},
