@@ -91,12 +91,16 @@ def test_preflight_says_what_is_missing(lab: Lab) -> None:
 
 
 def list_pods(lab: Lab, context: str) -> list[dict[str, Any]]:
-    """Return the Pods of the product, without those that an earlier update has replaced and that are still ending."""
-    all_pods = json.loads(kubectl(lab, context, "get", "pods", "-A", "-o", "json"))["items"]
-    pods = [each for each in all_pods if not each["metadata"].get("deletionTimestamp")]
+    """Return all Pods of the product, which are not those of the lab and of the tests."""
+    pods = json.loads(kubectl(lab, context, "get", "pods", "-A", "-o", "json"))["items"]
     return [
         each for each in pods if each["metadata"]["namespace"] != "kube-system" and each["metadata"]["name"] != "writer"
     ]
+
+
+def list_lasting_pods(lab: Lab, context: str) -> list[dict[str, Any]]:
+    """Return the Pods of the product, without those that an earlier update has replaced and that are still ending."""
+    return [each for each in list_pods(lab, context) if not each["metadata"].get("deletionTimestamp")]
 
 
 @pytest.fixture(scope="module")
@@ -135,7 +139,9 @@ def test_site_needs_only_the_listed_images(lab: Lab, images: set[str]) -> None:
 
 def check_databases(lab: Lab, priority_class: str) -> None:
     for context in MEMBERS:
-        pods = [each for each in list_pods(lab, context) if each["metadata"]["namespace"] in ("etcd", NAMESPACE)]
+        pods = [
+            each for each in list_lasting_pods(lab, context) if each["metadata"]["namespace"] in ("etcd", NAMESPACE)
+        ]
         specs = [each["spec"] for each in pods]
         assert [(each["nodeSelector"], each["priorityClassName"]) for each in specs] == 4 * [
             ({"pool": "database"}, priority_class)
@@ -188,9 +194,9 @@ def test_new_control_plane(lab: Lab) -> None:
         restrict(lab, "control")
         create_pull_secret(lab, "control", "kb-system")
 
-    before = {each["metadata"]["uid"] for context in MEMBERS for each in list_pods(lab, context)}
+    before = {each["metadata"]["uid"] for context in MEMBERS for each in list_lasting_pods(lab, context)}
     replace_control_plane(lab, prepare=prepare)
-    assert before == {each["metadata"]["uid"] for context in MEMBERS for each in list_pods(lab, context)}
+    assert before == {each["metadata"]["uid"] for context in MEMBERS for each in list_lasting_pods(lab, context)}
     definitions = kubectl(lab, "control", "get", "componentdefinitions", "-o", "jsonpath={..priorityClassName}")
     assert definitions.split() == 2 * [read_variables(lab)["kubeblocks_priority_class"]]
     check_rows(lab)
