@@ -268,10 +268,10 @@ def without_writers(database: LocalPostgreSQL) -> Iterator[None]:
         yield
 
 
-def find_children(member: Pod, title: str) -> set[int]:
-    """Return the processes of PostgreSQL whose titles, as ps shows them, have this text, such as startup."""
+def find_children(member: Pod, title: str, name: str = "postgres") -> set[int]:
+    """Return the processes of this name whose titles, as ps shows them, have this text, such as startup."""
     children = set()
-    for pid in member.network.list_processes("postgres"):
+    for pid in member.network.list_processes(name):
         with suppress(OSError):  # it has ended
             if title in Path(f"/proc/{pid}/cmdline").read_text():
                 children.add(pid)
@@ -295,6 +295,17 @@ def frozen_child(member: Pod, title: str) -> Iterator[None]:
         yield
     finally:
         _send(children, signal.SIGCONT)
+
+
+@contextmanager
+def frozen_parent(child: int) -> Iterator[None]:
+    """Freeze the process that has started this one, so that it does not see the result."""
+    (parent,) = re.findall(r"(?m)^PPid:\s+(\d+)", Path(f"/proc/{child}/status").read_text())
+    _send([int(parent)], signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        _send([int(parent)], signal.SIGCONT)
 
 
 @contextmanager

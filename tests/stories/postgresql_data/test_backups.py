@@ -6,6 +6,8 @@ import os
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -16,7 +18,18 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from helpers.containers import Pod
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_backups import Backups, check_rows_until, run_archived
-from helpers.local_faults import cut_off, frozen, frozen_child, kill, request_switchover, restart, slow_link, stopped
+from helpers.local_faults import (
+    cut_off,
+    find_children,
+    frozen,
+    frozen_child,
+    frozen_parent,
+    kill,
+    request_switchover,
+    restart,
+    slow_link,
+    stopped,
+)
 from helpers.local_postgresql import LocalCluster
 from helpers.waiting import wait_for, wait_until
 
@@ -33,8 +46,9 @@ def count_waiting(cluster: LocalCluster) -> int:
     return cluster.run("ls", str(places.ARCHIVE_STATUS)).count(".ready")
 
 
-def is_uploading(member: Pod) -> bool:
-    return bool(member.network.list_processes("rclone"))
+def find_transfers(member: Pod, segment: str) -> set[int]:
+    """Return the processes that look for this segment in the store, or upload it."""
+    return find_children(member, f"/wal/{segment}/", "rclone")
 
 
 def test_copies_of_one_segment(backups: Backups) -> None:
@@ -44,11 +58,16 @@ def test_copies_of_one_segment(backups: Backups) -> None:
     name = backups.archive_segment(primary)
     wait_until(lambda: not any(map(count_waiting, database.clusters)))
     assert len(backups.list_files(f"wal/{name}/*")) == 1
-    with backups.store.hanging():
-        name = backups.end_segment(primary)
-        wait_until(lambda: all(is_uploading(each.member) for each in database.clusters))
+    # A member looks for a copy before it uploads its own. So none may go on until all have looked.
+    with ExitStack() as archivers:
+        with backups.store.hanging():
+            name = backups.end_segment(primary)
+            for each in database.clusters:
+                (search,) = wait_for(partial(find_transfers, each.member, name), bool)
+                archivers.enter_context(frozen_parent(search))
+        wait_until(lambda: not any(find_transfers(each.member, name) for each in database.clusters))
     wait_until(lambda: not any(map(count_waiting, database.clusters)))
-    first, _second, *_third = backups.list_files(f"wal/{name}/*")
+    first, _second, _third = backups.list_files(f"wal/{name}/*")
     first.write_bytes(b"damaged")
     backups.check_end()
     assert backups.read_status()[0] == []
@@ -141,7 +160,7 @@ def test_store_hangs(backups: Backups) -> None:
     old, new, _other = database.await_healthy()
     with backups.store.hanging():
         backups.end_segment(old)
-        wait_until(lambda: is_uploading(old.member))
+        wait_until(lambda: find_children(old.member, "/wal/", "rclone"), "archive_command hangs")
         request_switchover(old, new)
         wait_until(lambda: database.await_healthy()[0] is new, timeout=60)  # one attempt of rclone lasts longer
         for _segment in range(5 * LIMIT):  # more than the volume has
