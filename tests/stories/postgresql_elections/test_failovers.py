@@ -198,7 +198,7 @@ def test_replica_lags_through_two_failovers(database: LocalPostgreSQL) -> None:
                 wait_until((behind.member.find_volume("data") / history).exists, "it has heard of it")
                 second_is_away.enter_context(cut_off(database, second))
             restart(first.member)
-            first.await_role("standby")
+            first.await_role("standby", "primary")  # it can win its election before it is asked
         database.await_writes(first, behind)
     database.check_rows()
 
