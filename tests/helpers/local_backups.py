@@ -82,6 +82,14 @@ class Backups:
         wait_until(lambda: self.list_files(f"wal/{name}/*"), f"{name} in the store")
         return name
 
+    @contextmanager
+    def without_segment(self, name: str) -> Iterator[None]:
+        """Take all copies of this segment out of the store."""
+        (folder,) = {path.parent for path in self.list_files(f"wal/{name}/*")}
+        aside = folder.rename(self.store.folder / "aside")
+        yield
+        aside.rename(folder)
+
     def read_status(self) -> tuple[list[str], list[str]]:
         """As status does."""
         clients, members = self.database.clients, {}

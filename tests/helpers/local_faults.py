@@ -252,7 +252,7 @@ def _freeze(pod: Pod | LocalPod, *programs: str) -> set[int]:
 
 @contextmanager
 def frozen(pod: Pod | LocalPod, *programs: str) -> Iterator[None]:
-    """``programs``: guard, patroni, postgres, etcd, haproxy or pgbouncer. Their ports stay open."""
+    """``programs``: guard, patroni, postgres, backups, etcd, haproxy or pgbouncer. Their ports stay open."""
     processes = _freeze(pod, *programs)
     try:
         yield

@@ -19,11 +19,8 @@ from helpers.written_rows import LIST_KEYS
 
 def check_hole_is_refused(archived: Backups, name: str) -> None:
     """PostgreSQL itself would stop there, and report success."""
-    (folder,) = {path.parent for path in archived.list_files(f"wal/{name}/*")}
-    aside = folder.rename(archived.store.folder / "aside")
-    with pytest.raises(ModuleError, match="a hole after its last base backup"):
+    with archived.without_segment(name), pytest.raises(ModuleError, match="a hole after its last base backup"):
         archived.choose()
-    aside.rename(folder)
 
 
 @pytest.mark.timeout(1500)  # on a new machine, it compiles the store

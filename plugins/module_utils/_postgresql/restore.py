@@ -28,6 +28,10 @@ from .rules.setup import get_setup
 
 LATEST = "latest"
 _ARCHIVE_SECONDS = 90.0
+_LIVING_CURE = (
+    "Its members still run, and may complete the archive: check it with the playbook status, and run this again. "
+    "Or set restore_target_time to one of these times:"
+)
 # PostgreSQL only knows that it has all commits up to a time when it sees a later one.
 _END_SEGMENT = [
     "SET default_transaction_read_only = off",
@@ -74,19 +78,31 @@ def choose_source(module: Module, clients: Mapping[str, Client], pod: Commands) 
 
     def find_missing() -> list[str]:
         plans[:] = [read_plan(module, pod, request)]
-        last = {name.rpartition("/")[2]: each["last"] for name, each in plans[0]["archives"].items()}
-        return ["its latest WAL is not in the store"] if awaited and last.get(awaited[0], -1) < awaited[1] else []
+        return _find_missing_wal(plans[0], *awaited) if awaited else []
 
     missing = wait_until(find_missing, _ARCHIVE_SECONDS, module.display, subject=request["origin"])
     refusal = missing[0] if missing and request["target"] is None else plans[0].get("refusal")
     if refusal:
         times = list_times(plans[0])
         cure = "Set restore_target_time to one of these times:" if times else "Check its name and backup_s3."
+        if missing and times:
+            cure = _LIVING_CURE
         start = f"{request['origin']}: not restored, and nothing was written: {make_line(refusal)}. {cure}"
         raise ModuleError("\n  ".join([start, *times]))
     if module.check_mode:
         module.display(*list_times(plans[0]))
     return {"request": request, "source": plans[0]["source"], "attempt": secrets.token_hex(4)}
+
+
+def _find_missing_wal(plan: Mapping[str, Any], scope: str, segment: int) -> list[str]:
+    """Return what the members of a living origin may still add to the archive ``scope``, up to this segment."""
+    archives = {name.rpartition("/")[2]: each for name, each in plan["archives"].items()}
+    if scope not in archives or archives[scope]["last"] < segment:
+        return ["its latest WAL is not in the store"]
+    # After a failover, the WAL of the new primary can reach the store before that of the old one.
+    if "refusal" in plan and not archives[scope]["is_whole"]:
+        return [make_line(plan["refusal"])]
+    return []
 
 
 def end_segment(module: Module, clients: Mapping[str, Client], request: Mapping[str, Any]) -> tuple[str, int] | None:

@@ -12,6 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import restore
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.backups import CommandError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import backup_commands, places
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import get_number
@@ -71,6 +74,31 @@ def test_copies_of_one_segment(backups: Backups) -> None:
     first.write_bytes(b"damaged")
     backups.check_end()
     assert backups.read_status()[0] == []
+
+
+def test_restore_waits_for_a_segment_that_is_late(backups: Backups, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The later segments are in the store already, as they can be after a failover."""
+    database = backups.database
+    primary = database.await_healthy()[0]
+    backups.archive_segment(primary)
+    name = backups.archive_segment(primary)
+    wait_until(lambda: not any(map(count_waiting, database.clusters)))
+    backups.archive_segment(primary)
+    with ExitStack() as schedules, ExitStack() as late:
+        for each in database.clusters:  # a new base backup would hide the hole
+            schedules.enter_context(frozen(each.member, "backups"))
+        late.enter_context(backups.without_segment(name))
+        with monkeypatch.context() as patch:
+            patch.setattr(restore, "_ARCHIVE_SECONDS", 0)
+            with pytest.raises(ModuleError, match="Its members still run, and may complete the archive"):
+                backups.choose()
+
+        def deliver_when_missed(_module: Module, line: str) -> None:
+            if "a hole" in line:
+                late.close()
+
+        monkeypatch.setattr(Module, "display", deliver_when_missed)
+        backups.check_end()
 
 
 def test_replica_restarts_before_it_has_the_end_of_a_segment(backups: Backups) -> None:
