@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +26,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.journal import Journal, write_journal
 from helpers.kubeblocks import make_client, make_manifest, make_namespace, make_object
 from helpers.objects import create_node, create_objects
-from helpers.playbooks import call_module, make_contexts
+from helpers.playbooks import call_module, make_contexts, write_kubeconfig
 from helpers.preflight import DATA_PLANES
 from lab.settings import Lab
 
@@ -70,9 +72,9 @@ def uninstall(lab: Lab, tmp_path: Path) -> Uninstall:
     write_journal(tmp_path / "record", Journal(uids, [], []))
     options = {"contexts": make_contexts(lab), "record": str(tmp_path / "record"), "request_timeout": 60}
 
-    def call(*databases: str, level: str = "databases", accept: Sequence[str] = ()) -> dict[str, Any]:
+    def call(*databases: str, level: str = "databases", accept: Sequence[str] = (), **more: Any) -> dict[str, Any]:
         chosen = {"level": level, "accept": [*accept], "databases": [*databases], "namespaces": [OWN]}
-        return call_module("uninstall", options | chosen, check=True)
+        return call_module("uninstall", options | chosen | more, check=True)
 
     return call
 
@@ -116,6 +118,31 @@ def test_invalid_copy_is_a_warning(uninstall: Uninstall) -> None:
 
 def test_databases_of_tenants_are_not_offered(uninstall: Uninstall) -> None:
     assert f"uninstall_databases={OWN}/orders,{OWN}/protected" in uninstall(level="namespaces")["msg"].split()
+
+
+def test_unused_data_plane_keeps_its_volumes(uninstall: Uninstall) -> None:
+    refusal = uninstall(level="namespaces", only_data_planes=True)["msg"]
+    for context in DATA_PLANES:
+        assert re.search(rf"{context} has .*PersistentVolumeClaim .*Delete them if nobody needs this data", refusal)
+
+
+def test_operator_that_site_has_not_installed_stays(lab: Lab, uninstall: Uninstall) -> None:
+    """Its release is there without the Lease that site creates first."""
+    risk, namespace = "uninstall.earlier_operator", "earlier-operator"
+    labels = {"owner": "helm", "name": "kubeblocks", "version": "1"}
+    metadata = {"name": "sh.helm.release.v1.kubeblocks.v1", "namespace": namespace, "labels": labels}
+    release = {"apiVersion": "v1", "kind": "Secret", "type": "helm.sh/release.v1", "metadata": metadata}
+    remove = partial(uninstall, level="namespaces", operator_namespace=namespace)
+    assert risk not in remove()["msg"]
+    with create_objects(lab, "control", make_namespace(namespace), release):
+        assert f"uninstall_accept={risk}" in remove()["msg"]
+        assert risk not in remove(accept=[risk])["msg"]
+
+
+def test_database_without_a_copy_waits_for_the_control_plane(lab: Lab, uninstall: Uninstall, tmp_path: Path) -> None:
+    dead = write_kubeconfig(lab, "control", "control", tmp_path / "dead", server="https://127.0.0.1:1")
+    contexts = make_contexts(lab, kubeconfigs={"control": dead})
+    assert f"{OWN}/unknown has no copy in the data planes" in uninstall(f"{OWN}/unknown", contexts=contexts)["msg"]
 
 
 def test_pod_of_a_lost_node_is_given_up_only_when_it_is_overdue(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
