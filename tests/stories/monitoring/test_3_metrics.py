@@ -76,7 +76,11 @@ def test_page_when_all_is_well_and_when_a_cluster_is_dead(lab: Lab, tmp_path: Pa
     assert [each["works"] for each in overview["links"]] == 3 * [True]
     with dead(lab, "k8s-3"):
         await_writes(lab, ["k8s-1", "k8s-2"])
-        text, overview = show_page(lab, "dead", tmp_path)
+        # A guard counts another one as heard for as long as it would wait before a failover.
+        text, overview = wait_for(
+            lambda: show_page(lab, "dead", tmp_path),
+            lambda page: not any(each["works"] for each in page[1]["links"][1:]),
+        )
     assert "kubeblocks.multicluster.failover" in text and "db-postgresql-2: unknown" in text, text
     assert (overview["verdict"], [each["works"] for each in overview["links"]]) == ("warning", [True, False, False])
     await_calm(lab)
