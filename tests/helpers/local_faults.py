@@ -251,13 +251,19 @@ def _freeze(pod: Pod | LocalPod, *programs: str) -> set[int]:
 
 
 @contextmanager
-def frozen(pod: Pod | LocalPod, *programs: str) -> Iterator[None]:
-    """``programs``: guard, patroni, postgres, backups, etcd, haproxy or pgbouncer. Their ports stay open."""
-    processes = _freeze(pod, *programs)
+def _stopped(processes: Collection[int]) -> Iterator[None]:
+    _send(processes, signal.SIGSTOP)
     try:
         yield
     finally:
         _send(processes, signal.SIGCONT)
+
+
+@contextmanager
+def frozen(pod: Pod | LocalPod, *programs: str) -> Iterator[None]:
+    """``programs``: guard, patroni, postgres, backups, etcd, haproxy or pgbouncer. Their ports stay open."""
+    with _stopped(_freeze(pod, *programs)):
+        yield
 
 
 @contextmanager
@@ -290,22 +296,16 @@ def frozen_child(member: Pod, title: str) -> Iterator[None]:
     """``title``: see ``find_children``."""
     children = find_children(member, title)
     assert children, f"{member.name} does not run {title}"
-    _send(children, signal.SIGSTOP)
-    try:
+    with _stopped(children):
         yield
-    finally:
-        _send(children, signal.SIGCONT)
 
 
 @contextmanager
 def frozen_parent(child: int) -> Iterator[None]:
     """Freeze the process that has started this one, so that it does not see the result."""
     (parent,) = re.findall(r"(?m)^PPid:\s+(\d+)", Path(f"/proc/{child}/status").read_text())
-    _send([int(parent)], signal.SIGSTOP)
-    try:
+    with _stopped([int(parent)]):
         yield
-    finally:
-        _send([int(parent)], signal.SIGCONT)
 
 
 @contextmanager

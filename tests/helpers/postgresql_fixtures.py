@@ -71,6 +71,6 @@ def database(
 
 
 def _list_other_keys(database: LocalPostgreSQL) -> list[str]:
-    """Return the keys in its etcd that are not Patroni's."""
-    keys = database.etcd.pods[0].etcdctl("get", "", "--prefix", "--keys-only").split()
+    """Return the keys in its etcd that are not Patroni's. A serializable read also works during an election."""
+    keys = database.etcd.pods[0].etcdctl("get", "", "--prefix", "--keys-only", "--consistency=s").split()
     return [key for key in keys if not key.startswith(database.setup.prefix)]
