@@ -25,14 +25,15 @@ from helpers.written_rows import NAMESPACE
 
 
 def try_parameters(
-    database: LocalPostgreSQL, parameters: dict[str, Any], *extensions: str
+    database: LocalPostgreSQL, parameters: dict[str, Any], **fields: Any
 ) -> tuple[Setup, list[Finding]]:
+    """Run the trial in a member. ``fields``: other changes to the setup."""
     cluster = database.clusters[-1]
     container = (NAMESPACE, cluster.member.name, POSTGRESQL)
     return try_in_container(
         database.clients[cluster.context],
         container,
-        replace(database.setup, parameters=parameters, extensions=extensions),
+        replace(database.setup, parameters=parameters, **fields),
     )
 
 

@@ -72,12 +72,13 @@ def _select_options(params: Mapping[str, Any]) -> dict[str, Any]:
 
 def _add_needs(setup: Setup, params: Mapping[str, Any]) -> Setup:
     """What extensions and slots need stays if they only leave the inventory, because they still exist then."""
-    entries = [
-        each for database in roles.select(params["databases"]).values() for each in roles.list_extensions(database)
-    ]
+    databases = roles.select(params["databases"]).values()
+    entries = [each for database in databases for each in roles.list_extensions(database)]
     present, absent = ({str(each.get("name")) for each in entries if each["state"] == state} for state in roles.STATES)
     extensions = sorted(present | ({*setup.extensions} - absent))
-    return replace(setup, extensions=extensions, is_logical=setup.is_logical or has_logical_slots(params["slots"]))
+    locales = sorted({each[option] for each in databases for option in ("lc_collate", "lc_ctype")} - {""})
+    is_logical = setup.is_logical or has_logical_slots(params["slots"])
+    return replace(setup, extensions=extensions, locales=locales, is_logical=is_logical)
 
 
 def _check_entries(params: Mapping[str, Any], setup: Setup) -> list[Finding]:

@@ -11,14 +11,17 @@ from typing import Any
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.probe_pod import PROBE_CONTAINER, ProbeError, ProbePod, running_pod
+from .._kubeblocks.authority import create_authority
 from .._kubeblocks.rules.database import Database
 from .._module import Module
 from .._report import Finding
+from .pod import places
+from .pod.trial import Request
 from .rules.checks import check_trial, parse_trial
 from .rules.objects import POD_SECURITY
 from .rules.parameters import get_memory
 from .rules.programs import make_checks
-from .rules.settings import get_programs
+from .rules.settings import ACCESS, FIXED_PARAMETERS, get_programs
 from .rules.setup import Setup
 
 _SECONDS = 180.0
@@ -34,7 +37,8 @@ def try_in_new_pod(module: Module, client: Client, database: Database, setup: Se
     seconds = module.params["wait_timeout"] + 2 * _SECONDS
     # An empty server only touches a small part of its buffers.
     memory = f"{256 + get_memory(setup.resources) // 2**24}Mi"
-    probe = ProbePod(database.namespace, setup.image, ["sleep", f"{seconds:g}"], {}, make_probe_settings(setup), memory)
+    command, folders = ["sleep", f"{seconds:g}"], {str(places.TLS): {"name": "tls", "emptyDir": {}}}
+    probe = ProbePod(database.namespace, setup.image, command, {}, make_probe_settings(setup), memory, folders)
     try:
         with running_pod(client, probe, seconds, module.params["wait_timeout"]) as pod:
             return try_in_container(client, (database.namespace, pod, PROBE_CONTAINER), setup)
@@ -47,13 +51,25 @@ def try_in_new_pod(module: Module, client: Client, database: Database, setup: Se
 
 def try_in_container(client: Client, container: tuple[str, str, str], setup: Setup) -> tuple[Setup, list[Finding]]:
     """``container``: namespace, Pod and name of one with the image of the setup."""
-    request: dict[str, Any] = {"programs": get_programs(setup.version), "parameters": setup.all_parameters}
-    request["extensions"] = setup.extensions
     trial_command, patches_command = make_checks()
-    trial = parse_trial(_run(client, container, trial_command, f"{json.dumps(request)}\n"))
+    trial = parse_trial(_run(client, container, trial_command, f"{json.dumps(_make_request(setup)._asdict())}\n"))
     findings = check_trial(setup.image, trial, _run(client, container, patches_command))
     values = {name: value for name, value in trial.values.items() if name in setup.all_parameters}
     return replace(setup, tried=setup.trial_id, patroni=trial.patroni, values=values), findings
+
+
+def _make_request(setup: Setup) -> Request:
+    """Return the input of the trial. Its certificate is like that of a member, but nothing trusts its CA."""
+    files = create_authority().make_files(["trial"], has_clients=False)
+    return Request(
+        programs=get_programs(setup.version),
+        parameters=setup.all_parameters,
+        fixed=FIXED_PARAMETERS,
+        access=ACCESS,
+        files={str(path): files[path.name] for path in (places.CA, places.CERTIFICATE, places.KEY)},
+        extensions=setup.extensions,
+        locales=setup.locales,
+    )
 
 
 def _run(client: Client, container: tuple[str, str, str], command: Sequence[str], stdin: str = "") -> str:

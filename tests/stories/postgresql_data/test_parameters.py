@@ -10,6 +10,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import CA
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_in_use
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
     find_member_warnings,
@@ -37,8 +38,11 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"shared_preload_libraries": "pg_stat_statements", "pg_stat_statements.maxx": 1}, "pg_stat_statements.maxx"),
     ({"wal_level": "minimal"}, "WAL archival cannot be enabled"),
     ({"superuser_reserved_connections": 100}, 'must be less than "max_connections"'),
-    ({"ssl": True}, "could not load server certificate"),
-    ({"logging_collector": True, "ssl": True}, "could not load server certificate"),
+    ({"ssl_ciphers": "TLS_AES_256_GCM_SHA384"}, "could not set the TLSv1.2 cipher list"),
+    ({"ssl_dh_params_file": "/etc/passwd"}, "could not load DH parameters"),
+    ({"ssl_groups": "absent"}, "could not set group names"),
+    ({"ssl_max_protocol_version": "TLSv1.2", "ssl_ciphers": "aDSS"}, "SSL error"),  # it starts, but takes no client
+    ({"logging_collector": True, "ssl_ca_file": "/etc/tls/ca.crt"}, "could not load root certificate file"),
     ({"max_connections": 20}, "Patroni does not allow max_connections = 20"),
 ]
 
@@ -63,9 +67,14 @@ def test_trial_refuses(database: LocalPostgreSQL, parameters: dict[str, Any], wo
     assert words in finding.message and not finding.acceptable
 
 
-def test_trial_names_the_extensions_that_the_image_lacks(database: LocalPostgreSQL) -> None:
-    (finding,) = try_parameters(database, {}, "pg_trgm", "pg_cron", "absent")[1]
-    assert finding.message == "it lacks the extension pg_cron, the extension absent"
+def test_trial_takes_tls_settings_that_work(database: LocalPostgreSQL) -> None:
+    assert try_parameters(database, {"ssl_min_protocol_version": "TLSv1.3", "ssl_ca_file": str(CA)})[1] == []
+
+
+def test_trial_names_what_the_image_lacks(database: LocalPostgreSQL) -> None:
+    needs = {"extensions": ["pg_trgm", "pg_cron", "absent"], "locales": ["C", "C.UTF-8", "ru_RU.UTF-8"]}
+    (finding,) = try_parameters(database, {}, **needs)[1]
+    assert finding.message == "it lacks the extension pg_cron, the extension absent, the locale ru_RU.UTF-8"
 
 
 def test_parameters_without_a_restart(tuned: LocalPostgreSQL) -> None:

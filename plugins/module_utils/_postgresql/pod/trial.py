@@ -1,10 +1,10 @@
 # Private to this collection.
 # pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
-"""Checks an image, and starts an empty PostgreSQL with the parameters that the members are to get.
+"""Checks an image, and starts an empty PostgreSQL in the way in which a member starts.
 
-It is passed to a Pod as text, so it imports nothing of the collection. It reads a line of JSON with ``programs`` (their
-folder), ``parameters`` and ``extensions``, and prints one: ``lacks``, ``patroni`` (its version), ``errors``, and
-``values``, which are the parameters as pg_settings shows them.
+It is passed to a Pod as text, so it imports nothing of the collection. It reads one line of JSON with the fields of
+``Request``, and prints one line of JSON: ``lacks``, ``patroni`` (its version), ``errors``, and ``values``, which are
+the parameters as pg_settings shows them.
 """
 
 from __future__ import annotations
@@ -13,18 +13,42 @@ import importlib.util
 import json
 import pwd
 import re
+import secrets
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 _USER_ID = 101
 _OLDEST_PGBOUNCER = [1, 21]  # the first that knows prepared statements
 _EXTENSIONS = "SELECT name FROM pg_available_extensions"
 _VALUES = "SELECT json_object_agg(lower(name), reset_val) FROM pg_settings"
+_PROGRAMS = (
+    *("postgres", "initdb", "pg_controldata", "pg_waldump", "pg_rewind"),
+    *("pg_basebackup", "pg_verifybackup", "pg_amcheck"),
+)
+_ADDRESS = "127.0.0.1"
+
+
+class Request(NamedTuple):
+    """What is to be tried."""
+
+    programs: str  # the folder with the programs of PostgreSQL
+    parameters: Mapping[str, str]  # those that follow from the inventory
+    fixed: Mapping[str, str]  # the parameters that all members have, such as those for TLS
+    access: Sequence[str]  # the lines of pg_hba.conf
+    files: Mapping[str, str]  # path and content of a certificate, its key and its CA, for a Pod that has none
+    extensions: Sequence[str]
+    locales: Sequence[str]
+
+
+class StartError(Exception):
+    """The server has not started."""
 
 
 def is_old_pgbouncer(version: str) -> bool:
@@ -32,8 +56,8 @@ def is_old_pgbouncer(version: str) -> bool:
 
 
 def list_lacking(programs: Path) -> list[str]:
-    names = ["bash", "curl", "timeout", "psql", "/usr/sbin/pgbouncer"]
-    names += [str(programs / name) for name in ("postgres", "initdb", "pg_waldump", "pg_rewind")]
+    names = ["bash", "curl", "tar", "timeout", "psql", "/usr/sbin/pgbouncer"]
+    names += [str(programs / name) for name in _PROGRAMS]
     lacking = [name for name in names if not shutil.which(name)]
     lacking += [name for name in ("psycopg2", "patroni") if not importlib.util.find_spec(name)]
     has_user = ("postgres", _USER_ID) in [(each.pw_name, each.pw_uid) for each in pwd.getpwall()]
@@ -53,8 +77,8 @@ def list_ignored(parameters: Mapping[str, str]) -> list[str]:
     ]
 
 
-def _run(*command: str | Path) -> subprocess.CompletedProcess[str]:
-    variables = {"PATH": "/usr/bin:/bin", "LC_ALL": "C.UTF-8"}
+def _run(*command: str | Path, **variables: str) -> subprocess.CompletedProcess[str]:
+    variables |= {"PATH": "/usr/bin:/bin", "LC_ALL": "C.UTF-8"}
     return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
 
 
@@ -78,57 +102,114 @@ def _select_errors(output: str) -> list[str]:
     )
 
 
-def _read_logs(folder: Path) -> str:
-    return "".join(each.read_text(errors="replace") for each in [folder / "log", *folder.glob("data/log/*")])
+def _find_free_port() -> int:
+    with socket.create_server((_ADDRESS, 0)) as listener:
+        return int(listener.getsockname()[1])
 
 
-def _ask(programs: Path, folder: Path, query: str) -> subprocess.CompletedProcess[str] | None:
-    """None if the server does not start."""
-    data, options = folder / "data", f"-c listen_addresses= -c unix_socket_directories={folder}"
-    try:
-        if _run(programs / "pg_ctl", "start", "--pgdata", data, "--log", folder / "log", "-o", options).returncode:
-            return None
-        return _run(programs / "psql", f"--host={folder}", "-XAtc", query, "postgres")
-    finally:
-        _run(programs / "pg_ctl", "stop", "--pgdata", data, "--mode=immediate")
+class _Server:
+    """An empty PostgreSQL in a temporary folder. It can run beside that of a member."""
+
+    def __init__(self, programs: Path, folder: Path) -> None:
+        self._programs = programs
+        self._folder = folder
+        self._data = folder / "data"
+        self._port = _find_free_port()
+        self._password = secrets.token_hex(16)
+
+    def create(self, access: Sequence[str]) -> list[str]:
+        """Run initdb, and return its errors."""
+        file = self._folder / "password"
+        file.write_text(self._password)
+        options = ["--no-sync", "--encoding=UTF8", "--locale=C.UTF-8", "--data-checksums", f"--pwfile={file}"]
+        created = _run(self._programs / "initdb", *options, self._data)
+        if created.returncode:
+            return _select_errors(created.stderr)
+        (self._data / "pg_hba.conf").write_text("".join(f"{line}\n" for line in access))
+        return []
+
+    def configure(self, parameters: Mapping[str, str]) -> None:
+        with (self._data / "postgresql.conf").open("a") as file:
+            file.writelines(f"{name} = {_quote(value)}\n" for name, value in parameters.items())
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        """Run the server while the block runs. Raises StartError."""
+        control = [str(self._programs / "pg_ctl"), f"--pgdata={self._data}"]
+        log = self._folder / "log"
+        options = f"-c listen_addresses={_ADDRESS} -c port={self._port} -c unix_socket_directories={self._folder}"
+        log.write_text("")
+        try:
+            if _run(*control, "start", f"--log={log}", "-o", options).returncode:
+                raise StartError
+            yield
+        finally:
+            _run(*control, "stop", "--mode=immediate")
+
+    def query(self, statement: str) -> subprocess.CompletedProcess[str]:
+        """Connect as a client does: over TCP, with TLS and a password."""
+        address = f"host={_ADDRESS} port={self._port} dbname=postgres sslmode=require"
+        return _run(self._programs / "psql", "-XAtc", statement, address, PGPASSWORD=self._password)
+
+    def read_logs(self) -> str:
+        files = [self._folder / "log", *self._data.glob("log/*")]
+        return "".join(each.read_text(errors="replace") for each in files)
 
 
-def try_server(
-    programs: Path, folder: Path, parameters: Mapping[str, str], extensions: Sequence[str]
-) -> dict[str, Any]:
-    """The extensions come first, because it would not start without the library of one."""
-    data = folder / "data"
-    created = _run(programs / "initdb", "--no-sync", "--encoding=UTF8", "--locale=C.UTF-8", "--auth=trust", data)
-    if created.returncode:
-        return {"errors": _select_errors(created.stderr)}
-    available = _ask(programs, folder, _EXTENSIONS) if extensions else None
-    if available and (missing := [name for name in extensions if name not in available.stdout.splitlines()]):
-        return {"lacks": [f"the extension {name}" for name in missing]}
-    (folder / "log").write_text("")
-    with (data / "postgresql.conf").open("a") as file:
-        file.writelines(f"{name} = {_quote(value)}\n" for name, value in parameters.items())
-    if (answer := _ask(programs, folder, _VALUES)) is None:
-        return {"errors": _select_errors(_read_logs(folder))}
+def _list_missing(server: _Server, request: Request) -> list[str]:
+    """Return the extensions and locales that the image lacks."""
+    if not (request.extensions or request.locales):
+        return []
+    with server.running():
+        available = server.query(_EXTENSIONS).stdout.splitlines()
+        locales = [name for name in request.locales if server.query(f"SET lc_time = E{_quote(name)}").returncode]
+    extensions = [name for name in request.extensions if name not in available]
+    return [*(f"the extension {name}" for name in extensions), *(f"the locale {name}" for name in locales)]
+
+
+def _try_server(server: _Server, request: Request) -> dict[str, Any]:
+    """Return ``lacks``, ``errors`` or ``values``. Raises StartError."""
+    if errors := server.create(request.access):
+        return {"errors": errors}
+    server.configure(request.fixed)
+    # The extensions come first, because the server would not start without the library of one.
+    if missing := _list_missing(server, request):
+        return {"lacks": missing}
+    server.configure(request.parameters)
+    with server.running():
+        answer = server.query(_VALUES)
     if answer.returncode:
         return {"errors": _select_errors(answer.stderr)}
     # A library only warns of a parameter that it cannot use, and takes its default.
-    if warnings := re.findall(r"\bWARNING:  (.*\bparameter\b.*)", _read_logs(folder) + answer.stderr):
+    if warnings := re.findall(r"\bWARNING:  (.*\bparameter\b.*)", server.read_logs() + answer.stderr):
         return {"errors": [*dict.fromkeys(warnings)]}
     values = json.loads(answer.stdout)
-    return {"values": {name: values[name] for name in parameters if name in values}}
+    return {"values": {name: values[name] for name in request.parameters if name in values}}
 
 
-def check(programs: Path, parameters: Mapping[str, str], extensions: Sequence[str]) -> dict[str, Any]:
-    if lacking := list_lacking(programs):
+def _write_missing_files(files: Mapping[str, str]) -> None:
+    for name, content in files.items():
+        path = Path(name)
+        if not path.exists():
+            path.touch(0o600)
+            path.write_text(content)
+
+
+def check(request: Request) -> dict[str, Any]:
+    """Run the trial, and return what is to be printed."""
+    if lacking := list_lacking(Path(request.programs)):
         return {"lacks": lacking}
     from patroni.version import __version__
 
+    _write_missing_files(request.files)
     with tempfile.TemporaryDirectory() as folder:
-        result = try_server(programs, Path(folder), parameters, extensions)
-    return {**result, "errors": result.get("errors") or list_ignored(parameters), "patroni": __version__}
+        server = _Server(Path(request.programs), Path(folder))
+        try:
+            result = _try_server(server, request)
+        except StartError:
+            result = {"errors": _select_errors(server.read_logs())}
+    return {**result, "errors": result.get("errors") or list_ignored(request.parameters), "patroni": __version__}
 
 
 if __name__ == "__main__":
-    request = json.loads(sys.stdin.readline())
-    result = check(Path(request["programs"]), request["parameters"], request["extensions"])
-    sys.stdout.write(json.dumps(result) + "\n")
+    sys.stdout.write(json.dumps(check(Request(**json.loads(sys.stdin.readline())))) + "\n")

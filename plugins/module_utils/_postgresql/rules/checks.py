@@ -265,7 +265,7 @@ def check_trial(image: str, trial: Trial, output_of_patches: str) -> list[Findin
     if lacking:
         impact, cure = (
             "the members would not start, or not fail over safely",
-            "Set postgresql_image or postgresql_version, or correct the name of an extension",
+            "Set postgresql_image or postgresql_version, or correct the name of an extension or a locale",
         )
         return [FatalFinding("postgresql.image", image, f"it lacks {', '.join(lacking)}", impact, cure)]
     findings = list[Finding]()

@@ -39,7 +39,14 @@ ARCHIVING = {"archive_mode": "always", "archive_command": ARCHIVE_COMMAND, "arch
 # In Patroni's dynamic configuration. None of them runs a program or lets anybody in.
 _LEFT_TO_PEOPLE = ("pause", "slots")
 DECLARED = "declared"  # a key of our own in each of these slots that is in the inventory
-_ACCESS = [
+FIXED_PARAMETERS = {
+    "unix_socket_directories": str(TEMPORARY),
+    "restart_after_crash": "off",  # each run of the server has to begin with the wrapper
+    "ssl": "on",
+    "ssl_cert_file": str(CERTIFICATE),
+    "ssl_key_file": str(KEY),
+}
+ACCESS = [
     "local all all trust",
     "local replication all trust",  # only there does a standby say its timeline
     "hostssl replication all all scram-sha-256",
@@ -156,7 +163,7 @@ def make_configuration(version: int, pod: str) -> dict[str, Any]:
         "etcd3": {"protocol": "https", "cacert": str(ETCD_CA), "cert": str(ETCD_CLIENT)},
         "postgresql": {
             "authentication": dict.fromkeys(("superuser", "replication", "rewind"), verified),
-            "pg_hba": _ACCESS,
+            "pg_hba": ACCESS,
             "listen": f"0.0.0.0:{PORT}",
             "data_dir": str(DATA),
             "bin_dir": get_programs(version),
@@ -167,12 +174,8 @@ def make_configuration(version: int, pod: str) -> dict[str, Any]:
             "use_unix_socket": True,
             "use_unix_socket_repl": True,
             "parameters": {
-                "unix_socket_directories": str(TEMPORARY),
+                **FIXED_PARAMETERS,
                 "synchronous_standby_names": make_standby_names(pod),
-                "restart_after_crash": "off",  # each run of the server has to begin with the wrapper
-                "ssl": "on",
-                "ssl_cert_file": str(CERTIFICATE),
-                "ssl_key_file": str(KEY),
             },
             "basebackup": [{"checkpoint": "fast"}],
         },

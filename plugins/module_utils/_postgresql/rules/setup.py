@@ -60,6 +60,7 @@ class Setup:
     node_selector: Mapping[str, Any] = field(default_factory=dict)
     priority_class: str = ""
     extensions: Sequence[str] = field(default_factory=list)
+    locales: Sequence[str] = field(default_factory=list)  # of the databases in the inventory
     is_logical: bool = False
     has_tls: bool = False
     etcd_contexts: Mapping[str, str] = field(default_factory=dict)
@@ -96,7 +97,7 @@ class Setup:
 
     @property
     def trial_id(self) -> str:
-        return make_id(json.dumps([self.image, self.all_parameters, self.extensions], sort_keys=True))
+        return make_id(json.dumps([self.image, self.all_parameters, self.extensions, self.locales], sort_keys=True))
 
     @property
     def settings(self) -> dict[str, Any]:
