@@ -24,9 +24,7 @@ from helpers.waiting import TIMEOUT
 from helpers.written_rows import NAMESPACE
 
 
-def try_parameters(
-    database: LocalPostgreSQL, parameters: dict[str, Any], **fields: Any
-) -> tuple[Setup, list[Finding]]:
+def try_parameters(database: LocalPostgreSQL, parameters: dict[str, Any], **fields: Any) -> tuple[Setup, list[Finding]]:
     """Run the trial in a member. ``fields``: other changes to the setup."""
     cluster = database.clusters[-1]
     container = (NAMESPACE, cluster.member.name, POSTGRESQL)

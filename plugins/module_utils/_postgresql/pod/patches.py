@@ -124,10 +124,10 @@ def keep_slots_on_their_timeline() -> None:
     slot to a replica that lacks the WAL up to its position, where it is useless after a failover."""
     from patroni.dcs import Cluster
     from patroni.postgresql import Postgresql
-    from patroni.postgresql.slots import SlotsHandler
+    from patroni.postgresql.slots import SlotsAdvanceThread, SlotsHandler
 
     sync = _get_function(SlotsHandler, "sync_replication_slots", "self", "cluster", "tags")
-    advance = _get_function(SlotsHandler, "schedule_advance_slots", "self", "slots")
+    advance = _get_function(SlotsAdvanceThread, "schedule", "self", "advance_slots")
     _get_function(Cluster, "get_member", "self", "member_name", "fallback_to_leader")
     _get_function(Postgresql, "received_timeline", "self")
     _get_function(Postgresql, "last_operation", "self")
@@ -140,12 +140,13 @@ def keep_slots_on_their_timeline() -> None:
         copies = sync(self, cluster, tags)
         return [name for name in copies if cluster.slots.get(name, 0) <= self._postgresql.last_operation()]
 
-    def advance_on_same_timeline(self: Any, slots: Any) -> Any:
-        is_same = self.timeline_of_positions and self.timeline_of_positions == self._postgresql.received_timeline()
-        return advance(self, slots if is_same else {})
+    def advance_on_same_timeline(self: Any, advance_slots: Any) -> Any:
+        timeline = self._slots_handler.timeline_of_positions
+        is_same = timeline and timeline == self._slots_handler._postgresql.received_timeline()
+        return advance(self, advance_slots if is_same else {})
 
     SlotsHandler.sync_replication_slots = note_and_sync
-    SlotsHandler.schedule_advance_slots = advance_on_same_timeline
+    SlotsAdvanceThread.schedule = advance_on_same_timeline
 
 
 def limit_headers() -> None:
