@@ -57,6 +57,10 @@ options:
       conn_limit: {description: How many connections it may have., type: int}
       databases: {description: 'To which it may connect, besides its own.', type: list, elements: str, default: []}
       secret_namespaces: {description: These get a Secret with its login in each data plane., type: list, elements: str, default: []}
+      secret_database:
+        description: The database in these Secrets. By default they keep the one that they have, and new ones get its first.
+        type: str
+        default: ""
       state: {description: Only V(absent) drops it., type: str, default: present, choices: [present, absent]}
   databases:
     description: Its databases.
@@ -73,7 +77,7 @@ options:
       template: {description: From which a new one is copied., type: str, default: ""}
       conn_limit: {description: How many connections it may have., type: int}
       extensions: {description: 'Each is a name, or a dictionary with C(name) and C(state).', type: list, elements: raw, default: []}
-      state: {description: Only V(absent) drops it., type: str, default: present, choices: [present, absent]}
+      state: {description: 'Only V(absent) drops it. If it has tables, that must be accepted.', type: str, default: present, choices: [present, absent]}
   slots:
     description: Replication slots that all members keep.
     type: list
@@ -262,6 +266,7 @@ _USER = {
     "conn_limit": {"type": "int"},
     "databases": _NAMES,
     "secret_namespaces": {**_NAMES, "no_log": False},
+    "secret_database": {**_TEXT, "no_log": False},
 }
 _DATABASE = {
     **_ENTRY,

@@ -12,6 +12,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll, SetupRoll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
@@ -75,13 +76,15 @@ def complete_entries(**entries: Any) -> dict[str, Any]:
     return dict(result.validated_parameters)
 
 
-def declare(database: LocalPostgreSQL, passwords: dict[str, str], **entries: Any) -> list[str]:
-    """What site does with them in the servers. Returns its steps."""
+def declare(
+    database: LocalPostgreSQL, passwords: dict[str, str], *accept: str, check: bool = False, **entries: Any
+) -> list[str]:
+    """Do what site does with these entries in the servers. Return its steps, and then its failures."""
 
     def run(module: Module) -> list[str]:
-        users = Users(MemberRoll(module, database.clients, database.cluster, bool))
+        users = Users(MemberRoll(replace(module, check_mode=check), database.clients, database.cluster, bool))
         users.roll.read()
-        users.change_server(users.read_catalog(), passwords, [])
+        users.change_server(users.read_catalog(), {name: Login(password) for name, password in passwords.items()})
         return [*users.lines, *users.failures]
 
-    return database.call(run, wait_timeout=TIMEOUT, **complete_entries(**entries))
+    return database.call(run, wait_timeout=TIMEOUT, accept=accept, **complete_entries(**entries))

@@ -4,9 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
-
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from helpers.local_changes import declare
 from helpers.local_exporter import check_exporter
@@ -43,11 +40,10 @@ def test_users_only_reach_their_own_databases(database: LocalPostgreSQL) -> None
     assert "permission denied for database" in log_in(primary, "earlier", "of-earlier", "shop")
     assert "SCRAM" not in primary.query("SELECT query FROM public.pg_stat_statements WHERE query LIKE 'ALTER%shop%'")
     assert declare(database, {}) == []  # nothing goes with its entry
-    with pytest.raises(ModuleError, match="Its lc_collate is C, and cannot be changed"):
-        declare(database, {}, databases=[odd | {"lc_collate": "C.UTF-8"}])
+    (refusal,) = declare(database, {}, databases=[odd | {"lc_collate": "C.UTF-8"}])
+    assert "Its lc_collate is C, and cannot be changed" in refusal
     absent = [{"name": name, "state": "absent"} for name in (*PASSWORDS, "earlier")]
-    with pytest.raises(ModuleError, match="some objects depend on it: owner of database"):
-        declare(database, {}, users=absent)
+    assert "some objects depend on it: owner of database" in declare(database, {}, users=absent)[-1]
     declare(database, {}, users=absent, databases=absent)
     assert primary.query("SELECT count(*) FROM pg_database UNION ALL SELECT count(*) FROM pg_user").split() == [
         "3",

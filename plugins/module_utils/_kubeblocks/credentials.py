@@ -12,7 +12,7 @@ from .._kube.errors import ModuleError
 from .._kube.kubeconfig import make_client_config
 from .._kube.objects import SecretData, read_secret
 from .._kube.ownership import make_selector
-from .rules.services import make_login_labels
+from .rules.services import is_original_login, make_login_labels
 
 # A Secret with a user of etcd. The keys are those of Secrets of type kubernetes.io/basic-auth.
 CREDENTIALS_SECRET_OPTION: dict[str, Any] = {
@@ -56,6 +56,6 @@ def read_credentials(secret: Mapping[str, Any] | None) -> Credentials | None:
 
 
 def list_logins(client: Client, key: str) -> list[dict[str, Any]]:
-    """The Secrets for the applications of a database, in all namespaces and without their data. Raises ApiError."""
+    """Return the Secrets that were written for the applications of a database, without their data. Raises ApiError."""
     bodies = client.list("/api/v1/secrets", metadata_only=True, labels=make_selector(make_login_labels(key)))
-    return [{**body, "apiVersion": "v1", "kind": "Secret"} for body in bodies]
+    return [{**body, "apiVersion": "v1", "kind": "Secret"} for body in bodies if is_original_login(body["metadata"])]

@@ -232,7 +232,9 @@ def serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
             f"{roll.database.key}: its users and databases are only compared when its members are up to date."
         )
         return {"changed": False}
-    return join_results(Users(roll).update(), {"changed": change_passwords(roll, stores)})
+    # Our own accounts come first. After a leak, no team must be able to keep one of their passwords alive.
+    has_new_passwords = change_passwords(roll, stores)
+    return join_results({"changed": has_new_passwords}, Users(roll).update())
 
 
 def _describe(module: Module, database: Database, lines: list[str]) -> dict[str, Any]:

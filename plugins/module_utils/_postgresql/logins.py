@@ -3,13 +3,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from itertools import product
 from typing import Any
 
 from .._kube.client import Client
-from .._kube.errors import ModuleError
-from .._kube.objects import Change, Removal, Writes, decode_secret, object_path, plan_changes
+from .._kube.errors import ApiError, ModuleError
+from .._kube.objects import Change, Removal, Writes, decode_secret, object_path, plan_changes, write_steps
 from .._kube.ownership import describe_foreign_object
 from .._kube.parallel import query_all
 from .._kubeblocks.credentials import list_logins
@@ -17,9 +20,10 @@ from .._kubeblocks.rules.agreement import choose_version, list_versions
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.tls import PUBLISHED
 from .._kubeblocks.tls import read_files
+from .._module import Module
 from .._report import remember_secrets
 from .pod.election import MEMBERS
-from .rules.logins import Login, Logins, make_record, make_secrets, parse_record
+from .rules.logins import Login, Logins, is_obsolete, make_record, make_secrets, parse_record
 
 _SECONDS = 30.0
 
@@ -39,7 +43,7 @@ def read_logins(control: Client, clients: Mapping[str, Client], database: Databa
             if not version.content:
                 return None
             logins = parse_record(version.content)
-        logins = logins and {name: replace(each, namespaces=()) for name, each in logins.items()}
+        logins = logins and {name: replace(each, namespaces=None) for name, each in logins.items()}
     if logins is None:
         raise ModuleError(
             f"{database.key}: cannot read the passwords of its users: the control plane has no valid Secret "
@@ -55,25 +59,65 @@ def plan_record(control: Client, clients: Mapping[str, Client], database: Databa
     return [(client, change) for client in places for change in _plan(client, make_record(database, logins))]
 
 
-def plan_secrets(
-    control: Client, clients: Mapping[str, Client], database: Database, logins: Logins, failures: set[str]
-) -> Writes:
-    """Also the namespaces that are missing. Others can write there, so a Secret that is not ours is only added to
-    ``failures``. Raises ApiError and ModuleError."""
-    desired, writes = make_secrets(database, logins, read_files(control, database)[PUBLISHED]), Writes()
-    names = sorted({body["metadata"]["namespace"] for body in desired})
-    namespaces = [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}} for name in names]
-    for client in clients.values():
-        writes += [(client, Change(None, body)) for body in namespaces if not client.get(object_path(body))]
-        for body in desired:
-            try:
-                writes += [(client, step) for step in _plan(client, body)]
-            except ModuleError as problem:
-                failures.add(str(problem))
-        for body in list_logins(client, database.key):
-            if object_path(body) not in map(object_path, desired) and "deletionTimestamp" not in body["metadata"]:
-                writes.append((client, Removal(body)))
-    return writes
+@dataclass
+class LoginSecrets:
+    """Writes the Secrets of applications.
+
+    A team controls its namespace, and can make any request there fail. So no method stops at such an error.
+    """
+
+    module: Module
+    clients: Mapping[str, Client]
+    database: Database
+    lock: Callable[[], object]  # is called before each write
+    written: Writes = field(default_factory=list)  # in check mode, what would be written
+    failures: list[str] = field(default_factory=list)
+
+    @cached_property
+    def _authorities(self) -> str:
+        return read_files(self.module.client(), self.database)[PUBLISHED]
+
+    def write(self, user: str, login: Login) -> None:
+        """Write the Secrets of this user in each data plane, and the namespaces that are missing."""
+        if not login.namespaces:
+            return
+        for client, body in product(self.clients.values(), make_secrets(self.database, user, login, self._authorities)):
+            namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": body["metadata"]["namespace"]}}
+            with self._noting_errors():
+                missing = [] if client.get(object_path(namespace)) else [Change(None, namespace)]
+                steps = _plan(client, body)
+                if any(isinstance(each, Removal) for each in steps):
+                    self._warn_of_immutable(client, body)
+                self._apply(client, [*missing, *steps])
+
+    def delete_obsolete(self, logins: Logins) -> None:
+        """Delete the Secrets of users and in namespaces that this record no longer has. Raises ApiError."""
+        for client in self.clients.values():
+            for body in list_logins(client, self.database.key):
+                if is_obsolete(self.database, logins, body) and "deletionTimestamp" not in body["metadata"]:
+                    with self._noting_errors():
+                        self._apply(client, [Removal(body)])
+
+    def _warn_of_immutable(self, client: Client, body: Mapping[str, Any]) -> None:
+        name = "{namespace}/{name}".format(**body["metadata"])
+        self.module.warn(
+            f"{client.context}: the Secret {name} is immutable, so it is replaced. A node can keep its old content, "
+            "even for a new Pod. Stop all Pods that use it at the same time, and do not make it immutable again."
+        )
+
+    @contextmanager
+    def _noting_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except (ApiError, ModuleError) as problem:
+            self.failures.append(str(problem))
+
+    def _apply(self, client: Client, steps: Sequence[Change | Removal]) -> None:
+        for step in steps:
+            if not self.module.check_mode:
+                self.lock()
+                write_steps([(client, step)])
+            self.written.append((client, step))
 
 
 def _plan(client: Client, body: dict[str, Any]) -> Sequence[Change | Removal]:

@@ -28,6 +28,7 @@ from .pod.places import OTHER, POOLER
 from .remains import read_setups
 from .roll import MemberRoll
 from .rules.accounts import ACCOUNTS, OF_MEMBERS, OFFERED, ROLES, STEP, list_keys, make_next_passwords, offer_passwords
+from .rules.logins import Logins
 from .rules.objects import LABEL, get_secret_name, make_secret
 from .rules.programs import make_command
 from .rules.settings import POSTGRESQL
@@ -120,17 +121,25 @@ def _update_database(module: Module, clients: Mapping[str, Client], cluster: Map
     holders = [client for name, client in clients.items() if passwords and database.members_in(name)]
     steps = [step for client in holders for step in plan_objects(client, [make_secret(database, passwords)])]
     writes: Writes = [*steps]
-    if (known := logins.read_logins(control, {}, database)) is not None:
+    known = logins.read_logins(control, {}, database)
+    if known is not None:
         writes += logins.plan_record(control, clients, database, known)
-        foreign = set[str]()
-        writes += logins.plan_secrets(control, clients, database, known, foreign)
-        for text in sorted(foreign):  # no team can keep a cluster away
-            module.warn(text)
-    module.display(
-        *dict.fromkeys(f"{client.context}: gets the passwords of {database.key}" for client, _step in writes)
-    )
     if not module.check_mode:
         write_steps(writes)
         copies = _list_copies(database) if steps else []
         await_files(module, clients, copies, passwords, "passwords", timeout=module.params["members_timeout"])
+    if known is not None:
+        writes += _update_logins(logins.LoginSecrets(module, clients, database, bool), known)
+    contexts = dict.fromkeys(client.context for client, _step in writes)
+    module.display(*(f"{context}: gets the passwords of {database.key}" for context in contexts))
     return bool(writes)
+
+
+def _update_logins(secrets: logins.LoginSecrets, known: Logins) -> Writes:
+    """Only warn of what fails in the namespace of a team, because no team may keep a cluster from returning."""
+    for user, login in known.items():
+        secrets.write(user, login)
+    secrets.delete_obsolete(known)
+    for failure in secrets.failures:
+        secrets.module.warn(f"{failure} Its application may lack the present password until site has written it.")
+    return secrets.written

@@ -5,36 +5,44 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any
 
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import Writes, summarize_steps, write_steps
 from .._kube.wait import wait_until
 from .._module import join_results
-from .._report import FatalFinding
-from . import logins
+from .._report import FatalFinding, select_blocking
+from .logins import LoginSecrets, plan_record, read_logins
 from .passwords import make_password, make_role_verifier
 from .patroni import run_sql, send
+from .pod.places import INVALID_DATABASE
 from .roll import MemberRoll
-from .rules import roles, slots
+from .rules import contents, roles, slots
 from .rules.accounts import ACCOUNTS, QUIET
-from .rules.logins import Login
-from .rules.parameters import Problem
-from .rules.roles import ABSENT, Catalog, Entry, Step, select
+from .rules.contents import Contents, Declared
+from .rules.logins import Login, Logins, choose_database
+from .rules.parameters import STATISTICS, Problem
+from .rules.roles import ABSENT, PRESENT, Catalog, Entry, Step, select, show
 from .rules.settings import get_slots
 
-_SESSION = [*QUIET, "SET statement_timeout = '50s'", "SET default_transaction_read_only = off"]
+_LIMITS = ["SET statement_timeout = '50s'", "SET lock_timeout = '15s'"]
+_SESSION = [*QUIET, *_LIMITS, "SET default_transaction_read_only = off"]
 
 
 @dataclass
 class Users:
-    """``roll``: whose members all work. ``failures``: what one team can cause is reported at the end, so that it does
-    not hold up the others. All methods raise ApiError and ModuleError."""
+    """Changes one PostgreSQL whose members all work.
+
+    If something fails for one user or database, the others are still done, and ``update`` fails at its end. So no team
+    can hold up another. All methods raise ApiError and ModuleError if the server itself cannot be asked.
+    """
 
     roll: MemberRoll
-    lines: list[str] = field(default_factory=list)
-    failures: set[str] = field(default_factory=set)
+    lines: list[str] = field(default_factory=list)  # what was done in the server
+    failures: list[str] = field(default_factory=list)
 
     @property
     def users(self) -> list[Entry]:
@@ -44,21 +52,30 @@ class Users:
     def databases(self) -> list[Entry]:
         return list(self.roll.module.params["databases"])
 
+    @cached_property
+    def secrets(self) -> LoginSecrets:
+        return LoginSecrets(self.roll.module, self.roll.clients, self.roll.database, self.roll.lock)
+
     def update(self) -> dict[str, Any]:
-        """A password is recorded before the server gets it, is in the Secrets only afterwards, and stays in both until
-        its user has been dropped."""
+        """Change the server and the Secrets, and return the result of the module.
+
+        A password is recorded before the server gets it, and is in the Secrets only afterwards. It stays in both until
+        its user has been dropped.
+        """
         roll, catalog = self.roll, self.read_catalog()
-        recorded = logins.read_logins(roll.control, roll.clients, roll.database)
+        recorded = read_logins(roll.control, roll.clients, roll.database)
         chosen = self._choose_logins(recorded or {}, catalog)
-        record, secrets = self._plan_logins(chosen) if recorded is not None or chosen else ([], [])
-        if (record or secrets) and not roll.module.check_mode:
-            roll.lock()
-            if logins.read_logins(roll.control, roll.clients, roll.database) != recorded:
-                raise ModuleError(f"{roll.database.key}: another run has just changed its users. Run again.")
-            write_steps(record)
-        self.change_server(catalog, {name: each.password for name, each in chosen.items()}, secrets)
-        writes = [*record, *secrets, *self._forget_dropped(chosen)]
-        self._raise_failures()
+        has_record = recorded is not None or bool(chosen)
+        writes = self._record(chosen, recorded) if has_record else []
+        dropped = self.change_server(catalog, chosen)
+        kept = {name: login for name, login in chosen.items() if name not in dropped}
+        if has_record:
+            self.secrets.delete_obsolete(kept)
+        if kept != chosen:
+            writes += self._record(kept, chosen)
+        writes += self.secrets.written
+        if failures := self.failures + self.secrets.failures:
+            raise ModuleError("\n".join(dict.fromkeys(failures)), changed=bool(self.lines or writes))
         diff = {"prepared": "\n".join(f"{roll.database.key}: {line}" for line in self.lines)}
         written = summarize_steps([step for _client, step in writes])
         return join_results(
@@ -66,66 +83,173 @@ class Users:
             {"changed": bool(self.lines), "diff": diff},
         )
 
-    def change_server(self, catalog: Catalog, passwords: Mapping[str, str], secrets: Writes) -> None:
-        """``secrets``: are written as soon as their passwords work, whatever fails afterwards."""
-        users, databases, key = self.users, self.databases, self.roll.database
-        verifiers = {name: make_role_verifier(key, name, password) for name, password in passwords.items()}
-        self._run(roles.plan_users(users, passwords, verifiers, catalog))
-        self._write(secrets)
-        self._run(roles.plan_databases(databases, catalog))
-        catalog = self.read_catalog() if self.lines else catalog
-        self._run([*roles.plan_pins(catalog), *roles.plan_rights(users, databases, catalog)])
-        requested: dict[str, list[Entry]] = {"postgres": []}
-        requested |= {name: roles.list_extensions(each) for name, each in select(databases).items()}
-        for name, extensions in requested.items():
-            self._update_extensions(name, extensions, catalog)
+    def change_server(self, catalog: Catalog, logins: Logins) -> set[str]:
+        """Do all that the inventory asks for, and return the absent users that the server no longer has.
+
+        A Secret is written as soon as its login works, whatever fails afterwards.
+        """
+        waiting = self._update_users(catalog, logins)
+        usable = [name for name, each in select(self.databases).items() if self._prepare_database(each, catalog)]
+        if self.lines:
+            catalog = self.read_catalog()
+        for name in catalog.databases:
+            self._update_rights(name, catalog)
+        for entry in self._list_entries_with_extensions(usable):
+            self._update_extensions(Declared(self.roll.database.key, entry, catalog))
+        for name, login in waiting.items():
+            if login.database in usable:
+                self.secrets.write(name, login)
         self._update_slots()
-        self._run(roles.plan_drops(users, databases, catalog))
+        return self._drop_absent(catalog)
 
-    def _plan_logins(self, chosen: Mapping[str, Login]) -> tuple[Writes, Writes]:
-        """Their record, and their Secrets."""
-        places = self.roll.control, self.roll.clients, self.roll.database
-        return logins.plan_record(*places, chosen), logins.plan_secrets(*places, chosen, self.failures)
-
-    def _forget_dropped(self, chosen: Mapping[str, Login]) -> Writes:
-        kept = {name: each for name, each in chosen.items() if name not in select(self.users, ABSENT)}
-        writes = [each for part in self._plan_logins(kept) for each in part] if kept != chosen else []
-        self._write(writes)
+    def _record(self, logins: Logins, before: Logins | None) -> Writes:
+        """``before``: the record as this run has last seen it."""
+        roll = self.roll
+        writes = plan_record(roll.control, roll.clients, roll.database, logins)
+        if writes and not roll.module.check_mode:
+            roll.lock()
+            if read_logins(roll.control, roll.clients, roll.database) != before:
+                raise ModuleError(f"{roll.database.key}: another run has just changed its users. Run again.")
+            write_steps(writes)
         return writes
 
-    def _write(self, writes: Writes) -> None:
-        for write in [] if self.roll.module.check_mode else writes:
-            self.roll.lock()
-            try:
-                write_steps([write])
-            except ApiError as problem:
-                self.failures.add(str(problem))
-
-    def _update_extensions(self, name: str, requested: Sequence[Entry], catalog: Catalog) -> None:
-        is_open = catalog.databases.get(name, {}).get("datallowconn")  # check mode has not made it
-        try:
-            found = self._ask(roles.READ_EXTENSIONS, name) if is_open else roles.NEW_DATABASE
-        except ApiError as problem:
-            self._add_failure(f"read the extensions of {roles.show(name)}", problem)
-        else:
-            for step in roles.plan_extensions(name, requested, found):
-                self._try(step)
-
-    def _choose_logins(self, recorded: Mapping[str, Login], catalog: Catalog) -> dict[str, Login]:
+    def _choose_logins(self, recorded: Logins, catalog: Catalog) -> dict[str, Login]:
         """A user that was made with SQL keeps its password, unless a Secret needs a known one."""
         chosen = dict(recorded)
         for name, user in select(self.users).items():
-            is_renewed = name in self.roll.module.params["new_passwords"]
-            known = user["password"] or (recorded[name].password if name in recorded and not is_renewed else "")
-            if known or is_renewed or user["secret_namespaces"] or not catalog.roles.get(name, {}).get("rolpassword"):
-                first = next(iter(roles.list_databases_of(user, self.databases)), "")
-                chosen[name] = Login(known or make_password(), first, user["secret_namespaces"])
+            before, is_renewed = recorded.get(name, Login("")), name in self.roll.module.params["new_passwords"]
+            database = choose_database(user, self.databases, before.database, is_new=name not in catalog.roles)
+            self._report_database(user, database, before.database)
+            known = user["password"] or ("" if is_renewed else before.password)
+            has_secret = user["secret_namespaces"] and database
+            if known or is_renewed or has_secret or not catalog.roles.get(name, {}).get("rolpassword"):
+                chosen[name] = Login(known or make_password(), database, user["secret_namespaces"])
         return chosen
 
+    def _report_database(self, user: Entry, database: str, recorded: str) -> None:
+        """Say which database the Secrets of this user have, because --diff hides all their values."""
+        if not user["secret_namespaces"]:
+            return
+        name, meant = show(user["name"]), roles.list_databases_of(user, self.databases)
+        if not database:
+            impact = f"it exists, and its Secret could lead to {' or '.join(map(show, meant))}"
+            self._refuse((f"postgresql_users has {name}", impact, "Name one as secret_database"))
+        elif database != recorded:
+            instead = f" instead of {show(recorded)}" if recorded else ""
+            self._announce([f"give the Secrets of {name} the dbname {show(database)}{instead}"])
+        elif database != meant[0] and not user["secret_database"]:
+            self.roll.module.warn(
+                f"{self.roll.database.key}: the Secrets of {name} keep the dbname {show(database)}, although its first "
+                f"database is now {show(meant[0])}. Name the right one as secret_database."
+            )
+
+    def _update_users(self, catalog: Catalog, logins: Logins) -> dict[str, Login]:
+        """Return the logins whose Secrets must wait for their databases."""
+        declared, waiting = select(self.users), {}
+        for name, user in declared.items():
+            login, verifier = logins.get(name), ""
+            if login and not roles.has_password(name, login.password, catalog):
+                verifier = make_role_verifier(self.roll.database, name, login.password)
+            is_done = self._run(roles.plan_user(user, verifier, catalog))
+            if not login or (verifier and not is_done):
+                continue
+            if login.database in select(self.databases) and not catalog.is_open(login.database):
+                waiting[name] = login
+            else:
+                self.secrets.write(name, login)
+        # The Secrets of the users that have left the inventory still need each new CA.
+        for name in logins.keys() - declared.keys():
+            self.secrets.write(name, logins[name])
+        return waiting
+
+    def _prepare_database(self, entry: Entry, catalog: Catalog) -> bool:
+        """Create it, and give it to its owner. Return whether that has worked."""
+        problem = roles.find_owner_problem(entry, self.users, catalog) or self._find_fixed_option(entry, catalog)
+        if problem:
+            self._refuse(problem)
+            return False
+        if not self._run(roles.plan_database(entry, catalog)):
+            return False
+        handover = [*roles.plan_owner(entry, catalog)]
+        if handover and entry["extensions"]:
+            database = Declared(self.roll.database.key, entry, catalog)
+            found = self._read_contents(database)
+            # This is the last moment at which those that are not trusted can be created without a risk.
+            if not found or (found.is_private and not self._run(contents.plan_untrusted_extensions(database, found))):
+                return False
+        return self._run(handover)
+
+    def _find_fixed_option(self, entry: Entry, catalog: Catalog) -> Problem | None:
+        existing = catalog.databases.get(entry["name"])
+        others = roles.list_other_options(entry, existing) if existing else {}
+        for option, stored in others.items():
+            with suppress(ApiError):  # PostgreSQL does not know that spelling
+                if self._ask(roles.make_spelling_query(option, entry[option])) == stored:
+                    continue
+            impact = f"its {option} is {show(stored or 'not set')}, and cannot be changed"
+            cure = "Set it back, or copy the data into a new database"
+            return f"postgresql_databases has {show(entry['name'])}", impact, cure
+        return None
+
+    def _update_rights(self, name: str, catalog: Catalog) -> None:
+        """A team can create and drop databases at any time, so one that is not declared only causes warnings."""
+        if catalog.databases[name]["datconnlimit"] == INVALID_DATABASE:
+            return
+        is_declared = name in ("postgres", "template1", *select(self.databases))
+        for step in [*roles.plan_pins(name, catalog), *roles.plan_rights(name, self.users, self.databases, catalog)]:
+            if failure := self._try(step):
+                (self.failures.append if is_declared else self.roll.module.warn)(failure)
+
+    def _list_entries_with_extensions(self, usable: Sequence[str]) -> list[Entry]:
+        """The database postgres always has the statistics of all queries, unless its entry says otherwise."""
+        entries = {name: each for name, each in select(self.databases).items() if name in usable}
+        own = entries.get("postgres", {"name": "postgres", "extensions": []})
+        extensions = {STATISTICS: {"name": STATISTICS, "state": PRESENT}}
+        extensions |= {each["name"]: each for each in roles.list_extensions(own)}
+        entries["postgres"] = {**own, "extensions": [*extensions.values()]}
+        return [each for each in entries.values() if each["extensions"]]
+
+    def _update_extensions(self, database: Declared) -> None:
+        if not (found := self._read_contents(database)):
+            return
+        steps = [*contents.plan_trusted_extensions(database, found)]
+        steps += contents.plan_untrusted_extensions(database, found)
+        steps += contents.plan_extension_drops(database, found)
+        for step in steps:
+            if step.line not in self.lines:  # check mode has only announced it before the handover
+                self._run([step])
+
+    def _read_contents(self, database: Declared) -> Contents | None:
+        if self.roll.module.check_mode and not database.catalog.is_open(database.name):
+            return Contents()
+        try:
+            return Contents(**self._ask([contents.READ_CONTENTS], database.name))
+        except ApiError as problem:
+            self.failures.append(self._describe_failure(f"read the extensions of {show(database.name)}", problem))
+            return None
+
+    def _drop_absent(self, catalog: Catalog) -> set[str]:
+        """Return the absent users that the server no longer has."""
+        dropped = set[str]()
+        for name, entry in select(self.databases, ABSENT).items():
+            if name in catalog.databases:
+                found = None
+                with suppress(ApiError):  # a person must then accept the drop
+                    found = Contents(**self._ask([contents.READ_CONTENTS], name))
+                if self._run([contents.plan_database_drop(Declared(self.roll.database.key, entry, catalog), found)]):
+                    dropped.add(name)
+        absent = select(self.users, ABSENT)
+        kept = [name for name in absent if name in catalog.roles]
+        return absent.keys() - {name for name in kept if not self._run([roles.plan_user_drop(name, dropped, catalog)])}
+
     def _update_slots(self) -> None:
-        roll, requested = self.roll, self.roll.module.params["slots"]
+        roll, requested = self.roll, []
         primary = roll.members.reports[self._primary]
-        self._refuse(slots.find_changed_slots(requested, primary.slots))
+        for slot in roll.module.params["slots"]:
+            if problem := next(slots.find_changed_slots([slot], primary.slots), None):
+                self._refuse(problem)
+            else:
+                requested.append(slot)
         patch = slots.make_patch(requested, get_slots(primary.settings))
         self._announce(f"{'keep' if each else 'give up'} slot {name} on all members" for name, each in patch.items())
         if requested and not roll.module.check_mode:
@@ -153,23 +277,20 @@ class Users:
         self._announce(f"drop slot {name}" for name in absent if name in roll.members.reports[self._primary].slots)
         timeout = roll.module.params["wait_timeout"]
         if missing := wait_until(find_missing, timeout, roll.module.display, subject=roll.database.key, pause=2):
-            raise ModuleError(
-                f"{roll.database.key}: {'; '.join(missing)}, after {timeout} s. Check its log, and run again."
-            )
+            reasons = "; ".join(missing)
+            self.failures.append(f"{roll.database.key}: {reasons}, after {timeout} s. Check its log, and run again.")
 
     @property
     def _primary(self) -> str:
         return self.roll.await_primary("check its users").pod
 
     def read_catalog(self) -> Catalog:
-        """Unless the inventory does not fit it."""
-        catalog = Catalog(**self._ask(roles.READ_CATALOG))
-        self._refuse(roles.find_conflicts(self.users, self.databases, catalog))
-        return catalog
+        return Catalog(**self._ask([roles.READ_CATALOG]))
 
-    def _ask(self, query: str, database: str = "postgres") -> Any:
+    def _ask(self, statements: Sequence[str], database: str = "postgres") -> Any:
+        """Return the value that these statements print in JSON."""
         client, namespace = self.roll.get_client(self._primary), self.roll.database.namespace
-        return json.loads(run_sql(client, namespace, self._primary, [query], database))
+        return json.loads(run_sql(client, namespace, self._primary, statements, database))
 
     def _announce(self, lines: Iterable[str]) -> None:
         module = self.roll.module
@@ -179,31 +300,31 @@ class Users:
             module.display(f"{self.roll.database.key}: {'would ' if module.check_mode else ''}{line}")
             self.lines.append(line)
 
-    def _run(self, steps: Iterable[Step]) -> None:
+    def _run(self, steps: Iterable[Step]) -> bool:
+        """Run these steps until one fails, and note that. Return whether all have worked."""
         for step in steps:
-            if not self._try(step):
-                self._raise_failures()
-
-    def _try(self, step: Step) -> bool:
-        client, namespace = self.roll.get_client(self._primary), self.roll.database.namespace
-        self._announce([step.line])
-        try:
-            if not self.roll.module.check_mode:
-                run_sql(client, namespace, self._primary, [*_SESSION, *step.statements], step.database)
-        except ApiError as problem:
-            self._add_failure(step.line, problem)
-            return False
+            if failure := self._try(step):
+                self.failures.append(failure)
+                return False
         return True
 
-    def _add_failure(self, action: str, problem: ApiError) -> None:
-        reason = problem.reason.rstrip(".")
-        self.failures.add(f"{self.roll.database.key}: cannot {action}: {reason}. Correct that, and run again.")
+    def _try(self, step: Step) -> str:
+        """Run this step, and return why it has failed, or an empty string."""
+        module, namespace = self.roll.module, self.roll.database.namespace
+        if step.risk and select_blocking([step.risk], module.params["accept"]):
+            return str(step.risk)
+        self._announce([step.line])
+        try:
+            if not module.check_mode:
+                client = self.roll.get_client(self._primary)
+                run_sql(client, namespace, self._primary, [*_SESSION, *step.statements], step.database)
+        except ApiError as problem:
+            self.lines.pop()
+            return self._describe_failure(step.line, problem)
+        return ""
 
-    def _raise_failures(self) -> None:
-        if self.failures:
-            raise ModuleError("\n".join(sorted(self.failures)), changed=len(self.lines) > len(self.failures))
+    def _describe_failure(self, action: str, problem: ApiError) -> str:
+        return f"{self.roll.database.key}: cannot {action}: {problem.reason.rstrip('.')}. Correct that, and run again."
 
-    def _refuse(self, problems: Iterable[Problem]) -> None:
-        key = self.roll.database.key
-        if findings := [str(FatalFinding("postgresql.option", key, *texts)) for texts in problems]:
-            raise ModuleError("\n  ".join([f"cannot change the users, databases and slots of {key}:", *findings]))
+    def _refuse(self, problem: Problem) -> None:
+        self.failures.append(str(FatalFinding("postgresql.option", self.roll.database.key, *problem)))

@@ -59,7 +59,7 @@ argument_specs:
         default: {}
       postgresql_users:
         description: Its users, each with C(name), and any of C(password), C(role_attr_flags), C(conn_limit), C(databases),
-          C(secret_namespaces) and C(state).
+          C(secret_namespaces), C(secret_database) and C(state).
         type: list
         elements: raw
         default: []

@@ -226,6 +226,29 @@ def test_one_team_does_not_hold_up_the_others(lab: Lab) -> None:
     await_writes(lab)
 
 
+def test_secret_keeps_its_database(lab: Lab) -> None:
+    databases = [{"name": "archive", "owner": SHOP}, *DATABASES]
+    assert "keep the dbname shop" in str(apply(lab, databases=databases)["warnings"])
+    assert read_login(lab)["dbname"] == SHOP
+    moved = apply(lab, databases=databases, users=[USERS[0] | {"secret_database": "archive"}, USERS[1]], check=True)
+    assert "give the Secrets of shop the dbname archive instead of shop" in str(moved["diff"])
+    apply(lab, databases=[*DATABASES, {"name": "archive", "state": "absent"}])
+
+
+def test_entry_that_fails_locks_nobody_out(lab: Lab, outside: dict[str, Any]) -> None:
+    """It does not stop the change of our own passwords either, and it gets no Secret for a database that is missing."""
+    before = read_passwords(lab)["postgres"]
+    users = [{"name": "late", "secret_namespaces": ["late"]}, *USERS]
+    databases = [{"name": "late", "owner": "late", "template": "missing"}, *DATABASES]
+    result = try_to_apply(lab, new_passwords=[SHOP, "postgres"], users=users, databases=databases)
+    assert result["failed"] and "cannot create database late" in result["msg"], result
+    assert read_passwords(lab)["postgres"] != before and read_login(lab)["password"] != outside["password"]
+    psycopg.connect(**outside | {"password": read_login(lab)["password"]}).close()
+    assert kubectl(lab, "k8s-1", "get", "secrets", "-n", "late", "-o", "name") == ""
+    apply(lab, users=[*USERS, {"name": "late", "state": "absent"}])
+    await_writes(lab)
+
+
 def test_own_accounts_get_new_passwords(lab: Lab) -> None:
     before, since = read_passwords(lab), time.time()
     assert apply(lab, new_passwords=[*ACCOUNTS])["restarted"] == []

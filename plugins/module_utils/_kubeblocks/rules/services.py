@@ -19,11 +19,25 @@ DATABASE_LABEL, MEMBER_LABEL = "kubeblocks.multicluster/clients-of", "kubeblocks
 LINK_LABEL = "kubeblocks.multicluster/link-to"  # see links.py
 # Label of a stand-in Service: the marked context whose Service it replaces.
 STAND_IN_LABEL = "kubeblocks.multicluster/stands-in-for"
+# Its value is a hash, so that it does not follow when somebody replaces the namespace in the text of a manifest.
+_PLACE_ANNOTATION = "kubeblocks.multicluster/place"
 
 
 def make_login_labels(key: str) -> dict[str, str]:
     """Of the Secrets with which applications log in to this database. Its key would be too long for a label."""
     return {**OWN_LABELS, "kubeblocks.multicluster/login-of": make_id(key)}
+
+
+def make_login_metadata(key: str, namespace: str, name: str) -> dict[str, Any]:
+    """Return the metadata of one such Secret, which records where it was written."""
+    annotations = {_PLACE_ANNOTATION: make_id(f"{namespace}/{name}")}
+    return {"namespace": namespace, "name": name, "labels": make_login_labels(key), "annotations": annotations}
+
+
+def is_original_login(metadata: Mapping[str, Any]) -> bool:
+    """Check that this Secret is where it was written. People and replicators make copies that have the same labels."""
+    place = (metadata.get("annotations") or {}).get(_PLACE_ANNOTATION)
+    return place == make_id(f"{metadata['namespace']}/{metadata['name']}")
 
 
 def make_ports(ports: Mapping[str, int]) -> list[dict[str, Any]]:

@@ -57,10 +57,14 @@ def _connect(seconds: int, **address: str) -> Any:
 
 
 def _say_rows(connection: Any, statement: str) -> None:
+    """The names that a team has chosen can have any bytes, also some that are no UTF-8."""
+    from psycopg2.extensions import BYTES, register_type
+
     cursor = connection.cursor()
+    register_type(BYTES, cursor)
     cursor.execute(statement)
     for row in cursor.fetchall() if cursor.description else ():
-        _say(*row)
+        _say(*(each.decode(errors="replace") if isinstance(each, bytes) else each for each in row))
 
 
 def _connect_to_patroni(seconds: float) -> HTTPConnection:
@@ -222,17 +226,22 @@ def time_connections(*targets: str) -> None:
 
 
 def run_sql(database: str = "postgres") -> None:
-    """It reads a line with a list of statements in JSON. An error does not show them."""
+    """Read a line with a list of statements in JSON, and print nothing but their rows, or the error.
+
+    An error does not show the statements.
+    """
     import psycopg2
 
     statements = json.loads(sys.stdin.readline())
+    # libpq prints the warnings of a login there. The owner of a database can cause one, which would spoil the answer.
+    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())
     try:
         with closing(_connect(30, dbname=database)) as connection:
             for statement in statements:
                 _say_rows(connection, statement)
     except psycopg2.Error as problem:
-        words = filter(None, [problem.diag.message_primary or str(problem), problem.diag.message_detail])
-        raise SystemExit(": ".join(words)) from None
+        _say(": ".join(filter(None, [problem.diag.message_primary or str(problem), problem.diag.message_detail])))
+        raise SystemExit(1) from None
 
 
 def send(method: str, path: str, seconds: str) -> None:

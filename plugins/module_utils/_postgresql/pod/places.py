@@ -58,6 +58,7 @@ HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS = "kubeblocks_hold", 7742356437364736613, 
 # A primary that stops ends the commits that wait for a replica, which makes their rows visible. A retry that has
 # waited for such a row must end first, or it could find the row, and report success for it.
 END_LOCK_WAITERS = "SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL) WHERE wait_event_type = 'Lock'"
+INVALID_DATABASE = -2  # the value of datconnlimit from the moment in which DROP DATABASE cannot be undone
 API_USER = "patroni"
 PASSWORDS, OTHER = Path("/opt/kubeblocks/passwords"), ".other"  # a mounted Secret: see passwords.py
 GUARDED = (REWINDER, "replicator")  # Patroni only gets their passwords from the guard

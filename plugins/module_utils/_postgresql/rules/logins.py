@@ -12,20 +12,21 @@ from urllib.parse import quote
 
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.database import Database
-from ..._kubeblocks.rules.services import make_login_labels
+from ..._kubeblocks.rules.services import make_login_metadata
 from ..pod.places import PORT
 from .objects import make_named_secret
+from .roles import Entry, list_databases_of
 
 _KEY = "logins.json"
 
 
 @dataclass(frozen=True)
 class Login:
-    """``database``: the one in its Secrets. ``namespaces``: that have these."""
+    """What the record has of one user."""
 
     password: str = field(repr=False)
-    database: str = ""
-    namespaces: Sequence[str] = ()
+    database: str = ""  # the one in its Secrets. It is empty if the user has never had any
+    namespaces: Sequence[str] | None = ()  # those that have its Secret. None if a new control plane does not know them
 
 
 Logins = Mapping[str, Login]  # by user
@@ -41,11 +42,25 @@ def parse_record(texts: Mapping[str, str]) -> dict[str, Login] | None:
     """None if it is none."""
     try:
         entries = json.loads(texts[_KEY]).items()
-        return {
-            name: Login(each["password"] + "", each["database"] + "", [*each["namespaces"]]) for name, each in entries
-        }
+        return {name: _parse_login(each) for name, each in entries}
     except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
         return None
+
+
+def _parse_login(entry: Mapping[str, Any]) -> Login:
+    namespaces = None if entry["namespaces"] is None else [*entry["namespaces"]]
+    return Login(entry["password"] + "", entry["database"] + "", namespaces)
+
+
+def choose_database(user: Entry, databases: Sequence[Entry], recorded: str, *, is_new: bool) -> str:
+    """Return the database for the Secrets of this user, or an empty string if it has none or a person must choose.
+
+    Only ``secret_database`` changes the ``recorded`` one, because an application that gets another one would find no
+    tables, or create them there. ``is_new``: the server does not have this user, so no application has used it.
+    """
+    meant = list_databases_of(user, databases) if user["secret_namespaces"] else []
+    is_clear = len(meant) == 1 or is_new
+    return str(user["secret_database"] or recorded or (meant[0] if meant and is_clear else ""))
 
 
 def get_secret_name(database: Database, user: str) -> str:
@@ -54,20 +69,23 @@ def get_secret_name(database: Database, user: str) -> str:
     return f"{database.name}-login-{user if plain == user else f'{plain}.{make_id(user)[:6]}'.lstrip('.')}"
 
 
-def make_secrets(database: Database, logins: Logins, authorities: str) -> list[dict[str, Any]]:
-    """The same in each data plane, because each has the Service. ``authorities``: the CAs for clients."""
-    host, bodies = f"{database.name}.{database.namespace}.svc", []
+def make_secrets(database: Database, user: str, login: Login, authorities: str) -> list[dict[str, Any]]:
+    """Return the Secret of this user for each of its namespaces. ``authorities``: the CAs for clients.
+
+    They are the same in each data plane, because each has the Service.
+    """
+    host, name = f"{database.name}.{database.namespace}.svc", get_secret_name(database, user)
+    parts = [quote(each, safe="") for each in (user, login.password, login.database)]
+    texts = {"username": user, "password": login.password, "host": host, "port": str(PORT), "dbname": login.database}
+    texts["uri"] = f"postgresql://{parts[0]}:{parts[1]}@{host}:{PORT}/{parts[2]}?sslmode=verify-full"
+    secret = make_named_secret(database, name, texts | {"ca.crt": authorities})
+    namespaces = dict.fromkeys(login.namespaces or ()) if login.database else ()
+    return [secret | {"metadata": make_login_metadata(database.key, namespace, name)} for namespace in namespaces]
+
+
+def is_obsolete(database: Database, logins: Logins, secret: Mapping[str, Any]) -> bool:
+    """Check whether the record has given up this Secret, which an earlier run has written."""
     for user, login in logins.items():
-        parts = [quote(each, safe="") for each in (user, login.password, login.database)]
-        texts = {
-            "username": user,
-            "password": login.password,
-            "host": host,
-            "port": str(PORT),
-            "dbname": login.database,
-        }
-        texts["uri"] = f"postgresql://{parts[0]}:{parts[1]}@{host}:{PORT}/{parts[2]}?sslmode=verify-full"
-        secret = make_named_secret(database, get_secret_name(database, user), texts | {"ca.crt": authorities})
-        metadata = {"name": secret["metadata"]["name"], "labels": make_login_labels(database.key)}
-        bodies += [secret | {"metadata": {**metadata, "namespace": each}} for each in dict.fromkeys(login.namespaces)]
-    return bodies
+        if get_secret_name(database, user) == secret["metadata"]["name"]:
+            return login.namespaces is not None and secret["metadata"]["namespace"] not in login.namespaces
+    return True

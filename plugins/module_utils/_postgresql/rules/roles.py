@@ -6,12 +6,13 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._report import Finding
 from .accounts import ACCOUNTS, ROLES, fits_verifier
-from .parameters import STATISTICS, Problem
+from .parameters import Problem
 
 Entry = Mapping[str, Any]
 PRESENT, ABSENT = STATES = ("present", "absent")
@@ -30,19 +31,24 @@ SELECT jsonb_build_object(
   'databases', (SELECT jsonb_object_agg(datname, to_jsonb(d) || jsonb_build_object(
     'owner', pg_get_userbyid(datdba), 'encoding_name', pg_encoding_to_char(encoding),
     'locale', coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale'),
-    'pinned', ARRAY(SELECT split_part(unnest(setconfig), '=', 1) FROM pg_db_role_setting
-      WHERE setdatabase = d.oid AND setrole = 'postgres'::regrole),
+    'pinned', (SELECT coalesce(jsonb_object_agg(split_part(line, '=', 1), split_part(line, '=', 2)), '{}')
+      FROM pg_db_role_setting, unnest(setconfig) line WHERE setdatabase = d.oid AND setrole = 'postgres'::regrole),
+    'has_objects_of_owner', EXISTS (SELECT FROM pg_shdepend
+      WHERE dbid = d.oid AND refobjid = datdba AND deptype = 'o' AND classid <> 'pg_extension'::regclass),
+    'heirs_of_owner', ARRAY(SELECT rolname FROM pg_authid r WHERE pg_has_role(r.oid, datdba, 'USAGE')),
     'grants', ARRAY(SELECT jsonb_build_array(
         CASE WHEN grantee <> 0 THEN pg_get_userbyid(grantee) ELSE 'public' END, pg_get_userbyid(grantor))
       FROM aclexplode(coalesce(datacl, acldefault('d', datdba))) WHERE privilege_type = 'CONNECT')))
     FROM pg_database d WHERE datname <> 'template0'),
+  'extensions', (SELECT jsonb_object_agg(name, jsonb_build_object(
+      'trusted', trusted AND superuser, 'requires', requires))
+    FROM pg_available_extension_versions JOIN pg_available_extensions USING (name) WHERE version = default_version),
   'settings', ARRAY(SELECT name FROM pg_settings UNION SELECT 'role'))::text
 """
-READ_EXTENSIONS = """
-SELECT jsonb_build_object(
-  'names', (SELECT jsonb_agg(extname) FROM pg_extension), 'has_public', to_regnamespace('public') IS NOT NULL)::text
+_READ_COLLATION = """
+SELECT coalesce(to_jsonb(c) -> 'colllocale', to_jsonb(c) -> 'colliculocale')::text FROM pg_collation c
+WHERE collnamespace = pg_my_temp_schema()
 """
-NEW_DATABASE: Entry = {"names": [], "has_public": True}  # what READ_EXTENSIONS would say there
 # The owner of a database can set these for all who connect to it, and Patroni does so for a logical slot.
 _PINNED = {
     "role": "none",
@@ -63,16 +69,22 @@ class Catalog:
 
     roles: Mapping[str, Entry]
     databases: Mapping[str, Entry]
+    extensions: Mapping[str, Entry]  # those of the image, each with ``trusted`` and ``requires``
     settings: Sequence[str]
+
+    def is_open(self, name: str) -> bool:
+        """Check whether this database exists, and takes connections."""
+        return bool(self.databases.get(name, {}).get("datallowconn"))
 
 
 @dataclass(frozen=True)
 class Step:
-    """``line``: what it does, without a password. ``database``: in which its statements run."""
+    """One change in the server."""
 
-    line: str
+    line: str  # what it does, without a password
     statements: Sequence[str]
-    database: str = "postgres"
+    database: str = "postgres"  # in which its statements run
+    risk: Finding | None = None  # what a person must accept first
 
 
 def quote_name(name: str) -> str:
@@ -117,6 +129,9 @@ def find_refused_entries(users: Sequence[Entry], databases: Sequence[Entry]) -> 
             if count > 1 or not 0 < len(name.encode()) <= _MAX_NAME or "\0" in name or name == "pgbouncer":
                 impact = f"a name must be there once, have 1 to {_MAX_NAME} bytes, and not be pgbouncer"
                 yield f"{variable} has {show(name)}", impact, "Correct it"
+        for each in entries:
+            if (each["conn_limit"] or 0) < -1:
+                yield f"{variable} has {show(each['name'])}", "its conn_limit is below -1", "Use -1 for no limit"
     for user in users:
         for impact in _find_user_problems(user, databases):
             yield f"postgresql_users has {show(user['name'])}", impact, "Correct it"
@@ -146,7 +161,7 @@ def _find_user_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str
     if password and _HASH.fullmatch(password):
         yield "its password is a hash, but its Secrets and PgBouncer need the password itself"
     if name in ACCOUNTS:
-        has_more = any(user[key] for key in ("role_attr_flags", "databases", "secret_namespaces"))
+        has_more = any(user[key] for key in ("role_attr_flags", "databases", "secret_namespaces", "secret_database"))
         if has_more or user["conn_limit"] is not None or user["state"] == ABSENT:
             yield "the members need this account, so only its password can be set"
         if password and not (password.isascii() and password.isprintable()):
@@ -157,10 +172,18 @@ def _find_user_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str
         yield f"{show(unknown[0])} in role_attr_flags is none of {', '.join(_FLAGS)}, with or without NO"
     if wrong := [each for each in user["secret_namespaces"] if not _NAMESPACE.fullmatch(each)]:
         yield f"{show(wrong[0])} is not the name of a namespace"
-    if user["state"] == PRESENT and (unknown := sorted({*user["databases"]} - {"postgres", *select(databases)})):
+    if user["state"] == PRESENT:
+        yield from _find_access_problems(user, databases)
+
+
+def _find_access_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str]:
+    meant = list_databases_of(user, databases)
+    if unknown := sorted({*user["databases"]} - {"postgres", *select(databases)}):
         yield f"its database {show(unknown[0])} is not in postgresql_databases"
-    if user["state"] == PRESENT and user["secret_namespaces"] and not list_databases_of(user, databases):
+    if user["secret_namespaces"] and not meant:
         yield "its Secret needs a database, but it owns none, and has none in databases"
+    elif user["secret_database"] not in ("", *meant):
+        yield f"its secret_database is {show(user['secret_database'])}, which it neither owns nor has in databases"
 
 
 def _find_database_problems(database: Entry, absent_users: Mapping[str, Entry]) -> Iterator[str]:
@@ -175,16 +198,10 @@ def _find_database_problems(database: Entry, absent_users: Mapping[str, Entry]) 
             yield "an extension is a name, or has the keys name and state"
 
 
-def find_conflicts(users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Problem]:
-    """With what the server has."""
-    for name, database in select(databases).items():
-        start, existing = f"postgresql_databases has {show(name)}", catalog.databases.get(name)
-        if database["owner"] and database["owner"] not in {*catalog.roles, *select(users)}:
-            yield start, f"its owner {show(database['owner'])} does not exist", "Add that to postgresql_users"
-        for option, key in _FIXED.items() if existing else ():
-            if existing and database[option] and _simplify(database[option]) != _simplify(existing[key] or ""):
-                impact = f"its {option} is {show(existing[key] or 'not set')}, and cannot be changed"
-                yield start, impact, "Set it back, or copy the data into a new database"
+def list_other_options(database: Entry, existing: Entry) -> dict[str, str]:
+    """Return the options that cannot be changed, and that the inventory spells differently, with the server's value."""
+    stored = {option: existing[key] or "" for option, key in _FIXED.items() if database[option]}
+    return {option: value for option, value in stored.items() if _simplify(database[option]) != _simplify(value)}
 
 
 def _simplify(name: str) -> str:
@@ -192,44 +209,63 @@ def _simplify(name: str) -> str:
     return re.sub("[^a-z0-9]", "", name.lower())
 
 
-def plan_users(
-    users: Sequence[Entry], passwords: Mapping[str, str], verifiers: Mapping[str, str], catalog: Catalog
-) -> Iterator[Step]:
-    """``passwords`` and ``verifiers``: of the users whose password is ours to set."""
-    for name, user in select(users).items():
-        existing = catalog.roles.get(name, {})
-        changes = [
-            flag for flag in _parse_flags(user) if existing.get(_FLAGS[flag.removeprefix("NO")]) != (flag in _FLAGS)
-        ]
-        if user["conn_limit"] not in (None, existing.get("rolconnlimit")):
-            changes.append(f"CONNECTION LIMIT {user['conn_limit']}")
-        statements = [f"ALTER ROLE {quote_name(name)} {each}" for each in changes]
-        if "REPLICATION" in changes:  # members have 5 s, in which a reader does not answer while it is busy
-            statements.append(f"ALTER ROLE {quote_name(name)} SET wal_sender_timeout = '1min'")
-        if name in passwords and not fits_verifier(passwords[name], existing.get("rolpassword") or ""):
-            changes.append("a new password")
-            statements.append(f"ALTER ROLE {quote_name(name)} PASSWORD {quote_text(verifiers[name])}")
-        if not existing:
-            yield Step(f"create user {show(name)}", ["BEGIN", f"CREATE USER {quote_name(name)}", *statements, "COMMIT"])
-        elif statements:
-            yield Step(f"give user {show(name)} {', '.join(changes)}", statements)
+def make_spelling_query(option: str, value: str) -> list[str]:
+    """Return statements that print in JSON how PostgreSQL would store this option, such as UTF8 for unicode."""
+    if option == "encoding":
+        return [f"SELECT to_json(pg_encoding_to_char(pg_char_to_encoding({quote_text(value)})))::text"]
+    if option == "icu_locale":
+        create = f"CREATE COLLATION pg_temp.spelling (PROVIDER = icu, LOCALE = {quote_text(value)})"
+        return ["BEGIN READ WRITE", create, _READ_COLLATION, "ROLLBACK"]
+    return [f"SELECT to_json({quote_text(value)}::text)::text"]
 
 
-def plan_databases(databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
-    """A new one takes no connections until its rights are set."""
-    for name, database in select(databases).items():
-        existing, alter = catalog.databases.get(name, {}), f"ALTER DATABASE {quote_name(name)}"
-        if not existing:
-            yield Step(f"create database {show(name)}", [_make_creation(database)])
-        elif database["owner"] not in ("", existing["owner"]):
-            line = f"give database {show(name)} to {show(database['owner'])}"
-            yield Step(line, [f"{alter} OWNER TO {quote_name(database['owner'])}"])
-        if not existing.get("datallowconn"):
-            closing = f"REVOKE CONNECT ON DATABASE {quote_name(name)} FROM PUBLIC"
-            yield Step(f"open database {show(name)} to its users", [closing, f"{alter} ALLOW_CONNECTIONS true"])
-        if database["conn_limit"] not in (None, existing.get("datconnlimit")):
-            limit = f"CONNECTION LIMIT {database['conn_limit']}"
-            yield Step(f"give database {show(name)} {limit}", [f"{alter} {limit}"])
+def find_owner_problem(database: Entry, users: Sequence[Entry], catalog: Catalog) -> Problem | None:
+    """Return why this database cannot get the owner of its entry, or None if it can."""
+    start, owner = f"postgresql_databases has {show(database['name'])}", database["owner"]
+    existing = catalog.databases.get(database["name"])
+    if owner and owner not in {*catalog.roles, *select(users)}:
+        return start, f"its owner {show(owner)} does not exist", "Add that to postgresql_users"
+    if not (owner and existing and existing["has_objects_of_owner"]) or owner in existing["heirs_of_owner"]:
+        return None
+    earlier = existing["owner"]
+    impact = f"its objects belong to {show(earlier)}, so neither that nor its new owner {show(owner)} could use them"
+    cure = f"Set owner back, or first run as postgres: GRANT {quote_name(earlier)} TO {quote_name(owner)}"
+    return start, impact, cure
+
+
+def has_password(name: str, password: str, catalog: Catalog) -> bool:
+    return fits_verifier(password, catalog.roles.get(name, {}).get("rolpassword") or "")
+
+
+def plan_user(user: Entry, verifier: str, catalog: Catalog) -> Iterator[Step]:
+    """``verifier``: of its new password. It is empty if the password stays."""
+    name, existing = user["name"], catalog.roles.get(user["name"], {})
+    changes = [flag for flag in _parse_flags(user) if existing.get(_FLAGS[flag.removeprefix("NO")]) != (flag in _FLAGS)]
+    if user["conn_limit"] not in (None, existing.get("rolconnlimit")):
+        changes.append(f"CONNECTION LIMIT {user['conn_limit']}")
+    statements = [f"ALTER ROLE {quote_name(name)} {each}" for each in changes]
+    if "REPLICATION" in changes:  # members have 5 s, in which a reader does not answer while it is busy
+        statements.append(f"ALTER ROLE {quote_name(name)} SET wal_sender_timeout = '1min'")
+    if verifier:
+        changes.append("a new password")
+        statements.append(f"ALTER ROLE {quote_name(name)} PASSWORD {quote_text(verifier)}")
+    if not existing:
+        yield Step(f"create user {show(name)}", ["BEGIN", f"CREATE USER {quote_name(name)}", *statements, "COMMIT"])
+    elif statements:
+        yield Step(f"give user {show(name)} {', '.join(changes)}", statements)
+
+
+def plan_database(database: Entry, catalog: Catalog) -> Iterator[Step]:
+    """A new one belongs to postgres at first, and no other user can connect to it."""
+    name, alter = database["name"], f"ALTER DATABASE {quote_name(database['name'])}"
+    if name not in catalog.databases:
+        yield Step(f"create database {show(name)}", [_make_creation(database)])
+    if not catalog.is_open(name):
+        closing = f"REVOKE CONNECT ON DATABASE {quote_name(name)} FROM PUBLIC"
+        yield Step(f"open database {show(name)} to its users", [closing, f"{alter} ALLOW_CONNECTIONS true"])
+    if database["conn_limit"] not in (None, catalog.databases.get(name, {}).get("datconnlimit")):
+        limit = f"CONNECTION LIMIT {database['conn_limit']}"
+        yield Step(f"give database {show(name)} {limit}", [f"{alter} {limit}"])
 
 
 def _make_creation(database: Entry) -> str:
@@ -237,30 +273,38 @@ def _make_creation(database: Entry) -> str:
     options = [f"{option} {quote_text(database[option])}" for option in _FIXED if database[option]]
     options += ["LOCALE_PROVIDER icu"] if database["icu_locale"] else []
     template = database["template"] or ("template0" if options else "template1")
-    options += [f"OWNER {quote_name(database['owner'])}"] if database["owner"] else []
     start = f"CREATE DATABASE {quote_name(database['name'])} TEMPLATE {quote_name(template)} ALLOW_CONNECTIONS false"
     return " ".join([start, *options])
 
 
-def plan_rights(users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
-    """PostgreSQL lets everybody connect to a new database. That ends when the inventory has a user, but those that were
-    made with SQL keep what they had."""
-    declared = {each["name"] for each in users} | {*ROLES}
-    others = {name for name, each in catalog.roles.items() if each["rolcanlogin"] and not each["rolsuper"]} - declared
-    for name, existing in catalog.databases.items():
-        connecting = {user for user, _grantor in existing["grants"]}
-        lasting = {user for user, grantor in existing["grants"] if grantor == existing["owner"]}
-        meant = {user for user, each in select(users).items() if name in list_databases_of(each, databases)}
-        is_closed_now = "public" in connecting and (select(users) or name in select(databases).keys() - {"postgres"})
-        granted = sorted((meant | (others if is_closed_now else set())) - lasting)
-        revoked = sorted((connecting & select(users).keys()) - meant - {existing["owner"]})
-        revoked += ["public"] if is_closed_now else []
-        for user in granted:
-            grant = f"GRANT CONNECT ON DATABASE {quote_name(name)} TO {quote_name(user)}"
-            yield Step(f"let {show(user)} connect to {show(name)}", [grant])
-        if revoked:
-            who = ", ".join("everybody" if user == "public" else show(user) for user in revoked)
-            yield Step(f"do not let {who} connect to {show(name)}", [*_revoke(name, existing, revoked), _END_SESSIONS])
+def plan_owner(database: Entry, catalog: Catalog) -> Iterator[Step]:
+    name, owner = database["name"], database["owner"]
+    if owner not in ("", catalog.databases.get(name, {}).get("owner", "postgres")):
+        statement = f"ALTER DATABASE {quote_name(name)} OWNER TO {quote_name(owner)}"
+        yield Step(f"give database {show(name)} to {show(owner)}", [statement])
+
+
+def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
+    """Decide who may connect to this database.
+
+    PostgreSQL lets everybody connect to a new one. That ends when the inventory has a user, but the users that were
+    made with SQL keep what they had.
+    """
+    declared, existing = {each["name"] for each in users} | {*ROLES}, catalog.databases[name]
+    others = {user for user, each in catalog.roles.items() if each["rolcanlogin"] and not each["rolsuper"]} - declared
+    connecting = {user for user, _grantor in existing["grants"]}
+    lasting = {user for user, grantor in existing["grants"] if grantor == existing["owner"]}
+    meant = {user for user, each in select(users).items() if name in list_databases_of(each, databases)}
+    is_closed_now = "public" in connecting and (select(users) or name in select(databases).keys() - {"postgres"})
+    granted = sorted((meant | (others if is_closed_now else set())) - lasting)
+    revoked = sorted((connecting & select(users).keys()) - meant - {existing["owner"]})
+    revoked += ["public"] if is_closed_now else []
+    for user in granted:
+        grant = f"GRANT CONNECT ON DATABASE {quote_name(name)} TO {quote_name(user)}"
+        yield Step(f"let {show(user)} connect to {show(name)}", [grant])
+    if revoked:
+        who = ", ".join("everybody" if user == "public" else show(user) for user in revoked)
+        yield Step(f"do not let {who} connect to {show(name)}", [*_revoke(name, existing, revoked), _END_SESSIONS])
 
 
 def _revoke(name: str, database: Entry, users: Sequence[str]) -> Iterator[str]:
@@ -272,39 +316,21 @@ def _revoke(name: str, database: Entry, users: Sequence[str]) -> Iterator[str]:
             yield "RESET ROLE"
 
 
-def plan_pins(catalog: Catalog) -> Iterator[Step]:
+def plan_pins(name: str, catalog: Catalog) -> Iterator[Step]:
     """What is set for a user in a database outranks what is set for the database."""
-    for name, existing in catalog.databases.items():
-        missing = [each for each in _PINNED if each in catalog.settings and each not in existing["pinned"]]
-        if missing and not catalog.roles[existing["owner"]]["rolsuper"]:
-            # An empty list cannot be written in SET.
-            statements = [f"SELECT set_config('{each}', '{_PINNED[each]}', false)" for each in missing]
-            start = f"ALTER ROLE postgres IN DATABASE {quote_name(name)}"
-            statements += [f"{start} SET {quote_name(each)} FROM CURRENT" for each in missing]
-            yield Step(f"keep the settings of {show(name)} from stopping Patroni", statements)
+    existing = catalog.databases[name]
+    missing = [each for each in _PINNED if each in catalog.settings and each not in existing["pinned"]]
+    if missing and not catalog.roles.get(existing["owner"], {}).get("rolsuper"):
+        # An empty list cannot be written in SET.
+        statements = [f"SELECT set_config('{each}', '{_PINNED[each]}', false)" for each in missing]
+        start = f"ALTER ROLE postgres IN DATABASE {quote_name(name)}"
+        statements += [f"{start} SET {quote_name(each)} FROM CURRENT" for each in missing]
+        yield Step(f"keep the settings of {show(name)} from stopping Patroni", statements)
 
 
-def plan_extensions(name: str, requested: Sequence[Entry], found: Entry) -> Iterator[Step]:
-    """In one database, whose answer to READ_EXTENSIONS is ``found``. With CASCADE, an extension that has a schema of
-    its own ignores ours."""
-    present, absent = ([*select(requested, state)] for state in STATES)
-    existing, always = found["names"], [STATISTICS] if found["has_public"] else []
-    for each in dict.fromkeys([*always, *present]):
-        if each not in (*existing, *absent):
-            statement = f"CREATE EXTENSION IF NOT EXISTS {quote_name(each)} SCHEMA public CASCADE"
-            yield Step(f"create extension {show(each)} in {show(name)}", [statement], name)
-    for each in absent:
-        if each in existing:
-            yield Step(f"drop extension {show(each)} in {show(name)}", [f"DROP EXTENSION {quote_name(each)}"], name)
-
-
-def plan_drops(users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
-    """PostgreSQL refuses to drop a user that still owns something."""
-    dropped = sorted(select(databases, ABSENT).keys() & catalog.databases.keys())
-    for name in dropped:
-        yield Step(f"drop database {show(name)}", [f"DROP DATABASE {quote_name(name)} WITH (FORCE)"])
-    for name in sorted(select(users, ABSENT).keys() & catalog.roles.keys()):
-        kept = [(key, each) for key, each in catalog.databases.items() if key not in dropped]
-        revoked = [statement for key, each in kept for statement in _revoke(key, each, [name])]
-        statements = ["BEGIN", *revoked, f"DROP ROLE {quote_name(name)}", "COMMIT", _END_SESSIONS]
-        yield Step(f"drop user {show(name)}", statements)
+def plan_user_drop(name: str, dropped: Collection[str], catalog: Catalog) -> Step:
+    """PostgreSQL refuses to drop a user that still owns something. ``dropped``: the databases that are gone by now."""
+    kept = [(key, each) for key, each in catalog.databases.items() if key not in dropped]
+    revoked = [statement for key, each in kept for statement in _revoke(key, each, [name])]
+    statements = ["BEGIN", *revoked, f"DROP ROLE {quote_name(name)}", "COMMIT", _END_SESSIONS]
+    return Step(f"drop user {show(name)}", statements)

@@ -9,7 +9,10 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.trial import is_old_pgbouncer
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import accounts, roles, slots
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import get_secret_name
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import (
+    choose_database,
+    get_secret_name,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.parameters import (
     make_parameters,
 )
@@ -28,6 +31,8 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"users": [{"name": "a", "secret_namespaces": ["a"]}]}, "its Secret needs a database"),
     ({"users": [{"name": "a", "databases": ["postgres"], "secret_namespaces": ["a/b"]}]}, "the name of a namespace"),
     ({"databases": [{"name": "postgres", "state": "absent"}]}, "the members need this database"),
+    ({"users": [{"name": "a", "conn_limit": -2}]}, "its conn_limit is below -1"),
+    ({"users": [{"name": "a", "secret_database": "postgres"}]}, "neither owns nor has in databases"),
     ({"databases": [{"name": "pgbouncer"}]}, "not be pgbouncer"),
     ({"databases": [{"name": "a", "extensions": [{"nam": "b"}]}]}, "an extension is a name"),
     ({"users": [{"name": "a", "state": "absent"}], "databases": [{"name": "a", "owner": "a"}]}, "to be dropped"),
@@ -53,6 +58,23 @@ def test_no_two_users_have_the_same_secret() -> None:
     users = ["a-b", "a_b", "A-b", "a.b", "é", "ü"]
     names = {get_secret_name(Database("db", "db", "postgresql"), user) for user in users}
     assert len(names) == len(users) and "db-login-a-b" in names
+
+
+@pytest.mark.parametrize(
+    ("owned", "named", "recorded", "is_new", "expected"),
+    [
+        (["archive", "shop"], "", "", True, "archive"),
+        (["archive", "shop"], "", "shop", False, "shop"),  # another one was added above it
+        (["shpo"], "", "shop", False, "shop"),  # a typo in its name
+        (["archive", "shop"], "archive", "shop", False, "archive"),
+        (["shop"], "", "", False, "shop"),
+        (["archive", "shop"], "", "", False, ""),  # after a restore, nothing says which one the application has used
+    ],
+)
+def test_database_of_a_secret(owned: list[str], named: str, recorded: str, is_new: bool, expected: str) -> None:
+    user = {"name": "shop", "secret_namespaces": ["shop"], "secret_database": named}
+    entries = complete_entries(users=[user], databases=[{"name": name, "owner": "shop"} for name in owned])
+    assert choose_database(entries["users"][0], entries["databases"], recorded, is_new=is_new) == expected
 
 
 def test_libraries_are_preloaded_in_an_order_that_works() -> None:

@@ -1,0 +1,178 @@
+# Private to this collection.
+"""What is inside one database: when an extension may be created there, and when something may be dropped.
+
+Pure functions. The script of an extension runs as the superuser, and resolves names in the schemas of the database. If
+a team can put objects there, the script may run the team's code. PostgreSQL calls the extensions that are written to
+withstand this "trusted": https://www.postgresql.org/docs/current/sql-createextension.html
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+
+from ..._kubeblocks.rules.agreement import make_id
+from ..._report import Finding
+from ..pod.places import INVALID_DATABASE
+from .roles import ABSENT, Catalog, Entry, Step, list_extensions, quote_name, select, show
+
+# Objects with a lower ID than 16384 are those of initdb.
+READ_CONTENTS = """
+WITH teams AS (SELECT oid, rolname FROM pg_roles WHERE NOT rolsuper),
+  tables AS (SELECT oid FROM pg_class WHERE relkind IN ('r', 'p', 'm') AND relpersistence <> 't' AND oid >= 16384)
+SELECT jsonb_build_object(
+  'tables', (SELECT count(*) FROM tables),
+  'has_large_objects', EXISTS (SELECT FROM pg_largeobject_metadata),
+  'extensions', (SELECT coalesce(jsonb_object_agg(extname, jsonb_build_object('oid', e.oid, 'tables', (
+      SELECT count(*) FROM pg_depend JOIN tables ON classid = 'pg_class'::regclass AND objid = tables.oid
+      WHERE refclassid = 'pg_extension'::regclass AND refobjid = e.oid AND deptype = 'e'))), '{}') FROM pg_extension e),
+  'is_private', NOT EXISTS (
+    SELECT FROM teams WHERE oid IN (
+        SELECT proowner FROM pg_proc UNION SELECT typowner FROM pg_type
+        UNION SELECT relowner FROM pg_class UNION SELECT oprowner FROM pg_operator)
+      OR rolname !~ '^pg_' AND (
+        has_database_privilege(teams.oid, current_database(), 'CREATE')
+        OR pg_has_role(teams.oid, (SELECT datdba FROM pg_database WHERE datname = current_database()), 'MEMBER')
+        OR (has_database_privilege(teams.oid, current_database(), 'CONNECT')
+          OR teams.oid IN (SELECT usesysid FROM pg_stat_activity WHERE datname = current_database())) AND EXISTS (
+          SELECT FROM pg_namespace n WHERE nspname !~ '^pg_'
+            AND (has_schema_privilege(teams.oid, n.oid, 'CREATE')
+              OR pg_has_role(teams.oid, nspowner, 'MEMBER'))))))::text
+"""
+# How the settings begin that count the accepted attempts to create an extension. They are settings of the user postgres
+# in one database, so its owner cannot change them.
+_ATTEMPTS = "kubeblocks.attempts_"
+
+
+@dataclass(frozen=True)
+class Contents:
+    """The answer to READ_CONTENTS. The defaults are those of a new database."""
+
+    tables: int = 0
+    has_large_objects: bool = False
+    extensions: Mapping[str, Entry] = field(default_factory=dict)  # by name, each with its oid and its count of tables
+    is_private: bool = True  # only superusers have objects in it, and only they can create any
+
+
+@dataclass(frozen=True)
+class Declared:
+    """One database of the inventory, and what the server has of it."""
+
+    key: str  # namespace/name of the PostgreSQL
+    entry: Entry
+    catalog: Catalog
+
+    @property
+    def name(self) -> str:
+        return str(self.entry["name"])
+
+    @property
+    def row(self) -> Entry:
+        """Its row of pg_database. It is empty if the database has not been created."""
+        return self.catalog.databases.get(self.name, {})
+
+    @property
+    def id(self) -> str:
+        """Its part of an acceptance, which therefore does not hold for a later database of the same name."""
+        return f"{self.key}:{_make_word(self.name)}.{self.row.get('oid')}"
+
+
+def _make_word(name: str) -> str:
+    return re.sub(r"[^\w-]", "_", name, flags=re.ASCII)
+
+
+def _is_trusted(extension: str, available: Mapping[str, Entry], installed: Mapping[str, Entry]) -> bool:
+    """Check this extension, and all that CASCADE would create for it."""
+    described = available.get(extension, {})
+    missing = [name for name in described.get("requires") or () if name not in installed]
+    return bool(described.get("trusted")) and all(_is_trusted(name, available, installed) for name in missing)
+
+
+def _make_creation(extension: str) -> str:
+    """With CASCADE, an extension that has a schema of its own ignores ours."""
+    return f"CREATE EXTENSION IF NOT EXISTS {quote_name(extension)} SCHEMA public CASCADE"
+
+
+def _list_missing(database: Declared, contents: Contents) -> tuple[list[str], list[str]]:
+    """Return the trusted extensions that are to be created, and the others."""
+    missing = [name for name in select(list_extensions(database.entry)) if name not in contents.extensions]
+    trusted = [name for name in missing if _is_trusted(name, database.catalog.extensions, contents.extensions)]
+    return trusted, [name for name in missing if name not in trusted]
+
+
+def plan_untrusted_extensions(database: Declared, contents: Contents) -> Iterator[Step]:
+    """Create those that are not trusted. Unless the database is private, each step has a risk."""
+    for extension in _list_missing(database, contents)[1]:
+        line = f"create extension {show(extension)} in {show(database.name)}"
+        if contents.is_private:
+            yield Step(line, [_make_creation(extension)], database.name)
+            continue
+        setting = f"{_ATTEMPTS}{make_id(extension)}"
+        attempt = 1 + int(database.row["pinned"].get(setting, 0))
+        # This is committed first. Otherwise an owner who makes the script fail would get another try in each run.
+        count = f"ALTER ROLE postgres IN DATABASE {quote_name(database.name)} SET {setting} = {attempt}"
+        risk = _make_extension_risk(database, extension, attempt)
+        yield Step(line, [count, _make_creation(extension)], database.name, risk)
+
+
+def _make_extension_risk(database: Declared, extension: str, attempt: int) -> Finding:
+    return Finding(
+        f"postgresql.extension={database.id}:{_make_word(extension)}.{attempt}",
+        database.key,
+        f"the extension {show(extension)} is not trusted, and other users than superusers can have objects in "
+        f"{show(database.name)}",
+        "its script runs as the superuser, so they could take over the server",
+        "If you trust all who can create objects there, add this id to kubeblocks_accept. It counts once",
+    )
+
+
+def plan_trusted_extensions(database: Declared, contents: Contents) -> Iterator[Step]:
+    """Create them as the owner, who could do that too, and can then dump and restore them."""
+    role = [f"SET ROLE {quote_name(database.row['owner'])}"] if database.row else []
+    for extension in _list_missing(database, contents)[0]:
+        line = f"create extension {show(extension)} in {show(database.name)}"
+        yield Step(line, [*role, _make_creation(extension)], database.name)
+
+
+def plan_extension_drops(database: Declared, contents: Contents) -> Iterator[Step]:
+    """PostgreSQL refuses to drop an extension that is in use, but the extension's own tables go with it."""
+    for extension in select(list_extensions(database.entry), ABSENT):
+        if found := contents.extensions.get(extension):
+            subject = f"extension {show(extension)} in {show(database.name)}"
+            risk_id = f"{database.id}:{_make_word(extension)}.{found['oid']}"
+            risk = _make_drop_risk(database, risk_id, subject, _describe_tables(found["tables"]))
+            yield Step(f"drop {subject}", [f"DROP EXTENSION {quote_name(extension)}"], database.name, risk)
+
+
+def plan_database_drop(database: Declared, contents: Contents | None) -> Step:
+    """``contents``: None if they cannot be read."""
+    subject = f"database {show(database.name)}"
+    data = "" if database.row["datconnlimit"] == INVALID_DATABASE else _describe_data(contents)
+    line = f"drop {subject}, which has {data}" if data else f"drop {subject}"
+    statement = f"DROP DATABASE {quote_name(database.name)} WITH (FORCE)"
+    return Step(line, [statement], risk=_make_drop_risk(database, database.id, subject, data))
+
+
+def _describe_data(contents: Contents | None) -> str:
+    """Return what would be lost with a database, or an empty string."""
+    if contents is None:
+        return "contents that cannot be read"
+    return _describe_tables(contents.tables) or ("large objects" if contents.has_large_objects else "")
+
+
+def _describe_tables(count: int) -> str:
+    return {0: "", 1: "1 table"}.get(count, f"{count} tables")
+
+
+def _make_drop_risk(database: Declared, risk_id: str, subject: str, data: str) -> Finding | None:
+    if not data:
+        return None
+    return Finding(
+        f"postgresql.drop={risk_id}",
+        database.key,
+        f"the {subject} has {data}, and its state is absent",
+        "all that data would be deleted",
+        "If you mean this PostgreSQL, add this id to kubeblocks_accept. Otherwise give it a list of its own, under "
+        "databases in its entry of postgresql_clusters",
+    )

@@ -1,0 +1,54 @@
+"""The users shop and bank in a PostgreSQL of plain processes, and what a hostile one can do in its database."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from helpers.local_changes import declare
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.waiting import TIMEOUT
+from helpers.written_rows import NAMESPACE
+
+_PASSWORDS = {"shop": "of-shop", "bank": "of-bank"}
+LIST_SUPERUSERS = "SELECT rolname FROM pg_catalog.pg_roles WHERE rolsuper"
+# From a database without an encoding, also one with any bytes in its name can be dropped.
+_DROP_ALL = r"""
+CREATE DATABASE bytes TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
+\connect bytes
+SELECT format('DROP DATABASE %I WITH (FORCE)', datname) FROM pg_database
+WHERE oid >= 16384 AND datname <> 'bytes' \gexec
+\connect postgres
+DROP DATABASE bytes WITH (FORCE);
+DROP ROLE shop, bank;
+"""
+
+
+def make_traps(schema: str) -> str:
+    """Return a script for psql with which the owner of a database tries to become a superuser."""
+    return f"\\set schema {schema}\n{Path(__file__).with_name('traps.sql').read_text()}"
+
+
+class Teams:
+    def __init__(self, database: LocalPostgreSQL) -> None:
+        self.database = database
+        self.primary = database.await_healthy()[0]
+
+    def declare(self, databases: Sequence[Mapping[str, Any]], *accept: str, check: bool = False) -> list[str]:
+        """Do what site does for both users and these databases. Return its steps, and then its failures."""
+        users = [{"name": name} for name in _PASSWORDS]
+        return declare(self.database, _PASSWORDS, *accept, check=check, users=users, databases=databases)
+
+    def run(self, user: str, name: str, script: str) -> str:
+        """Run this script in psql, as this user and in the database of this name, and return its rows."""
+        words = ["psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-U", user, name]
+        code, output = self.primary.execute(NAMESPACE, self.primary.member.name, "postgresql", words, TIMEOUT, script)
+        assert code == 0, output
+        return output.strip()
+
+    def list_superusers(self) -> list[str]:
+        return self.primary.query(LIST_SUPERUSERS).split()
+
+    def drop_all(self) -> None:
+        self.run("postgres", "postgres", _DROP_ALL)

@@ -1,0 +1,143 @@
+"""No team becomes a superuser or stops the work for another team, and no edit drops tables without an acceptance."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import pytest
+
+from helpers.local_changes import declare
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.teams import Teams, make_traps
+from helpers.waiting import wait_until
+
+SHOP, BANK = ({"name": name, "owner": name} for name in ("shop", "bank"))
+# A warning at each login, a database that no longer fits its entry, and one with a name that is no UTF-8.
+BREAK_ALL = r"""
+CREATE TEXT SEARCH CONFIGURATION gone (COPY = simple);
+ALTER DATABASE shop SET default_text_search_config = gone;
+DROP TEXT SEARCH CONFIGURATION gone;
+DROP DATABASE swapped;
+CREATE DATABASE swapped TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
+\connect swapped
+SELECT format('CREATE DATABASE %I', E'\xff') \gexec
+"""
+
+
+@pytest.fixture
+def teams(database: LocalPostgreSQL) -> Iterator[Teams]:
+    teams = Teams(database)
+    yield teams
+    assert teams.list_superusers() == ["postgres"]
+    teams.drop_all()
+
+
+def find_risks(lines: Sequence[str]) -> list[str]:
+    return re.findall(r"\[(postgresql\.\w+=\S+)\]", "\n".join(lines))
+
+
+def list_extensions(teams: Teams, name: str) -> list[str]:
+    query = "SELECT extname || '/' || extowner::regrole FROM pg_extension WHERE extname <> 'plpgsql' ORDER BY 1"
+    return teams.run(name, name, query).split()
+
+
+def test_extension_that_is_not_trusted_is_never_created_again_by_itself(teams: Teams) -> None:
+    entries = [SHOP | {"extensions": ["pg_trgm", "earthdistance"]}]
+    planned = teams.declare(entries, check=True)
+    assert [line for line in teams.declare(entries) if "extension" in line] == [
+        line for line in planned if "extension" in line
+    ]
+    assert list_extensions(teams, "shop") == ["cube/postgres", "earthdistance/postgres", "pg_trgm/shop"]
+    teams.run("shop", "shop", make_traps("traps"))
+    used: list[str] = []
+    for _round in range(2):
+        teams.run("shop", "shop", "DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+        (risk,) = find_risks(teams.declare(entries, *used))
+        assert list_extensions(teams, "shop") == ["pg_trgm/shop"]
+        used.append(risk)
+        assert teams.declare(entries, *used) == ["create extension earthdistance in shop"]
+
+
+def test_acceptance_is_used_up_by_a_script_that_fails(teams: Teams) -> None:
+    """The owner's code may have run in it."""
+    teams.declare([SHOP])
+    teams.run("shop", "shop", "CREATE TYPE earth AS ()")
+    entries = [SHOP | {"extensions": ["earthdistance"]}]
+    (risk,) = find_risks(teams.declare(entries))
+    assert "cannot create extension earthdistance" in teams.declare(entries, risk)[-1]
+    assert find_risks(teams.declare(entries, risk)) not in ([], [risk])
+
+
+def test_database_of_postgres_is_only_private_without_objects_and_rights_of_teams(teams: Teams) -> None:
+    def needs_acceptance(entry: dict[str, Any]) -> bool:
+        return bool(find_risks(teams.declare([SHOP, entry | {"extensions": ["earthdistance"]}])))
+
+    teams.declare([SHOP, {"name": "plain"}, {"name": "granted"}])
+    teams.run("shop", "shop", "CREATE DOMAIN hidden AS int; ALTER DOMAIN hidden OWNER TO pg_database_owner")
+    teams.run("postgres", "granted", "GRANT CONNECT ON DATABASE granted TO rewinder")
+    teams.run("postgres", "granted", "GRANT CREATE ON SCHEMA public TO PUBLIC")
+    assert not needs_acceptance({"name": "plain"})
+    assert needs_acceptance({"name": "granted"})
+    assert needs_acceptance({"name": "copy", "owner": "bank", "template": "shop"})
+
+
+def test_database_with_tables_is_only_dropped_with_an_acceptance(teams: Teams) -> None:
+    absent, used = [{"name": name, "state": "absent"} for name in ("shop", "bank")], list[str]()
+    for data in ("CREATE TABLE orders AS SELECT 1 AS id", "SELECT lo_from_bytea(0, 'a picture')"):
+        teams.declare([SHOP, BANK])
+        teams.run("shop", "shop", data)
+        lines = teams.declare(absent, *used)  # that of an earlier database does not count
+        (risk,) = find_risks(lines)
+        assert lines[0] == "drop database bank" and risk.startswith("postgresql.drop=postgresql/db:shop.")
+        assert teams.run("shop", "shop", "SELECT current_database()") == "shop"
+        used.append(risk)
+        (line,) = teams.declare(absent, *used)
+        assert re.fullmatch("drop database shop, which has (1 table|large objects)", line)
+
+
+def test_new_owner_must_be_able_to_use_the_tables(teams: Teams) -> None:
+    teams.declare([SHOP])
+    teams.run("shop", "shop", "CREATE TABLE orders AS SELECT 7 AS id")
+    entries = [SHOP | {"owner": "bank"}]
+    (cure,) = re.findall(r"first run as postgres: (.*)\. \[", teams.declare(entries)[-1])
+    assert teams.run("shop", "shop", "TABLE orders") == "7"
+    teams.run("postgres", "postgres", cure)
+    assert "give database shop to bank" in teams.declare(entries)
+    assert teams.run("bank", "shop", "TABLE orders") == "7"
+
+
+def test_other_spellings_of_encodings_and_locales(teams: Teams) -> None:
+    entries = [
+        SHOP | {"encoding": "unicode", "icu_locale": "de@collation=phonebook"},
+        BANK | {"encoding": "ISO-8859-1", "lc_collate": "C", "lc_ctype": "C"},
+    ]
+    assert "cannot" not in str(teams.declare(entries))
+    assert teams.declare(entries) == []
+    (first, second) = teams.declare([entries[0] | {"icu_locale": "sv"}, entries[1] | {"encoding": "no such"}])
+    assert "Its icu_locale is de-u-co-phonebk" in first and "Its encoding is LATIN1" in second
+
+
+def test_owner_restores_its_own_dump(teams: Teams) -> None:
+    teams.declare([SHOP | {"extensions": ["pg_trgm"]}, {"name": "copy", "owner": "shop", "extensions": ["pg_trgm"]}])
+    teams.run("shop", "shop", "CREATE TABLE orders AS SELECT 7 AS id")
+    copy = "pg_dump -U shop -Fc shop | pg_restore -U shop --no-owner --single-transaction -d copy"
+    teams.primary.run("sh", "-c", copy)
+    assert teams.run("shop", "copy", "TABLE orders") == "7"
+
+
+def test_what_one_team_breaks_does_not_stop_the_work_for_another(teams: Teams) -> None:
+    shop = SHOP | {"extensions": ["pg_trgm"]}
+    teams.declare([shop, {"name": "swapped", "owner": "shop", "encoding": "UTF8"}])
+    teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")
+    teams.run("shop", "shop", BREAK_ALL)
+    holder = "psql -U shop shop -c BEGIN -c \"ALTER ROLE shop PASSWORD 'mine'\" -c 'SELECT pg_sleep(300)'"
+    teams.primary.run("sh", "-c", f"{holder} >/dev/null 2>&1 &")
+    wait_until(lambda: teams.primary.query("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
+    entries = [shop, {"name": "swapped", "owner": "shop", "encoding": "UTF8"}, BANK | {"extensions": ["citext"]}]
+    users = [{"name": "shop"}, {"name": "bank"}]
+    lines = declare(teams.database, {"shop": "new of shop", "bank": "new of bank"}, users=users, databases=entries)
+    assert {"give user bank a new password", "create extension citext in bank"} <= {*lines}
+    first, second = (line for line in lines if line.startswith("postgresql/db: "))
+    assert "cannot give user shop a new password" in first and "Its encoding is SQL_ASCII" in second
