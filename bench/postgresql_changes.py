@@ -38,7 +38,7 @@ def measure(lab: Lab, name: str) -> None:
         options = CHANGES[name](run)
         with watching(lab) as effect:  # which fails if a row is lost
             began = time.monotonic()
-            change(lab, [f"postgresql.new_volumes={options.get('storage')}"], **options)
+            change(lab, [f"postgresql.new_volumes=postgresql/db:{options.get('storage')}"], **options)
             durations.append(time.monotonic() - began)
         effects.append(effect)
     failures = f", failed on 5432: {[each.direct for each in effects]}, on 6432: {[each.pooled for each in effects]}"

@@ -15,8 +15,8 @@ description:
   - Before any member gets an image or parameters, an empty PostgreSQL is started with them in a temporary Pod.
   - Changes an existing one. Members that need it get new Pods one after the other, the primary last, and then the
     proxies. An interrupted run is continued.
-  - Larger volumes grow in place. If their StorageClass cannot do that, they are replaced after V(postgresql.new_volumes=SIZE)
-    is accepted.
+  - Larger volumes grow in place. If their StorageClass cannot do that, they are replaced after the risk that the message names
+    is accepted. So must be fewer days of backups, another store, and the drop of a database with tables.
   - Refuses another O(version), O(placement) or O(storage_class), and smaller volumes.
   - Makes O(users), O(databases) and O(slots) last. A restore leaves them as they were in the backup.
   - With O(backup), it does not create an empty database while the bucket has backups of that name.
@@ -140,7 +140,7 @@ options:
     type: dict
     suboptions:
       origin: {description: Name of that database. It need not exist., type: str, required: true}
-      backup: {description: 'V(latest), or one of the archives that check mode lists.', type: str, default: ""}
+      backup: {description: 'One of the archives that check mode lists. V(latest) is that of the origin, or the only one if that is gone.', type: str, default: ""}
       target_time: {description: With a zone. Empty for the end., type: str, default: ""}
       timeout: {description: 'Seconds to restore the data, and to copy it to the replicas.', type: int, default: 3600}
   preflight:
@@ -176,7 +176,7 @@ objects:
   type: list
   elements: dict
 summary:
-  description: Up to where it was restored.
+  description: From which archive it was restored, up to when, and with which databases.
   returned: after a restore
   type: str
 exists:

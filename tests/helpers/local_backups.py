@@ -98,13 +98,12 @@ class Backups:
                 members[each.member.name] = Archiving(**state["details"]["archiving"])
         return check_backups(members)
 
-    def choose(self, target: float | None = None) -> dict[str, Any]:
+    def choose(self, target: float | None = None, backup: str = "latest", *accept: str) -> dict[str, Any]:
         """As restore does. Raises ModuleError."""
         time = "" if target is None else datetime.fromtimestamp(target, UTC).isoformat()
-        request, database = {"origin": "db", "backup": "latest", "target_time": time}, self.database
-        return database.call(
-            lambda module: choose_source(module, database.clients, self.commands), **database.options, restore=request
-        )
+        request, database = {"origin": "db", "backup": backup, "target_time": time}, self.database
+        options = {**database.options, "restore": request, "accept": accept}
+        return database.call(lambda module: choose_source(module, database.clients, self.commands), **options)
 
     def recover(self, restore: dict[str, Any]) -> dict[str, Any]:
         """In the temporary Pod, with the command of the first member. Returns its result."""
@@ -112,13 +111,13 @@ class Backups:
         self.run("sh", "-c", f"{' '.join(make_command(recovery))}; true")
         return dict(json.loads(self.run("cat", str(places.RESTORE_RESULT))))
 
-    def restore(self, target: float | None = None, statement: str = LIST_KEYS) -> str:
-        """Returns the answer of the restored data."""
+    def restore(self, target: float | None = None, statement: str = LIST_KEYS, name: str = "postgres") -> str:
+        """Return the answer of the restored data, in the database of this name."""
         result = self.recover(self.choose(target))
         assert "error" not in result, result
         self.run("sh", "-c", f"pg_ctl start -sD {places.DATA} -l {places.VOLUME}/log -o '{_PLAIN}'")
         try:
-            return self.run("psql", f"--host={places.TEMPORARY}", "-XAtc", statement)
+            return self.run("psql", f"--host={places.TEMPORARY}", "-XAtc", statement, name)
         finally:
             self.run("pg_ctl", "stop", "-sD", str(places.DATA), "--mode=immediate")
 

@@ -73,7 +73,7 @@ CI = [
     replace(_make_tests("molecule", "e2e/roles"), minutes_needed=50),
     _make_tests("api", "integration", *_NOT_QUICK),
     _make_tests("etcd", "etcd", *_NOT_QUICK, "--numprocesses=4", nice=_MEMBERS_NICE),
-    _make_tests("postgresql", "postgresql", *_NOT_QUICK, "--numprocesses=2", nice=_MEMBERS_NICE),
+    _make_tests("postgresql", "postgresql", *_NOT_QUICK, "--numprocesses=2", "--dist=loadgroup", nice=_MEMBERS_NICE),
     Stage("lint", _OTHER_CHECKS, _BACKGROUND_NICE, in_background=True),
     Stage("sanity", [Command(["bash", "tests/sanity.sh"])], _BACKGROUND_NICE, in_background=True),
 ]

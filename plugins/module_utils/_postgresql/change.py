@@ -35,7 +35,7 @@ from .remains import delete_unused
 from .roll import SetupRoll
 from .rotation import change_passwords
 from .rules.accounts import list_wrong_roles
-from .rules.backups import check_end_of_backups
+from .rules.backups import check_store_changes, describe_store_changes, record_store
 from .rules.changes import Member, Members
 from .rules.checks import (
     check_change,
@@ -76,7 +76,9 @@ class Change:
         """Raises ModuleError with all reasons against it."""
         module, database, existing = self.module, self.database, get_setup(self.cluster)
         setup = replace_options(existing, module.params)
-        findings = check_request(module, setup) + check_end_of_backups(database.key, existing, setup)
+        if setup.backup_image:
+            setup = record_store(setup, module.params["backup"])
+        findings = check_request(module, setup) + check_store_changes(database.key, existing, setup)
         findings += check_change(database, existing, setup, module.params["placement"])
         findings += check_home(database.key, setup.primary, database.placement)
         refuse(module, findings + check_protection(self.cluster, module.params["termination_policy"]), "change")
@@ -96,17 +98,20 @@ class Change:
         refuse(module, findings + check_in_use(tried.values, members.reports), "change")
         return tried, growth
 
-    def plan_store(self, setup: Setup) -> str:
-        """Its settings. Empty without backups, and if the members keep theirs. Raises ModuleError."""
+    def plan_store(self, setup: Setup) -> tuple[Setup, str]:
+        """Return the setup with the store that the members will have, and the settings for them. Raises ModuleError.
+
+        The settings are empty without backups, and if the members keep theirs.
+        """
         module, database, existing = self.module, self.database, get_setup(self.cluster)
         settings, findings = read_store_settings(module, database, setup)
         if findings and existing.backup_image:  # a new control plane lacks the Secret
             module.warn(f"{database.key} keeps its store as it is. {findings[0].context}: {findings[0].message}.")
-            return ""
+            return replace(setup, backup_place=existing.backup_place, backup_keep_days=existing.backup_keep_days), ""
         if settings and not module.check_mode:
             findings = check_store(module, self.clients, database, setup, settings, is_empty=False)
         refuse(module, findings, "change")
-        return settings
+        return setup, settings
 
     def _try(self, setup: Setup, members: Members) -> Setup:
         """Check mode makes no Pod, and uses that of a member if it has the image and the memory."""
@@ -176,18 +181,19 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
         reason = "; ".join(members.unreachable) or "all its clusters are marked"
         raise ModuleError(f"{work.database.key}: cannot compare it with the inventory: {reason}. Run status.")
     setup, growth = work.plan(members)
-    settings = work.plan_store(setup)
+    setup, settings = work.plan_store(setup)
     rendering = render(work.database, setup, module.params["termination_policy"])
     is_changed = not contains(cluster, rendering.cluster)
     if is_changed and not module.check_mode:
         lock_cluster(module, cluster, lock)
+    stored = _describe(module, work.database, describe_store_changes(get_setup(cluster), setup))
     grown = work.grow(growth, setup.storage)
     written = write_objects(module, cluster, rendering, renewal.files, settings, stores)
     roll = SetupRoll(module, work.clients, rendering.cluster, lock)
     roll.known = None if grown["changed"] or written["changed"] else members
     if setup.settings != get_setup(cluster).settings:
         roll.retried = {each.uid for each in members.by_pod.values() if each.is_down}
-    return join_results(connected, renewed, grown, written, complete(roll, is_new=False), serve(roll, stores))
+    return join_results(connected, renewed, stored, grown, written, complete(roll, is_new=False), serve(roll, stores))
 
 
 def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:

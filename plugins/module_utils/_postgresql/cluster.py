@@ -36,7 +36,7 @@ from .pod.places import API_PORT
 from .remains import delete_remains, extend_record, has_members
 from .restore import choose_source
 from .rules import roles
-from .rules.backups import check_backup_options, is_requested
+from .rules.backups import check_backup_options, is_requested, record_store
 from .rules.checks import check_domains, check_etcd, check_etcd_version, check_home, check_options, get_etcd_version
 from .rules.objects import Rendering, make_secret, make_store_secret, render
 from .rules.proxy import make_proxy
@@ -136,6 +136,8 @@ def plan_store(module: Module, database: Database, setup: Setup, verb: str) -> t
     Raises ModuleError."""
     settings, findings = read_store_settings(module, database, setup)
     refuse(module, findings, verb)
+    if settings:
+        setup = record_store(setup, module.params["backup"])
     clients, is_empty = connect_unmarked(module), not module.params["restore"]
     if not is_empty:
         with open_pod(module, Contexts(module.params).client(database.placement[0]), setup, settings) as pod:

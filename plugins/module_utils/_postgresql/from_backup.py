@@ -20,7 +20,7 @@ from .backups import open_pod, read_store_settings
 from .change import complete, lock_cluster
 from .cluster import check_request, make_setup, plan_store, refuse, write_objects
 from .links import connect_members
-from .restore import await_data, get_request, list_times, read_plan, read_result
+from .restore import await_data, get_request, list_times, read_result
 from .roll import SetupRoll
 from .rules.backups import format_target_time, is_requested
 from .rules.objects import render
@@ -40,7 +40,7 @@ def show_times(module: Module) -> None:
     for client in connect_unmarked(module).values() if settings else ():
         try:
             with open_pod(module, client, setup, settings) as pod:
-                module.display(*list_times(read_plan(module, pod, get_request(module))) or ["the store has no backup"])
+                module.display(*list_times(module, pod) or ["the store has no backup"])
             return
         except (ApiError, ModuleError) as problem:
             module.warn(str(problem))
@@ -94,7 +94,7 @@ def finish_restore(
     """Wait until it works. Raises ModuleError."""
     database, setup, clients = parse_database(cluster, POSTGRESQL), get_setup(cluster), connect_unmarked(module)
     save_copies(module)
-    summary = f"{database.key} is restored, and {await_data(module, clients, database, setup.restore['attempt'])}"
+    summary = await_data(module, clients, database, setup.restore)
     patient = replace(module, params={**module.params, "wait_timeout": module.params["restore"]["timeout"]})
     completed = complete(SetupRoll(patient, clients, cluster, lock), is_new=True)
     finished = render(database, replace(setup, restore={}), cluster["spec"]["terminationPolicy"])

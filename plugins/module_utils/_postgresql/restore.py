@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import json
 import secrets
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -20,9 +20,16 @@ from .._report import format_table, make_line
 from .backups import CommandError, Commands, describe_last_commit
 from .patroni import read_reports, run_sql
 from .pod import backup_commands
-from .pod.archive import get_number
+from .pod.archive import Source, get_number
 from .pod.places import RESTORE_RESULT
-from .rules.backups import describe_archives, get_folder, parse_target_time
+from .rules.backups import (
+    describe_archives,
+    describe_databases,
+    find_missing_wal,
+    get_archive_name,
+    get_folder,
+    parse_target_time,
+)
 from .rules.settings import POSTGRESQL
 from .rules.setup import get_setup
 
@@ -32,7 +39,7 @@ _LIVING_CURE = (
     "Its members still run, and may complete the archive: check it with the playbook status, and run this again. "
     "Or set restore_target_time to one of these times:"
 )
-# PostgreSQL only knows that it has all commits up to a time when it sees a later one.
+# Only a later commit shows that the archive has all commits up to a time.
 _END_SEGMENT = [
     "SET default_transaction_read_only = off",
     "SELECT pg_current_xact_id()",
@@ -54,69 +61,87 @@ def get_request(module: Module) -> dict[str, Any]:
     return {"origin": f"{module.params['namespace']}/{options['origin']}", "scope": scope, "target": target}
 
 
-def read_plan(module: Module, pod: Commands, request: Mapping[str, Any]) -> dict[str, Any]:
-    """See ``plan`` in pod/backup_commands.py. Raises ModuleError."""
-    folder = get_folder(module.params["backup"], request["origin"])
+def _ask_store(
+    module: Module, pod: Commands, origin: str, command: Callable[..., Any], *arguments: Any
+) -> dict[str, Any]:
+    """Run a command of pod/backup_commands.py for the folder of this origin. Raises ModuleError."""
     try:
-        return pod.run(backup_commands.plan, folder, request["scope"], request["target"], module.params["version"])
+        return pod.run(command, get_folder(module.params["backup"], origin), *arguments)
     except CommandError as problem:
         raise ModuleError(
-            f"{request['origin']}: cannot read its backups in {pod.client.context}: {problem}. Check backup_s3, its "
-            "Secret and postgresql_backup_key_file. Nothing was written."
+            f"{origin}: cannot read its backups in {pod.client.context}: {problem}. Check backup_s3, its Secret and "
+            "postgresql_backup_key_file. Nothing was written."
         ) from problem
 
 
-def list_times(plan: Mapping[str, Any]) -> list[str]:
-    return format_table(describe_archives(plan["archives"])) if plan["archives"] else []
+def list_times(module: Module, pod: Commands) -> list[str]:
+    """Return a table of all archives of the origin's name, or no line if there is none. Raises ModuleError."""
+    request = get_request(module)
+    archives = _ask_store(module, pod, request["origin"], backup_commands.describe, request["target"])["archives"]
+    if not archives:
+        return []
+    origin = _read_origin(module, request["origin"])
+    own = [f"The archive of the present {request['origin']} is {get_setup(origin).scope}."] if origin else []
+    return [*format_table(describe_archives(archives)), *own]
+
+
+def _read_origin(module: Module, key: str) -> dict[str, Any] | None:
+    """Return its Cluster. None if it is gone, also if a restore under its name has begun."""
+    cluster = module.client().get(cluster_path(*key.split("/")))
+    return cluster if cluster and not get_setup(cluster).restore else None
 
 
 def choose_source(module: Module, clients: Mapping[str, Client], pod: Commands) -> dict[str, Any]:
-    """The field ``restore`` of a Setup. Raises ModuleError if no backup reaches what was asked for."""
+    """Return the field ``restore`` of a Setup. Raises ModuleError if no backup reaches what was asked for.
+
+    Unless the request names an archive, it is that of the origin. If the origin is gone, its name must have only one.
+    """
     request = get_request(module)
-    awaited = None if module.check_mode else end_segment(module, clients, request)
-    plans: list[dict[str, Any]] = []
+    origin = _read_origin(module, request["origin"])
+    own = get_setup(origin).scope if origin else ""
+    scope, plan = request["scope"] or own, dict[str, Any]()
+    awaited = _end_segment(module, clients, origin) if origin and scope == own and not module.check_mode else None
 
     def find_missing() -> list[str]:
-        plans[:] = [read_plan(module, pod, request)]
-        return _find_missing_wal(plans[0], *awaited) if awaited else []
+        arguments = (scope, request["target"], module.params["version"])
+        plan.clear()
+        plan.update(_ask_store(module, pod, request["origin"], backup_commands.plan, *arguments))
+        return [] if awaited is None else find_missing_wal(plan, awaited)
 
     missing = wait_until(find_missing, _ARCHIVE_SECONDS, module.display, subject=request["origin"])
-    refusal = missing[0] if missing and request["target"] is None else plans[0].get("refusal")
+    refusal = missing[0] if missing and request["target"] is None else plan.get("refusal")
     if refusal:
-        times = list_times(plans[0])
-        cure = "Set restore_target_time to one of these times:" if times else "Check its name and backup_s3."
-        if missing and times:
-            cure = _LIVING_CURE
+        times = list_times(module, pod)
+        cure = _choose_cure(has_times=bool(times), has_archive="archive" in plan, is_living=bool(missing))
         start = f"{request['origin']}: not restored, and nothing was written: {make_line(refusal)}. {cure}"
         raise ModuleError("\n  ".join([start, *times]))
     if module.check_mode:
-        module.display(*list_times(plans[0]))
-    return {"request": request, "source": plans[0]["source"], "attempt": secrets.token_hex(4)}
+        module.display(*list_times(module, pod))
+    module.display(f"{request['origin']}: take the archive {get_archive_name(Source(*plan['source']).archive)}")
+    accepted = module.params["accept"]
+    return {"request": request, "source": plan["source"], "accepted": accepted, "attempt": secrets.token_hex(4)}
 
 
-def _find_missing_wal(plan: Mapping[str, Any], scope: str, segment: int) -> list[str]:
-    """Return what the members of a living origin may still add to the archive ``scope``, up to this segment."""
-    archives = {name.rpartition("/")[2]: each for name, each in plan["archives"].items()}
-    if scope not in archives or archives[scope]["last"] < segment:
-        return ["its latest WAL is not in the store"]
-    # After a failover, the WAL of the new primary can reach the store before that of the old one.
-    if "refusal" in plan and not archives[scope]["is_whole"]:
-        return [make_line(plan["refusal"])]
-    return []
+def _choose_cure(*, has_times: bool, has_archive: bool, is_living: bool) -> str:
+    if not has_times:
+        return "Check its name and backup_s3."
+    if not has_archive:
+        return "A rehearsal or an earlier restore may have written one of them. Set restore_backup to the right one:"
+    if is_living:
+        return _LIVING_CURE
+    return "Set restore_target_time to one of these times, and restore_backup if that is in another archive:"
 
 
-def end_segment(module: Module, clients: Mapping[str, Client], request: Mapping[str, Any]) -> tuple[str, int] | None:
-    """If the origin lives, so that all its commits are archived. Returns its scope and that segment."""
-    cluster = module.client().get(cluster_path(*request["origin"].split("/")))
-    setup = get_setup(cluster) if cluster else None
-    if not (cluster and setup and setup.backup_image) or setup.restore or request["scope"] not in ("", setup.scope):
+def _end_segment(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> int | None:
+    """Let this origin archive all its commits, and return the number of its last segment. None if it cannot."""
+    if not get_setup(cluster).backup_image:
         return None
     origin = parse_database(cluster, POSTGRESQL)
     for pod, report in read_reports(clients, origin).items():
         if report.is_primary and report.is_healthy:
             with suppress(ApiError, ValueError, IndexError):
                 output = run_sql(clients[origin.get_context(pod)], origin.namespace, pod, _END_SEGMENT)
-                return setup.scope, get_number(output.split()[-1])
+                return get_number(output.split()[-1])
     module.warn(f"{origin.key}: no primary responds, so its members may have commits that are not archived.")
     return None
 
@@ -130,13 +155,13 @@ def read_result(client: Client, database: Database, attempt: str) -> dict[str, A
     return {}
 
 
-def await_data(module: Module, clients: Mapping[str, Client], database: Database, attempt: str) -> str:
-    """Until it has an elected primary. Returns what it has reached. Raises ModuleError."""
+def await_data(module: Module, clients: Mapping[str, Client], database: Database, restore: Mapping[str, Any]) -> str:
+    """Wait until it has an elected primary, and return a summary. ``restore``: of its Setup. Raises ModuleError."""
     result, seconds, first = dict[str, Any](), module.params["restore"]["timeout"], database.placement[0]
 
     def find_missing() -> list[str]:
         reports = read_reports(clients, database).values()
-        result.update(read_result(clients[first], database, attempt) if first in clients else {})
+        result.update(read_result(clients[first], database, restore["attempt"]) if first in clients else {})
         is_over = "error" in result or any(each.is_primary and each.guard and each.guard.number for each in reports)
         return [] if is_over else [f"{database.pods[0]} ({first}) has not restored the data"]
 
@@ -148,4 +173,7 @@ def await_data(module: Module, clients: Mapping[str, Client], database: Database
             "can connect. Run again with an earlier restore_target_time, or when the cause is gone. To give up, or to "
             f"change its size, run uninstall -e uninstall_level=databases -e uninstall_databases={database.key}"
         )
-    return describe_last_commit(result.get("last_commit")) if result else "the time of its last commit is lost"
+    archive = get_archive_name(Source(*restore["source"]).archive)
+    reached = describe_last_commit(result.get("last_commit")) if result else "the time of its last commit is lost"
+    sentences = [f"{database.key} is restored from the archive {archive}, and {reached}", describe_databases(result)]
+    return ". ".join(filter(None, sentences))

@@ -86,7 +86,8 @@ def test_dropped_table_is_back(lab: Lab, store: S3Store) -> None:
     assert "not a time with a zone" in refuse(lab, "restore", **DB, restore_name="back", restore_target_time=text[:19])
     kill_restore(lab, "-e", f"kubeblocks_database=db restore_name=back restore_target_time={text}")
     output = succeed(lab, "restore", "-vvv", "--diff", **DB, restore_name="back", restore_target_time=text)
-    assert "postgresql/back is restored, and its last commit is of 20" in output
+    assert re.search(r"back is restored from the archive db-\w+, and its last commit is of 20", output)
+    assert "It has the databases postgres" in output
     assert re.search(r"Add this to postgresql_clusters: .*name\W+back", output)
     check_no_keys(output)
     check_rows_until(target, read_rows(lab), read_keys(lab, "back"))

@@ -31,7 +31,7 @@ def test_it_is_restored_in_new_clusters(lab: Lab, start_lab: StartLab, store: S3
     bases = len(store.list_files("**/done/*"))
     before = {path: path.stat().st_mtime_ns for path in store.list_files()}
     prepare_lab(lab, store)
-    assert "postgresql/db is restored, and its last commit is of 20" in restore_in_new_clusters(lab)
+    assert "postgresql/db is restored from the archive db-" in restore_in_new_clusters(lab)
     assert find_missing_rows(rows, read_keys(lab, "db")) == set()
     start_writers(lab)
     check_rows(lab)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -26,6 +28,15 @@ def test_another_key_is_refused(lab: Lab, tmp_path: Path) -> None:
     assert "the key is another one" in output, output
 
 
+def test_fewer_days_need_an_acceptance(lab: Lab) -> None:
+    before = kubectl(lab, "k8s-1", "get", "secret", "db-store", "-n", NAMESPACE, "-o", "jsonpath={.data}")
+    output = refuse(lab, "site", *ONLY_POSTGRESQL, backup_keep_days=1)
+    (risk,) = {*re.findall(r"\[(postgresql\.fewer_days=\S+)\]", output)}
+    output = succeed(lab, "site", *ONLY_POSTGRESQL, "--check", "--diff", backup_keep_days=1, kubeblocks_accept=[risk])
+    assert "postgresql/db: keep its backups for 1 day instead of" in output
+    assert kubectl(lab, "k8s-1", "get", "secret", "db-store", "-n", NAMESPACE, "-o", "jsonpath={.data}") == before
+
+
 def test_other_credentials_and_another_key_need_no_restart(lab: Lab, tmp_path: Path) -> None:
     def list_containers() -> list[str]:
         path = "jsonpath={.status.containerStatuses[0].containerID}"
@@ -40,15 +51,17 @@ def test_other_credentials_and_another_key_need_no_restart(lab: Lab, tmp_path: P
     credentials = {name: f"other-{value}" for name, value in CREDENTIALS.items()}
     kubectl(lab, "control", "patch", "secret", "s3", "-n", "default", "-p", json.dumps({"stringData": credentials}))
     with other.serving(credentials=credentials):
-        succeed(lab, "site", *ONLY_POSTGRESQL, **key, backup_s3={**other.options, "prefix": "next/"})
+        moved: dict[str, Any] = {**key, "backup_s3": {**other.options, "prefix": "next/"}}
+        risks = re.findall(r"\[(postgresql\.other_store=\S+)\]", refuse(lab, "site", *ONLY_POSTGRESQL, **moved))
+        assert "next/ instead of" in succeed(lab, "site", *ONLY_POSTGRESQL, **moved, kubeblocks_accept=risks)
         wait_for(lambda: other.list_files("next/**/done/*"))
     assert list_containers() == before
 
 
 def test_backups_only_end_with_an_acceptance(lab: Lab) -> None:
     output = refuse(lab, "site", *ONLY_POSTGRESQL, backup_s3={})
-    assert "[postgresql.no_backups]" in output, output
-    succeed(lab, "site", *ONLY_POSTGRESQL, backup_s3={}, kubeblocks_accept=["postgresql.no_backups"])
+    assert "[postgresql.no_backups=postgresql/db]" in output, output
+    succeed(lab, "site", *ONLY_POSTGRESQL, backup_s3={}, kubeblocks_accept=["postgresql.no_backups=postgresql/db"])
     assert "db-store" not in kubectl(lab, "k8s-1", "get", "secrets", "-n", NAMESPACE)
     check_rows(lab)
     assert "it has no store" in run(lab, "playbooks/backup.yml", **DB).joined_output

@@ -29,7 +29,7 @@ def lab(empty_lab: Lab) -> Iterator[Lab]:
 def test_cluster_of_the_primary_is_lost_in_the_middle(lab: Lab) -> None:
     """When the first member has its new volume."""
     set_options(lab, storage="2Gi")
-    lost, accept = await_leader(lab), ["postgresql.new_volumes=2Gi"]
+    lost, accept = await_leader(lab), ["postgresql.new_volumes=postgresql/db:2Gi"]
     with watching(lab, MEMBERS.keys() - {lost}):
         lose_cluster_during_site(lab, lost, "give a new volume", "check that", accept=accept)
         change(lab, accept)
@@ -38,7 +38,7 @@ def test_cluster_of_the_primary_is_lost_in_the_middle(lab: Lab) -> None:
 
 def test_new_control_plane_goes_on(lab: Lab) -> None:
     set_options(lab, storage="3Gi")
-    accept = ["postgresql.new_volumes=3Gi"]
+    accept = ["postgresql.new_volumes=postgresql/db:3Gi"]
     with watching(lab):
         kill_site(lab, "give a new volume", "give a new volume", accept=accept)
         replace_control_plane(lab, accept)

@@ -49,12 +49,12 @@ def lab(empty_lab: Lab) -> Iterator[Lab]:
 
 
 def accept(size: str) -> list[str]:
-    return [f"postgresql.new_volumes={size}"]
+    return [f"postgresql.new_volumes=postgresql/db:{size}"]
 
 
 def test_no_volume_is_given_up_without_a_new_one(lab: Lab) -> None:
     claims = read_uids(lab, "persistentvolumeclaims")
-    assert "[postgresql.new_volumes=2Gi]" in apply_postgresql(lab, storage="2Gi", accept=accept("3Gi"))["msg"]
+    assert f"[{accept('2Gi')[0]}]" in apply_postgresql(lab, storage="2Gi", accept=accept("3Gi"))["msg"]
     kubectl(lab, "k8s-3", "create", "quota", "-n", NAMESPACE, "small", "--hard=requests.storage=2Gi")
     refused = apply_postgresql(lab, storage="2Gi", accept=accept("2Gi"), wait_timeout=30)
     kubectl(lab, "k8s-3", "delete", "quota", "-n", NAMESPACE, "small")

@@ -20,6 +20,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from helpers.local_backups import Backups, check_rows_until, run_archived
 from helpers.playbooks import ROOT
 from helpers.s3_store import CREDENTIALS, KEY
+from helpers.teams import LIST_SUPERUSERS, Teams, make_traps
 from helpers.written_rows import LIST_KEYS, Row
 
 # Changes a file of the WAL, and gives it the name of its new content.
@@ -27,7 +28,10 @@ DAMAGE_RECORDS = Path(__file__).with_name("damage_records.py").read_text()
 
 
 class Gone(NamedTuple):
-    """``segments``: three after the base backup. ``times``: one in each. ``rows``: all that are archived."""
+    """``segments``: three after the base backup. ``times``: one in each. ``rows``: all that are archived.
+
+    The database of a hostile owner is dropped right after the second time.
+    """
 
     backups: Backups
     segments: list[str]
@@ -42,8 +46,13 @@ def ended(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
         primary = database.await_healthy()[0]
         backups.archive_segment(primary)
         time.sleep(2)  # the end of a base backup is rounded up
-        for _segment in range(3):
+        teams = Teams(database)
+        teams.declare([{"name": "shop", "owner": "shop"}])
+        teams.run("shop", "shop", make_traps("traps"))
+        for number in range(3):
             times.append(time.time())
+            if number == 1:
+                teams.run("postgres", "postgres", "DROP DATABASE shop")
             database.await_writes()
             rows = database.read_rows()
             segments.append(backups.archive_segment(primary))
@@ -192,8 +201,9 @@ def test_steps_of_the_page_restore_it_by_hand(gone: Gone) -> None:
     backups.run("sh", "-c", f"cat >{ca}; rm -rf {folder}; mkdir {folder}", stdin=Path(s3["ca_cert"]).read_text())
     variables = {"ENDPOINT": s3["endpoint_url"], "FOLDER": f"{s3['bucket']}/prod/postgresql/postgresql/db", "KEY": KEY}
     variables |= {**CREDENTIALS, "RCLONE_CA_CERT": str(ca), "HOME": str(folder), "REGION": s3["region"]}
-    variables |= {"TARGET": datetime.fromtimestamp(gone.times[1], UTC).isoformat(" ")}
-    end = [f'psql -h "$PWD" -XAtc "{LIST_KEYS}"', "pg_ctl stop -sD data"]
+    variables |= {"TARGET": datetime.fromtimestamp(gone.times[1], UTC).strftime("%Y-%m-%d %H:%M:%S.%f")}
+    superusers = f'test "$(psql -h "$PWD" -XAtc "{LIST_SUPERUSERS}" shop)" = postgres'
+    end = [superusers, f'psql -h "$PWD" -XAtc "{LIST_KEYS}"', "pg_ctl stop -sD data"]
     script = "\n".join([f"cd {folder}; PATH=$PATH:{places.RCLONE.parent}", *steps, *end])
     before = backups.store.list_files()
     keys = backups.run("env", *(f"{name}={value}" for name, value in variables.items()), "bash", "-ec", script)

@@ -1,4 +1,4 @@
-"""The commands of the pages on an import and on another major version, under a writer."""
+"""The commands of the pages on an import and on another major version, under a writer and a hostile owner."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from helpers.failover import get_object
 from helpers.labs import inject_faults
 from helpers.playbooks import ROOT, kubectl, make_environment
 from helpers.postgresql import MEMBERS, NAMESPACE, await_leader, move_leader
+from helpers.teams import LIST_SUPERUSERS, make_traps
 from helpers.waiting import wait_until
 from helpers.written_rows import LIST_KEYS, Row, find_missing_rows
 from lab import faults
@@ -30,7 +31,6 @@ LIST_KEYLESS, COPY, WAIT, SWITCH, CLEAN = re.findall(r"```bash\n(.*?)```", IMPOR
 OLD, NEW = ({"namespace": NAMESPACE, "name": name} for name in ("old", "new"))
 OWN = "/tmp/login"  # noqa: S108 - in the Pod of the writer, where a test changes it at once
 SCHEMA = """
-SET ROLE shop;
 CREATE TABLE written (id serial PRIMARY KEY, key text UNIQUE);
 CREATE TABLE large AS SELECT n, md5(n::text) FROM generate_series(1, 500000) n;
 """
@@ -87,11 +87,17 @@ def move(lab: Lab, variables: str, uris: tuple[str, str], fault: faults.Fault | 
         since = time.time()
         wait_until(lambda: any(row.began > since for row in read_rows()))
 
-    run(lab, variables, f'psql "$OLD" -Xv ON_ERROR_STOP=1 -c "{SCHEMA}"; {lead_writer(uris[0])}')
+    def run_as_owner(uri: str, script: str) -> None:
+        login = re.sub(r"sslmode=[-a-z]+", "sslmode=require", uri)
+        run(lab, "", f"psql '{login}' -Xv ON_ERROR_STOP=1 <<'END'\n{script}\nEND")
+
+    run_as_owner(uris[0], SCHEMA + make_traps("traps"))
+    run_as_owner(uris[1], make_traps("own_traps"))
+    run(lab, variables, lead_writer(uris[0]))
     began = time.time()
     await_row()
-    assert run(lab, variables, LIST_KEYLESS).split() == ["large"]
-    run(lab, variables, 'psql "$OLD" -Xc "ALTER TABLE large REPLICA IDENTITY FULL"')
+    assert run(lab, variables, LIST_KEYLESS).split() == ["public.large"]
+    run_as_owner(uris[0], "ALTER TABLE large REPLICA IDENTITY FULL")
     assert run(lab, variables, LIST_KEYLESS) == ""
     run(lab, variables, COPY)
     with inject_faults(lab, fault) if fault else nullcontext():
@@ -100,9 +106,11 @@ def move(lab: Lab, variables: str, uris: tuple[str, str], fault: faults.Fault | 
         run(lab, variables, SWITCH + lead_writer(uris[1]))
         await_row()  # it needs the sequence
         run(lab, variables, CLEAN)
+        superusers = run(lab, variables, f'for uri in "$OLD" "$NEW"; do psql "$uri" -XAtc "{LIST_SUPERUSERS}"; done')
+        assert superusers.split() == ["postgres", "postgres"]
         rows = read_rows()
-        assert not find_missing_rows(rows, run(lab, variables, f'psql "$NEW" -XAtc "{LIST_KEYS}"'))
-    assert run(lab, variables, 'psql "$NEW" -XAtc "SELECT count(*) FROM large"').strip() == "500000"
+        assert not find_missing_rows(rows, run(lab, variables, f'psql "$OWNER" -XAtc "{LIST_KEYS}"'))
+    assert run(lab, variables, 'psql "$OWNER" -XAtc "SELECT count(*) FROM large"').strip() == "500000"
     assert len({row.address for row in rows}) == 2
     (gap,) = [other.ended - one.ended for one, other in pairwise(rows) if one.address != other.address]
     print(f"Effect: {gap:.1f} s without writes at the switch, {len(rows)} rows written, none lost")
@@ -125,7 +133,8 @@ def test_import_while_the_target_fails_over(lab: Lab) -> None:
     end = f"of-plain@{address}/postgres?sslmode=require&channel_binding=require"
     variables = read_variables(lab).replace("/shop?", "/imported?") + f"export OLD='postgresql://postgres:{end}'"
     create = "CREATE USER shop PASSWORD 'of-plain'"
-    run(lab, variables, f'until psql "$OLD" -c SELECT; do sleep 1; done; psql "$OLD" -c "{create}"')
+    give = "ALTER DATABASE postgres OWNER TO shop"
+    run(lab, variables, f'until psql "$OLD" -c SELECT; do sleep 1; done; psql "$OLD" -c "{create}" -c "{give}"')
     move_leader(lab, "k8s-2", NEW)
     uris = (
         f"postgresql://shop:{end}".replace("sslmode=require", "sslmode=prefer"),

@@ -270,20 +270,28 @@ class UnreachableError(Exception):
     """No backup reaches what was asked for."""
 
 
-def choose_source(archives: Mapping[str, Archive], target: float | None, version: int) -> Source:
-    """``archives``: by folder, of the databases that had one name. The end is always that of the latest: an earlier one
-    would lack commits. Raises UnreachableError."""
-    folders = sorted((name for name in archives if archives[name].latest), key=lambda name: -archives[name].latest)
-    for folder in folders if target is not None else folders[:1]:
-        if base := archives[folder].choose_base(target):
-            if base.version != version:
-                raise UnreachableError(f"it is of PostgreSQL {base.version}, and postgresql_version is {version}")
-            # PostgreSQL only stops at a time if a later commit follows. None follows the end of a span.
-            is_to_last = target in (None, archives[folder].find_end(base))
-            return Source(folder, base.mark, archives[folder].find_last(base), target, is_to_last)
+def choose_archive(folders: Sequence[str]) -> str:
+    """Return the only one of these archives. Raises UnreachableError.
+
+    Nothing in several archives of one name tells production from a rehearsal, from staging, or from a first restore to
+    a wrong time. The one that was written last is often not the one that is meant.
+    """
+    if len(folders) > 1:
+        raise UnreachableError(f"{len(folders)} databases have had this name, and each has an archive")
     if not folders:
         raise UnreachableError("the store has no backup of it")
+    return folders[0]
+
+
+def choose_source(folder: str, archive: Archive, target: float | None, version: int) -> Source:
+    """Return what a restore of this archive reads. ``target``: None for its end. Raises UnreachableError."""
+    if base := archive.choose_base(target):
+        if base.version != version:
+            raise UnreachableError(f"it is of PostgreSQL {base.version}, and postgresql_version is {version}")
+        # Only a later commit shows that the archive has all up to a time. None follows the end of a span.
+        is_to_last = target in (None, archive.find_end(base))
+        return Source(folder, base.mark, archive.find_last(base), target, is_to_last)
     if target is not None:
         raise UnreachableError(f"no backup reaches {describe_time(target)}")
-    lacking = "a hole after its last base backup" if archives[folders[0]].bases else "no base backup"
-    raise UnreachableError(f"its latest archive has {lacking}")
+    lacking = "a hole after its last base backup" if archive.bases else "no base backup"
+    raise UnreachableError(f"its archive has {lacking}")

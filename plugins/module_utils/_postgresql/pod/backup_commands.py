@@ -16,7 +16,7 @@ from contextlib import suppress
 from typing import Any
 
 from . import backups
-from .archive import TESTED, Archive, UnreachableError, choose_source, list_bases
+from .archive import TESTED, Archive, UnreachableError, choose_archive, choose_source, list_bases
 from .files import delete_data
 from .recovery import RecoveryError, check_data, recover
 from .session import ServerError
@@ -38,11 +38,11 @@ def prove(version: int) -> dict[str, Any]:
     """Restore the archive of this database to its end, and check all tables and indexes."""
     store = Store()
     try:
-        last_commit = recover(choose_source({store.folder: store.read_archive()}, None, version), check_data)
+        recovered = recover(choose_source(store.folder, store.read_archive(), None, version), check_data)
     finally:
         delete_data()  # the volume may be retained
     store.write(TESTED, b"")
-    return {"last_commit": last_commit}
+    return {"last_commit": recovered.last_commit}
 
 
 def _check_key(store: Store, paths: Sequence[str]) -> None:
@@ -73,21 +73,43 @@ def _describe(whole: Archive, part: Archive) -> dict[str, Any]:
     return {"spans": part.list_spans(), "is_whole": is_whole, "last": max(whole.segments, default=-1)}
 
 
+def _list_used(folder: str) -> list[Store]:
+    """Return the archives in this folder to which a database has written. That needs no key."""
+    stores = [Store(each) for each in Store(folder, 30).list_folders()]
+    return [each for each in stores if each.list_objects("done/") or each.list_objects("wal/")]
+
+
+def describe(folder: str, target: float | None) -> dict[str, Any]:
+    """Return what each archive in this folder reaches, or its ``error``, for example if it has another key."""
+    archives = {}
+    for store in _list_used(folder):
+        try:
+            whole = store.read_archive()
+            archives[store.folder] = _describe(whole, store.go_back(whole, target))
+        except StoreError as problem:
+            archives[store.folder] = {"error": str(problem)}
+    return {"archives": archives}
+
+
 def plan(folder: str, scope: str, target: float | None, version: int) -> dict[str, Any]:
-    """What the archives in this folder reach, or only that of ``scope``. And the ``source``, or a ``refusal``."""
-    names = [f"{folder}/{scope}"] if scope else Store(folder, 30).list_folders()
-    whole = {name: Store(name).read_archive() for name in names}
-    archives = {name: Store(name).go_back(each, target) for name, each in whole.items()}
-    found = {"archives": {name: _describe(whole[name], each) for name, each in archives.items() if each.latest}}
+    """Return the ``source`` of a restore, or a ``refusal``. Also what its ``archive`` reaches, once that is chosen.
+
+    ``scope``: the name of the archive. It may be empty if this folder has only one.
+    """
+    found: dict[str, Any] = {}
     try:
-        source = choose_source(archives, target, version)
+        store = Store(f"{folder}/{scope}" if scope else choose_archive([each.folder for each in _list_used(folder)]))
+        whole = store.read_archive()
+        archive = store.go_back(whole, target)
+        found["archive"] = _describe(whole, archive)
+        source = choose_source(store.folder, archive, target, version)
     except UnreachableError as problem:
         return {**found, "refusal": str(problem)}
-    _check_key(Store(source.archive), [source.mark])
+    _check_key(store, [source.mark])
     return {**found, "source": source}
 
 
-COMMANDS: list[Callable[..., dict[str, Any]]] = [take, survey, prove, try_store, list_archives, plan]
+COMMANDS: list[Callable[..., dict[str, Any]]] = [take, survey, prove, try_store, list_archives, describe, plan]
 
 
 def _answer(name: str) -> dict[str, Any]:

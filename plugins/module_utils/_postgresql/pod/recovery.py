@@ -15,18 +15,19 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from datetime import datetime, timezone
 from itertools import chain
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
-from .archive import Base, Source, describe_time
+from .archive import Archive, Base, Source, UnreachableError, describe_time
 from .files import delete_data, link_data, write_file
-from .places import FILES, OUTSIDERS, RESTORE_RESULT, RESTORE_SOURCE, read_run
+from .places import FILES, INVALID_DATABASE, OUTSIDERS, RESTORE_RESULT, RESTORE_SOURCE, read_run
+from .stop_point import find_stop_point
 from .store import Store, StoreError, decompress
 from .wal import PLAN, REACHED
+from .wal_files import WalError, format_lsn
 
 _PARAMETERS = {
     "listen_addresses": "",
@@ -49,14 +50,33 @@ _MOST_STARTS = 2
 _PADDING = bytes(1024)  # pg_basebackup 14 leaves it out after the last file, and not each tar accepts that
 _PREPARED = "SELECT json_agg(json_build_array(database, format('ROLLBACK PREPARED %L', gid))) FROM pg_prepared_xacts"
 _LAST_COMMIT = "SELECT extract(epoch FROM pg_last_xact_replay_timestamp())"
+_DATABASES = f"""
+SELECT json_agg(json_build_array(
+    oid, datname, datconnlimit = {INVALID_DATABASE} OR (pg_stat_file('base/' || oid, true)).isdir IS NULL, datallowconn)
+  ORDER BY datname)
+FROM pg_database
+"""  # noqa: S608 - a constant
 
 
 class RecoveryError(Exception):
     """The data in the volume must not be used."""
 
 
+class RestoredDatabase(NamedTuple):
+    oid: str
+    name: str
+    is_half_dropped: bool  # DROP DATABASE had begun to delete its files, and had not committed
+    takes_connections: bool
+
+
+class Recovered(NamedTuple):
+    last_commit: float | None  # seconds since the epoch. None if that commit is in the base backup
+    databases: Sequence[RestoredDatabase]
+
+
 def _run(*command: str | Path, database: str = "postgres") -> str:
-    options = "-c default_transaction_read_only=off -c statement_timeout=0 -c search_path=pg_catalog"
+    # These win over what the owner of a database has set for it.
+    options = "-c default_transaction_read_only=off -c statement_timeout=0 -c search_path=pg_catalog -c role=none"
     variables = {**os.environ, "PGUSER": "postgres", "PGDATABASE": database, "PGOPTIONS": options, "LC_ALL": "C"}
     done = subprocess.run(command, env=variables, capture_output=True, text=True, errors="replace", check=False)
     if done.returncode:
@@ -66,6 +86,10 @@ def _run(*command: str | Path, database: str = "postgres") -> str:
 
 def _query(socket: Path, statement: str, database: str = "postgres") -> str:
     return _run("psql", f"--host={socket}", "-XAtc", statement, database=database)
+
+
+def _list_databases(socket: Path) -> list[RestoredDatabase]:
+    return [RestoredDatabase(*row) for row in json.loads(_query(socket, _DATABASES))]
 
 
 def _unpack(store: Store, path: str) -> None:
@@ -83,7 +107,8 @@ def _unpack(store: Store, path: str) -> None:
         (FILES / name).unlink(missing_ok=True)
 
 
-def _configure(folder: Path, timeline: int, target: float | None) -> None:
+def _configure(folder: Path, timeline: int, stop: int | None) -> None:
+    """``stop``: the LSN before which all records are replayed, or None for the end of the WAL."""
     parameters = {
         **_PARAMETERS,
         "unix_socket_directories": str(folder),
@@ -93,18 +118,14 @@ def _configure(folder: Path, timeline: int, target: float | None) -> None:
     }
     if int((FILES / "PG_VERSION").read_text()) >= 18:  # before, max_replication_slots was their limit too
         parameters["max_active_replication_origins"] = "1000"
-    if target is not None:
-        parameters["recovery_target_time"] = datetime.fromtimestamp(target, timezone.utc).isoformat(" ")  # noqa: UP017 - Python 3.10
+    if stop is not None:
+        parameters |= {"recovery_target_lsn": format_lsn(stop), "recovery_target_inclusive": "off"}
     (folder / "conf").write_text("".join(f"{name} = '{value}'\n" for name, value in parameters.items()))
     (folder / "hba").write_text("local all all trust\n")
     (FILES / "recovery.signal").touch()
 
 
 def _explain(log: str) -> str:
-    if "recovery ended before configured recovery target" in log:
-        last = re.findall(r"last completed transaction was at log time (.*)", log)
-        hint = f". The last one is of {last[-1]}" if last else ""
-        return f"the archive has no commit after that time, so it is unknown whether it has all before it{hint}"
     errors = re.findall(r"(?:ERROR|FATAL|PANIC):  (.*)", log)
     return errors[0] if errors else "PostgreSQL has ended"
 
@@ -143,34 +164,55 @@ def _unpack_any(store: Store, bases: Sequence[Base]) -> Base:
     return bases[-1]
 
 
-def recover(source: Source, finish: Callable[[Path], object], spare: int = 0) -> float | None:
-    """Returns the time of its last commit, None if that is in the base backup. ``finish``: gets the folder with the
-    socket of the server. ``spare``: how many earlier base backups may be tried. Raises RecoveryError and StoreError."""
+def _find_stop(source: Source, archive: Archive, base: Base) -> int | None:
+    """Return the LSN before which all records are to be replayed, or None for the end of the WAL."""
+    if source.is_to_last or source.target is None:
+        return None
+    delete_data()
+    (FILES / "pg_wal").mkdir(parents=True)
+    try:
+        return find_stop_point(source, archive, base, source.target)
+    except (UnreachableError, WalError) as problem:
+        raise RecoveryError(str(problem)) from problem
+
+
+def recover(source: Source, finish: Callable[[Path], object], spare: int = 0) -> Recovered:
+    """Restore this source into the volume. Raises RecoveryError and StoreError.
+
+    ``finish``: gets the folder with the socket of the server. ``spare``: how many earlier base backups may be tried.
+    """
     store = Store(source.archive)
     archive = store.go_back(store.read_archive(), source.target)
     base = next((each for each in archive.bases if each.mark == source.mark), None)
     if base is None or archive.find_last(base) < source.last:
         raise RecoveryError("files of the archive have been deleted since it was listed")
+    stop = _find_stop(source, archive, base)
     earlier = [each for each in reversed(archive.bases) if each < base and archive.find_last(each) >= source.last]
     base = _unpack_any(store, [base, *earlier[:spare]])
     with tempfile.TemporaryDirectory() as name:
         folder, files = Path(name), archive.list_files(base, source.last)
         (folder / PLAN).write_text(json.dumps({"archive": source.archive, "files": files, "last": source.last}))
-        _configure(folder, archive.timeline, None if source.is_to_last else source.target)
+        _configure(folder, archive.timeline, stop)
         with _run_server(folder):
-            last_commit = _query(folder, _LAST_COMMIT)
+            last_commit = float(_query(folder, _LAST_COMMIT) or 0)
             # PostgreSQL takes a record that it cannot read as the end of the WAL.
             if source.is_to_last and not (folder / REACHED).exists():
-                raise RecoveryError(f"the WAL is damaged after {describe_time(float(last_commit or base.ended))}")
+                raise RecoveryError(f"the WAL is damaged after {describe_time(last_commit or base.ended)}")
+            if stop and source.target and last_commit > source.target:
+                raise RecoveryError("the base backup has later commits, because the clock of its member was behind")
             finish(folder)
-    return float(last_commit) if last_commit else None
+            return Recovered(last_commit or None, _list_databases(folder))
 
 
 def check_data(socket: Path) -> None:
-    """All tables and indexes. Raises RecoveryError."""
+    """Check all tables and indexes. Raises RecoveryError."""
     for database, statement in json.loads(_query(socket, _PREPARED) or "[]"):  # pg_amcheck would wait for their locks
         _query(socket, statement, database)
-    _run("pg_amcheck", f"--host={socket}", "--all", "--install-missing", "--heapallindexed")
+    # In another schema than pg_catalog, the owner of the database could have a function that pg_amcheck would call.
+    for each in _list_databases(socket):
+        if each.takes_connections and not each.is_half_dropped:
+            _query(socket, "DROP EXTENSION IF EXISTS amcheck CASCADE", each.name)
+    _run("pg_amcheck", f"--host={socket}", "--all", "--install-missing=pg_catalog", "--heapallindexed")
 
 
 def _prepare_roles(socket: Path) -> None:
@@ -189,18 +231,31 @@ def _read_state() -> tuple[dict[str, Any], dict[str, Any]]:
     return request, result if result.get("attempt") == request["attempt"] else {}
 
 
-def _restore(source: Source, count: int) -> dict[str, Any]:
+def _require_whole(databases: Sequence[RestoredDatabase], accepted: Collection[str]) -> None:
+    """Raise RecoveryError if the time of the restore lies within a DROP DATABASE."""
+    for each in databases:
+        risk = f"postgresql.half_dropped={each.oid}"
+        if each.is_half_dropped and risk not in accepted:
+            raise RecoveryError(
+                f"at that time, DROP DATABASE had already begun to delete {each.name}. If you do not need that "
+                f"database, add {risk} to restore_accept"
+            )
+
+
+def _restore(source: Source, accepted: Collection[str], count: int) -> dict[str, Any]:
     """``count``: how often that has worked in this attempt, and Patroni has then given the data up."""
     try:
         if count >= _MOST_STARTS:
             raise RecoveryError("Patroni cannot start with the restored data. The log of the first member says why")
-        last_commit = recover(source, _prepare_roles, spare=2)
+        recovered = recover(source, _prepare_roles, spare=2)
+        if source.target is not None:
+            _require_whole(recovered.databases, accepted)
         link_data()
     except (RecoveryError, StoreError, OSError) as problem:
         sys.stderr.write(f"cannot restore: {problem}\n")
         delete_data()
         return {"error": str(problem)}
-    return {"last_commit": last_commit, "count": count + 1}
+    return {**recovered._asdict(), "count": count + 1}
 
 
 def main() -> int:
@@ -209,7 +264,7 @@ def main() -> int:
     while "error" in earlier:
         time.sleep(1)
         request, earlier = _read_state()
-    result = _restore(Source(*request["source"]), earlier.get("count", 0))
+    result = _restore(Source(*request["source"]), request["accepted"], earlier.get("count", 0))
     write_file(RESTORE_RESULT, json.dumps({**result, "attempt": request["attempt"]}))
     return int("error" in result)
 

@@ -10,6 +10,7 @@ import os
 import shutil
 import sys
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from itertools import product
 from pathlib import Path
@@ -81,11 +82,23 @@ def push(path: Path) -> int:
     return 0
 
 
-def _download(folder: str, copy: Copy, path: Path) -> None:
+def _download_copy(folder: str, copy: Copy) -> bytes:
     content = b"".join(decompress(Store(folder, _SECONDS).download(copy.path)))
     if hashlib.sha256(content).hexdigest() != copy.digest:
         raise StoreError("a file is damaged (it has another checksum)")
-    path.write_bytes(content)
+    return content
+
+
+def download(folder: str, name: str, copies: Sequence[Copy]) -> bytes:
+    """Return the content of this file of the WAL, from the first of its copies that is whole. Raises StoreError."""
+    problems = []
+    for attempt, copy in product(range(_TRIES), copies):
+        time.sleep(2 * attempt)
+        try:
+            return _download_copy(folder, copy)
+        except StoreError as problem:
+            problems.append(problem)
+    raise StoreError(f"cannot fetch {name}: {problems[0]}")
 
 
 def fetch(folder: Path, name: str, path: Path) -> int:
@@ -95,15 +108,12 @@ def fetch(folder: Path, name: str, path: Path) -> int:
         if "." not in name and get_number(name) > plan["last"]:
             (folder / REACHED).touch()
         return 1
-    for attempt, copy in product(range(_TRIES), plan["files"][name]):
-        try:
-            time.sleep(2 * attempt)
-            _download(plan["archive"], Copy(*copy), path)
-        except StoreError as problem:
-            sys.stderr.write(f"ERROR:  cannot fetch {name}: {problem}\n")
-        else:
-            return 0
-    return FATAL
+    try:
+        path.write_bytes(download(plan["archive"], name, [Copy(*each) for each in plan["files"][name]]))
+    except StoreError as problem:
+        sys.stderr.write(f"ERROR:  {problem}\n")
+        return FATAL
+    return 0
 
 
 def main(command: str, *arguments: str) -> int:

@@ -40,6 +40,11 @@ _PLACEHOLDER = "# No member has written this timeline, as far as this one knows.
 _NO_RECORD = "could not find a valid record"
 _LAST_RECORD = re.compile(r"error in WAL record at ([0-9A-F]+/[0-9A-F]+)")
 _RECORD = re.compile(r"rmgr: (\S+) +len \(rec/tot\): +\d+/ *(\d+),.*? desc: (\S*)")
+_COMMIT = re.compile(
+    r"(?m)^rmgr: Transaction [^\n]{1,99}? lsn: ([0-9A-F]{1,8}/[0-9A-F]{1,8}), prev \S+ "
+    r"desc: (?:COMMIT|ABORT)(?:_PREPARED \d+:)? ([-\d]+ [:.\d]+) UTC"
+)
+TIME_FORMAT = "%Y-%m-%d %H:%M:%S.%f"
 
 
 class WalError(Exception):
@@ -56,6 +61,13 @@ class Control(NamedTuple):
     @property
     def timeline(self) -> int:
         return max(self.checkpoint.timeline, self.minimum.timeline)
+
+
+class Commit(NamedTuple):
+    """The record with which a transaction ends. It can also be that of a rollback."""
+
+    lsn: int  # where the record begins
+    time: str  # in UTC and in TIME_FORMAT, so texts sort as their times do
 
 
 def parse_lsn(text: str) -> int:
@@ -92,6 +104,12 @@ def read_forks(timeline: int) -> tuple[Position, ...]:
     return parse_forks(_get_history(timeline).read_text()) if timeline > 1 else ()
 
 
+def get_segment(timeline: int, number: int) -> Path:
+    """Return the path of the segment file with this number."""
+    high, low = divmod(number, 256)
+    return _WAL / f"{timeline:08X}{high:08X}{low:08X}"
+
+
 def list_segments() -> list[str]:
     """Return the names of all segment files, also of those that PostgreSQL has only prepared for later."""
     return [path.name for path in _list_files(_SEGMENTS)]
@@ -111,7 +129,7 @@ def find_oldest_lsn(segments: Iterable[str], end: Position, forks: Sequence[Posi
 
 def has_segment_after(name: str) -> bool:
     """Check whether the segment that follows this one has WAL too."""
-    return _is_written(_get_segment(int(name[:8], 16), get_number(name) + 1))
+    return _is_written(get_segment(int(name[:8], 16), get_number(name) + 1))
 
 
 def find_end(control: Control, known: int = 0) -> Position:
@@ -154,6 +172,27 @@ def has_record_after(position: Position, *options: str) -> bool:
     if dump and not dump.stdout and not _LAST_RECORD.search(dump.stderr):
         raise WalError(f"pg_waldump: {dump.stderr.strip()}")
     return bool(dump and dump.stdout)
+
+
+def list_commits(start: Position) -> tuple[list[Commit], int]:
+    """Return the commits from this position on, in their order, and where the last whole record of any kind begins.
+
+    The name of a prepared transaction can look like another line of the dump, so check a commit with ``is_real``.
+    """
+    dump = _dump(start, "--rmgr=Transaction")
+    if dump is None:
+        return [], start.lsn
+    if not (last := _LAST_RECORD.search(dump.stderr)):
+        raise WalError(f"pg_waldump: {dump.stderr.strip()}")
+    commits = sorted(Commit(parse_lsn(lsn), time) for lsn, time in _COMMIT.findall(dump.stdout))
+    return commits, max(start.lsn, parse_lsn(last[1]))
+
+
+def is_real(timeline: int, commit: Commit) -> bool:
+    """Check that the files of this timeline have this commit."""
+    dump = _dump(Position(timeline, commit.lsn), "--limit=1")
+    found = dump and _COMMIT.match(dump.stdout)
+    return bool(found and Commit(parse_lsn(found[1]), found[2]) == commit)
 
 
 def find_own_transactions(timeline: int, forks: Sequence[Position]) -> Position | None:
@@ -211,7 +250,7 @@ def restore_partial_segments(forks: Sequence[Position]) -> None:
     timeline before from just that file, so a replica that is a little behind could never stream.
     """
     for earlier, later in pairwise(forks):
-        segment = _get_segment(later.timeline, earlier.lsn // SEGMENT_BYTES)
+        segment = get_segment(later.timeline, earlier.lsn // SEGMENT_BYTES)
         partial = segment.with_suffix(".partial")
         if partial.exists() and not segment.exists():
             # The mark keeps it from the archive. A link would not do: PostgreSQL would recycle both names.
@@ -228,8 +267,8 @@ def _complete_first_segment(timeline: int) -> None:
     if not forks:
         return
     number, size = divmod(forks[-1].lsn, SEGMENT_BYTES)
-    older = _get_segment(forks[-1].timeline, number)
-    newer = _get_segment(timeline, number)
+    older = get_segment(forks[-1].timeline, number)
+    newer = get_segment(timeline, number)
     if not (older.exists() and newer.exists()):
         return
     with older.open("rb") as source, newer.open("r+b") as target:
@@ -257,14 +296,14 @@ def _dump(start: Position, *options: str) -> subprocess.CompletedProcess[str] | 
     """Run pg_waldump from this position on. Return None if there is no whole record."""
     first = start.lsn // SEGMENT_BYTES
     end = first
-    while _is_written(_get_segment(start.timeline, end)):
+    while _is_written(get_segment(start.timeline, end)):
         end += 1
     if end == first:
         return None
     # pg_waldump stumbles over unwritten files in its folder, and waits five seconds for one that is missing. So it
     # gets a folder of its own, in which a file of zeros follows the WAL.
     with tempfile.TemporaryDirectory() as folder:
-        links = [Path(folder, _get_segment(start.timeline, number).name) for number in range(first, end + 1)]
+        links = [Path(folder, get_segment(start.timeline, number).name) for number in range(first, end + 1)]
         for link in links[:-1]:
             link.symlink_to(_WAL / link.name)
         with links[-1].open("wb") as zeros:
@@ -299,11 +338,6 @@ def _get_history(timeline: int) -> Path:
     return _WAL / f"{timeline:08X}.history"
 
 
-def _get_segment(timeline: int, number: int) -> Path:
-    high, low = divmod(number, 256)
-    return _WAL / f"{timeline:08X}{high:08X}{low:08X}"
-
-
 def _run(*command: str) -> subprocess.CompletedProcess[str]:
-    environment = {"PATH": os.environ["PATH"], "LC_ALL": "C"}
+    environment = {"PATH": os.environ["PATH"], "LC_ALL": "C", "TZ": "UTC"}
     return subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace", check=False)

@@ -7,7 +7,7 @@ import json
 import math
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
@@ -16,8 +16,10 @@ from ..._kubeblocks.rules.agreement import make_id
 from ..._report import DAY, FatalFinding, Finding, describe_duration, format_size, make_line
 from ..pod import places
 from ..pod.archive import describe_time
+from ..pod.recovery import RestoredDatabase
 from .members import split_output
 from .parameters import Problem
+from .roles import show
 from .settings import ARCHIVE_COMMAND
 from .setup import Setup
 
@@ -103,12 +105,62 @@ def check_earlier_archives(key: str, archives: Sequence[str]) -> list[Finding]:
     ]
 
 
-def check_end_of_backups(key: str, existing: Setup, requested: Setup) -> list[Finding]:
-    """It also happens to somebody who lacks a part of the inventory."""
-    if requested.backup_image or not existing.backup_image:
+def record_store(setup: Setup, backup: Mapping[str, Any]) -> Setup:
+    """Return this setup with the place and the retention of the option ``backup``."""
+    s3 = backup["s3"]
+    endpoint = re.sub(r"^\w+://([^/]*@)?", "", s3["endpoint_url"] or "").rstrip("/")
+    place = "/".join(filter(None, [endpoint, s3["bucket"], s3["prefix"]]))
+    return replace(setup, backup_place=place, backup_keep_days=backup["keep_days"])
+
+
+def _describe_days(days: float) -> str:
+    if not days:
+        return "ever"
+    return "1 day" if days == 1 else f"{days:g} days"
+
+
+def describe_store_changes(existing: Setup, requested: Setup) -> list[str]:
+    """Return a line for each change of the backups, because --diff hides the values of their Secret."""
+    if not requested.backup_image:
+        return ["turn its backups off"] if existing.backup_image else []
+    before, after = (_describe_days(each.backup_keep_days) for each in (existing, requested))
+    if not existing.backup_image:
+        return [f"write backups to {requested.backup_place}, and keep them for {after}"]
+    lines = [f"keep its backups for {after} instead of {before}"] if before != after else []
+    if requested.backup_place != existing.backup_place:
+        lines.append(f"write its backups to {requested.backup_place} instead of {existing.backup_place}")
+    return lines
+
+
+def check_store_changes(key: str, existing: Setup, requested: Setup) -> list[Finding]:
+    """Return the risks of changes that end, delete or abandon backups.
+
+    An older checkout is enough for them, or a variable that was meant for etcd or for another PostgreSQL.
+    """
+    if not existing.backup_place or not (requested.backup_image or existing.backup_image):
         return []
-    cure = "Set backup_s3 with its secret again. To turn them off, add this id to kubeblocks_accept"
-    return [Finding("postgresql.no_backups", key, "it has backups, and the inventory has none", "they would end", cure)]
+    if not requested.backup_image:
+        message = "it has backups, and the inventory has none"
+        cure = "Set backup_s3 with its secret again. To turn them off, add this id to kubeblocks_accept"
+        return [Finding(f"postgresql.no_backups={key}", key, message, "they would end", cure)]
+    findings = _check_retention(key, existing.backup_keep_days, requested.backup_keep_days)
+    if requested.backup_place != existing.backup_place:
+        message = f"its backups are in {existing.backup_place}, and the inventory has {requested.backup_place}"
+        impact = "restore would no longer find the present ones, and they would never expire"
+        cure = "Set backup_s3 back, or add this id to kubeblocks_accept"
+        place_id = make_id(f"{existing.backup_place} {requested.backup_place}")[:8]
+        findings.append(Finding(f"postgresql.other_store={key}:{place_id}", key, message, impact, cure))
+    return findings
+
+
+def _check_retention(key: str, before: float, after: float) -> list[Finding]:
+    """Both are in days, and 0 keeps all. This holds after a move too: another address can lead to the same bucket."""
+    if (after or math.inf) >= (before or math.inf):
+        return []
+    message = f"it keeps its backups for {_describe_days(before)}, and the inventory says {_describe_days(after)}"
+    impact = "the next base backup would delete the older ones"
+    cure = "Set postgresql_backup_keep_days or backup_keep_days back, or add this id to kubeblocks_accept"
+    return [Finding(f"postgresql.fewer_days={key}:{before:g}-{after:g}", key, message, impact, cure)]
 
 
 def parse_target_time(text: str) -> float:
@@ -125,16 +177,48 @@ def format_target_time(seconds: float) -> str:
 
 
 def describe_archives(archives: Mapping[str, Any]) -> list[tuple[str, str, str, str]]:
-    """A table. ``archives``: as the command plan returns them."""
+    """Return a table. ``archives``: as the command describe returns them."""
     rows = []
     for folder, archive in archives.items():
-        name, spans = make_line(folder.rpartition("/")[2]), archive["spans"]
+        name, spans = get_archive_name(folder), archive.get("spans", [])
         if not spans:
-            rows.append((name, "", "", "no base backup"))
+            rows.append((name, "", "", make_line(archive.get("error", "no base backup"))))
         for span in spans:
             is_end = archive["is_whole"] and span is spans[-1]
             rows.append((name, describe_time(span[0]), describe_time(span[1]), "its end" if is_end else "a hole"))
     return [("BACKUP", "FROM", "TO", "THEN"), *sorted(rows, key=lambda row: row[1])]
+
+
+def get_archive_name(folder: str) -> str:
+    """Return it as restore_backup takes it."""
+    return make_line(folder.rpartition("/")[2])
+
+
+def find_missing_wal(plan: Mapping[str, Any], segment: int) -> list[str]:
+    """Return what the members of a living origin may still add to its archive, up to the segment with this number.
+
+    ``plan``: as the command of that name returns it for this archive.
+    """
+    if plan["archive"]["last"] < segment:
+        return ["its latest WAL is not in the store"]
+    # After a failover, the WAL of the new primary can reach the store before that of the old one.
+    if "refusal" in plan and not plan["archive"]["is_whole"]:
+        return [make_line(plan["refusal"])]
+    return []
+
+
+def describe_databases(result: Mapping[str, Any]) -> str:
+    """Return a sentence with the databases in the result of pod/recovery.py, or an empty string if it has none."""
+    try:
+        databases = [RestoredDatabase(*row) for row in result["databases"]]
+        names = [
+            show(make_line(each.name)) + (" (without data: it was being dropped)" if each.is_half_dropped else "")
+            for each in databases
+            if each.name not in ("template0", "template1")
+        ]
+    except (LookupError, TypeError, AttributeError):
+        return ""
+    return f"It has the databases {', '.join(names)}"
 
 
 @dataclass(frozen=True)

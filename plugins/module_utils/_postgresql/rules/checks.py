@@ -162,7 +162,8 @@ def check_new_volumes(database: Database, pods: Sequence[str], size: str) -> lis
     message = f"the StorageClass of {', '.join(pods)} does not let a volume grow to {size}"
     impact = "one after the other, they would lose their volumes, and copy all data into new ones"
     cure = "Add this id to kubeblocks_accept, or set allowVolumeExpansion if your storage can do that"
-    return [Finding(f"postgresql.new_volumes={size}", database.key, message, impact, cure)] if pods else []
+    risk = Finding(f"postgresql.new_volumes={database.key}:{size}", database.key, message, impact, cure)
+    return [risk] if pods else []
 
 
 def check_domains(placement: Sequence[str], domains: Mapping[str, str]) -> list[Finding]:

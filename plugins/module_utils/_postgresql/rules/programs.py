@@ -34,6 +34,7 @@ from ..pod import (
     session,
     start_patroni,
     start_patronictl,
+    stop_point,
     store,
     tls,
     trial,
@@ -48,7 +49,7 @@ _MODULES = (
     *(candidacy, election, files, guard, keys, member, passwords, patroni_api, peers, places, server, tls),
     *(health, session, wal_files),
     *(commands, launcher, metrics, patches, start_patroni, start_patronictl, volume, wrappers),
-    *(archive, backup_commands, backups, recovery, store, wal),
+    *(archive, backup_commands, backups, recovery, stop_point, store, wal),
 )
 # For Patroni's setting bin_name.
 WRAPPERS = {name: str(places.PROGRAMS / f"guarded-{name}") for name in wrappers.WRAPPERS}

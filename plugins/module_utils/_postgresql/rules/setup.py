@@ -54,6 +54,9 @@ class Setup:
     parameters: Mapping[str, Any]
     failover_seconds: int
     backup_image: str = ""
+    # These two stay when backups are turned off. The members get them with the credentials, in a Secret.
+    backup_place: str = ""  # the address of the bucket, with the prefix
+    backup_keep_days: float = 0
     primary: str = ""
     proxy_resources: Mapping[str, Any] = field(default_factory=dict)
     tolerations: Sequence[Mapping[str, Any]] = field(default_factory=list)

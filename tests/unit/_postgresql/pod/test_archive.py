@@ -12,6 +12,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     Archive,
     Base,
     UnreachableError,
+    choose_archive,
     choose_source,
     make_copy_path,
 )
@@ -76,7 +77,7 @@ def test_only_the_way_to_the_latest_timeline_counts() -> None:
     objects = make_objects([make_base(1), make_base(4)], *segments)
     assert not Archive(objects, "").is_whole
     archive = Archive(objects | make_history(102), "1\t0/2000500\tno recovery target\n")
-    source = choose_source({"old": archive}, None, 18)
+    source = choose_source("old", archive, None, 18)
     assert (source.mark, source.last) == (make_base(1).mark, 3)
     assert [name[:8] for name in archive.list_files(make_base(1), 3)] == ["00000066", "00000001", *2 * ["00000066"]]
 
@@ -123,14 +124,17 @@ def test_unfinished_backup_is_deleted_after_a_day() -> None:
     assert archive.select_expired(START + 3 * DAY, 0) == ([], [old.tar])
 
 
-def test_end_is_that_of_the_latest_database() -> None:
-    old = Archive(make_objects([make_base(1)], make_segment(1), make_segment(2)), "")
-    archives = {"old": old, "new": Archive(make_segment(5), "")}
-    assert choose_source(archives, START + DAY, 18).archive == "old"
+def test_person_chooses_between_several_archives() -> None:
+    assert choose_archive(["only"]) == "only"
+    with pytest.raises(UnreachableError, match="2 databases have had this name"):
+        choose_archive(["production", "rehearsal"])
+
+
+def test_archive_without_a_base_backup_or_of_another_version() -> None:
     with pytest.raises(UnreachableError, match="no base backup"):
-        choose_source(archives, None, 18)
+        choose_source("new", Archive(make_segment(5), ""), None, 18)
     with pytest.raises(UnreachableError, match="of PostgreSQL 18"):
-        choose_source({"old": old}, None, 14)
+        choose_source("old", Archive(make_objects([make_base(1)], make_segment(1)), ""), None, 14)
 
 
 def test_backup_is_due_once_a_day_and_after_a_hole() -> None:

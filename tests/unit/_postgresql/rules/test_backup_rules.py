@@ -12,11 +12,15 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     Archiving,
     check_backup_options,
     check_backups,
-    check_end_of_backups,
+    check_store_changes,
+    describe_databases,
+    describe_store_changes,
+    find_missing_wal,
     format_target_time,
     is_requested,
     parse_archiving,
     parse_target_time,
+    record_store,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 
@@ -62,8 +66,41 @@ def test_backups_are_on_or_off() -> None:
         False,
         True,
     ]
-    off = replace(SETUP, backup_image="")
-    assert check_end_of_backups("db", SETUP, off) and not check_end_of_backups("db", off, SETUP)
+
+
+def make_setup(days: float, **s3: str) -> Setup:
+    return record_store(SETUP, {"s3": {**S3, "endpoint_url": None, **s3}, "keep_days": days})
+
+
+OFF = replace(make_setup(30), backup_image="")
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "risks"),
+    [
+        (make_setup(30), make_setup(3), ["fewer_days=pg/db:30-3"]),
+        (make_setup(0), make_setup(365), ["fewer_days=pg/db:0-365"]),
+        (make_setup(3), make_setup(30), []),
+        (make_setup(3), make_setup(0), []),
+        (make_setup(3), make_setup(3, bucket="other"), ["other_store=pg/db:"]),
+        (make_setup(3), make_setup(3, prefix="other/"), ["other_store=pg/db:"]),
+        (make_setup(3), make_setup(1, endpoint_url="https://s3.example"), ["fewer_days=", "other_store="]),
+        (make_setup(30), OFF, ["no_backups=pg/db"]),
+        (OFF, make_setup(3), ["fewer_days=pg/db:30-3"]),  # its old backups are still there
+        (replace(SETUP, backup_image=""), make_setup(3), []),
+    ],
+)
+def test_change_of_the_store_is_shown_and_its_risks_name_one_database(
+    before: Setup, after: Setup, risks: list[str]
+) -> None:
+    ids = [each.id.removeprefix("postgresql.") for each in check_store_changes("pg/db", before, after)]
+    assert len(ids) == len(risks) and all(map(str.startswith, ids, risks))
+    assert describe_store_changes(before, after)
+    assert not describe_store_changes(after, after) and not check_store_changes("pg/db", after, after)
+
+
+def test_place_has_no_password() -> None:
+    assert make_setup(0, endpoint_url="https://me:secret@s3.example/").backup_place == "s3.example/backups"
 
 
 def test_target_time_needs_a_zone() -> None:
@@ -105,3 +142,22 @@ def test_first_base_backup_is_only_missed_when_it_has_failed() -> None:
 @pytest.mark.parametrize("answer", [[], {"ages": []}, {"ages": {"wal": "x"}}, {"ages": {}, "archive-error": 1}])
 def test_invalid_answer_of_a_member(answer: object) -> None:
     assert parse_archiving(f"archiving {json.dumps(answer)}") == {}
+
+
+@pytest.mark.parametrize(
+    ("last", "is_whole", "refusal", "missing"),
+    [
+        (6, True, "", ["its latest WAL is not in the store"]),
+        (7, False, "a hole", ["a hole"]),  # the WAL of the old primary may still come
+        (7, True, "no backup reaches that time", []),
+        (7, False, "", []),  # the hole is after the target
+    ],
+)
+def test_what_a_living_origin_may_still_archive(last: int, is_whole: bool, refusal: str, missing: list[str]) -> None:
+    plan = {"archive": {"last": last, "is_whole": is_whole}} | ({"refusal": refusal} if refusal else {})
+    assert find_missing_wal(plan, 7) == missing
+
+
+@pytest.mark.parametrize("databases", [None, 1, [1], [[1, 2, 3, 4]], [["a"]]])
+def test_result_of_a_hostile_member_has_no_databases(databases: object) -> None:
+    assert describe_databases({"databases": databases}) == ""

@@ -1,0 +1,65 @@
+# Private to this collection.
+"""Finds the place in the WAL at which a restore to a time must stop: right after the last commit up to that time.
+
+With ``recovery_target_time``, PostgreSQL would go on until the first later commit. But some statements act before their
+commit: ``DROP DATABASE`` has deleted the files by then, and ``setval`` has changed the sequence.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from datetime import datetime, timezone
+
+from . import wal_files
+from .archive import SEGMENT_BYTES, Archive, Base, Source, UnreachableError
+from .election import Position
+from .wal import download
+from .wal_files import Commit
+
+_DOWNLOADS = 3  # at the same time
+_LONGEST_RECORD = 2**30  # bytes
+
+
+def _fetch_segments(source: Source, archive: Archive, first: int) -> Iterator[int]:
+    """Put each segment into ``pg_wal`` under a name of the last timeline, in their order, and yield its number."""
+    with ThreadPoolExecutor(_DOWNLOADS) as pool:
+        started: deque[Future[bytes]] = deque()
+        for number in range(first, source.last + 1):
+            for later in range(number + len(started), min(number + _DOWNLOADS, source.last + 1)):
+                name = archive.segments[later]
+                started.append(pool.submit(download, source.archive, name, sorted(archive.copies[name])))
+            wal_files.get_segment(archive.timeline, number).write_bytes(started.popleft().result())
+            yield number
+
+
+def _find_first_real(timeline: int, commits: Sequence[Commit]) -> Commit | None:
+    return next((each for each in commits if wal_files.is_real(timeline, each)), None)
+
+
+def find_stop_point(source: Source, archive: Archive, base: Base, target: float) -> int:
+    """Return the LSN before which all records are to be replayed. ``target``: seconds since the epoch.
+
+    It uses the folder ``pg_wal``, which must be empty. Raises StoreError, WalError, and UnreachableError if no later
+    commit shows that the archive has all earlier ones.
+    """
+    limit = datetime.fromtimestamp(target, timezone.utc).strftime(wal_files.TIME_FORMAT)  # noqa: UP017 - Python 3.10
+    timeline, start = archive.timeline, base.end.lsn
+    last: Commit | None = None
+    for number in _fetch_segments(source, archive, base.next_segment):
+        commits, reached = wal_files.list_commits(Position(timeline, start))
+        later = _find_first_real(timeline, [each for each in commits if each.time > limit])
+        earlier = [each for each in reversed(commits) if each.time <= limit and (not later or each < later)]
+        last = _find_first_real(timeline, earlier) or last
+        if later:
+            return last.lsn + 1 if last else base.end.lsn
+        for passed in range(start // SEGMENT_BYTES, reached // SEGMENT_BYTES):
+            wal_files.get_segment(timeline, passed).unlink()
+        start = reached
+        if number * SEGMENT_BYTES - start > _LONGEST_RECORD:
+            break
+    hint = f". The last one is of {last.time} UTC" if last else ""
+    if start // SEGMENT_BYTES < source.last:
+        raise UnreachableError(f"the WAL is damaged before a commit after that time{hint}")
+    raise UnreachableError(f"the archive has no commit after that time, so it may lack some before it{hint}")

@@ -1,0 +1,114 @@
+"""A restore gives the rows that were asked for, or fails. The tests share one PostgreSQL, whose writers are stopped."""
+
+from __future__ import annotations
+
+import shutil
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import backup_commands
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
+    describe_databases,
+)
+from helpers.local_backups import Backups, run_archived
+from helpers.local_faults import frozen_child
+from helpers.teams import Teams
+from helpers.waiting import wait_until
+from helpers.written_rows import NAMESPACE
+
+# On a new machine, the first of them compiles the store.
+pytestmark = [pytest.mark.timeout(1500), pytest.mark.xdist_group("restores"), pytest.mark.usefixtures("quiet_machine")]
+ORDERS = "CREATE TABLE orders (id serial); INSERT INTO orders SELECT FROM generate_series(1, 1000)"
+DELETE = "DELETE FROM orders WHERE id = 1"
+
+
+@pytest.fixture(scope="module")
+def backups(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Backups]:
+    """Nothing commits there but the tests."""
+    parameters = {"autovacuum": False, "max_prepared_transactions": 1}
+    with run_archived(tmp_path_factory.mktemp("restores"), parameters=parameters) as archived:
+        for each in archived.database.clusters:
+            each.writer.stop()
+        time.sleep(2)  # the end of a base backup is rounded up
+        yield archived
+
+
+@pytest.fixture
+def teams(backups: Backups) -> Iterator[Teams]:
+    teams = Teams(backups.database)
+    teams.declare([{"name": "shop", "owner": "shop", "extensions": ["amcheck"]}])
+    teams.run("shop", "shop", ORDERS)
+    yield teams
+    teams.drop_all()
+
+
+def test_nothing_commits_between_the_target_and_a_dropped_database(backups: Backups, teams: Teams) -> None:
+    """Whole segments lie between them, and a line in the dump of the WAL that only looks like a later commit."""
+    lsn = teams.run("shop", "shop", "SELECT pg_current_wal_insert_lsn()")
+    forged = f"rmgr: Transaction x, lsn: {lsn}, prev 0/0, desc: COMMIT 2999-01-01 00:00:00.000000 UTC"
+    name = f"E'\\n{forged}\\n'"
+    teams.run("shop", "shop", f"BEGIN; {DELETE}; PREPARE TRANSACTION {name}")
+    teams.run("shop", "shop", f"COMMIT PREPARED {name}")
+    target = time.time()
+    for _segment in range(2):
+        teams.run("postgres", "postgres", "SELECT pg_logical_emit_message(false, '', ''); SELECT pg_switch_wal()")
+    next_id = "SELECT pg_snapshot_xmax(pg_current_snapshot())::text::int"
+    before = int(teams.primary.query(next_id))
+    teams.run("postgres", "postgres", "DROP DATABASE shop WITH (FORCE)")
+    assert int(teams.primary.query(next_id)) == before + 1
+    assert backups.restore(target, "SELECT count(*) FROM orders", "shop") == "999"
+
+
+def test_sequence_is_as_it_was_before_setval(backups: Backups, teams: Teams) -> None:
+    target = time.time()
+    teams.run("shop", "shop", "SELECT setval('orders_id_seq', 1)")
+    assert backups.restore(target, "SELECT nextval('orders_id_seq') > 1000", "shop") == "t"
+
+
+def test_target_lies_within_the_drop(backups: Backups, teams: Teams) -> None:
+    """The drop waits for a checkpoint, while another transaction commits."""
+    with ThreadPoolExecutor() as pool, frozen_child(teams.primary.member, "checkpointer"):
+        pool.submit(teams.run, "postgres", "postgres", "DROP DATABASE shop")
+        wait_until(lambda: teams.primary.query("SELECT 1 FROM pg_database WHERE datconnlimit = -2"))
+        teams.primary.query("INSERT INTO written VALUES ('during the drop')")
+        target = time.time()
+    error = backups.recover(backups.choose(target))["error"]
+    assert "had already begun to delete shop" in error
+    result = backups.recover(backups.choose(target, "latest", error.split()[-3]))
+    assert describe_databases(result) == "It has the databases postgres, shop (without data: it was being dropped)"
+
+
+def test_archive_of_a_rehearsal_is_not_taken(backups: Backups) -> None:
+    """It was written last. A third archive has another key."""
+    database = backups.database
+    own = backups.store.bucket / database.archive
+    rehearsal, foreign = own.with_name("db-rehearsal"), own.with_name("db-foreign")
+    history = foreign / f"wal/00000002.history/20260101T000000Z_{64 * '0'}_db-postgresql-0.gz.bin"
+    history.parent.mkdir(parents=True)
+    history.write_bytes(b"RCLONE\0\0" + bytes(200))
+    backups.archive_segment(database.await_healthy()[0])
+    time.sleep(1)
+    shutil.copytree(own, rehearsal, copy_function=shutil.copyfile)
+    try:
+        assert backups.choose()["source"][0] == database.archive
+        with pytest.MonkeyPatch.context() as patch:
+            patch.delitem(database.control.objects, cluster_path(NAMESPACE, "db"))
+            with pytest.raises(ModuleError, match=r"(?s)3 databases have had this name.*db-foreign .*cannot be decr"):
+                backups.choose()
+            assert backups.choose(None, database.setup.scope)["source"][0] == database.archive
+    finally:
+        for folder in (rehearsal, foreign):
+            shutil.rmtree(folder)
+
+
+def test_restore_test_calls_no_function_of_a_team(backups: Backups, teams: Teams) -> None:
+    """One of them fits better than that of amcheck, and would make the test fail."""
+    head = "CREATE FUNCTION bt_index_check(index oid, heapallindexed bool) RETURNS void LANGUAGE plpgsql"
+    teams.run("shop", "shop", f"CREATE INDEX ON orders (id); {head} AS $$BEGIN RAISE 'runs as %', user; END$$")
+    backups.archive_segment(teams.primary)
+    assert backups.commands.run(backup_commands.prove, 18)["last_commit"]
