@@ -9,6 +9,9 @@
     ansible_become: false # another user has another kubeconfig
   any_errors_fatal: true
   tasks:
+    - name: Check the variables
+      ansible.builtin.import_tasks: common/tasks/check_variables.yml
+
     - name: Check before anything is written
       ansible.builtin.import_role:
         name: kubeblocks.multicluster.preflight

@@ -4,6 +4,7 @@
   ansible.builtin.import_playbook: preflight.yml
   vars:
     __preflight_in_cluster: when_changed
+    __is_strict: true
 
 - name: Find the contexts that are not marked as unavailable
   hosts: control_plane:data_plane

@@ -1,6 +1,8 @@
 ---
 - name: Check --limit
   ansible.builtin.import_playbook: common/require_hosts.yml
+  vars:
+    __is_strict: true
 
 - name: Remove what site has created
   hosts: control_plane

@@ -19,6 +19,11 @@ _INTRODUCTION = """# Variables
 
 Put them into `inventory/group_vars/all`. Those of a role begin with its name. [Some are shared](#common).
 `ansible-doc -t role kubeblocks.multicluster.postgresql` shows the same for one role.
+
+Each playbook first looks for misspelled names, and prints the nearest known one. An unknown name with one of these
+prefixes stops any playbook if it comes from `-e`. Other roles use such prefixes too, so in an inventory it only causes
+a warning. If it is near a known name, it also stops `site`, `restore` and `uninstall`. To keep such a variable, add
+`inventory.variable=NAME` to `kubeblocks_accept`.
 """
 _MARKUP = re.compile(r"\b[CVEO]\(([^()]*)\)")
 

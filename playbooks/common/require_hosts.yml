@@ -1,6 +1,6 @@
 ---
 # Ansible skips a play without hosts and reports success. So with --limit, a failover could do nothing.
-- name: Check --limit
+- name: Check --limit and the variables
   hosts: control_plane:data_plane
   connection: local
   gather_facts: false
@@ -18,3 +18,6 @@
       when: __excluded_hosts | length > 0
       run_once: true
       tags: [always]
+
+    - name: Check the variables
+      ansible.builtin.import_tasks: tasks/check_variables.yml

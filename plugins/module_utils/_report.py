@@ -14,7 +14,7 @@ _SECRET_PATTERN = re.compile(
     r"-----BEGIN [A-Z ]*PRIVATE KEY-----[^-]*-----END [A-Z ]*KEY-----|"
     r"(?<=//)[^/\s@\"']+:[^/\s@\"']+(?=@)"
 )
-_MIN_SECRET = 6  # characters; shorter values are words such as "true"
+MIN_SECRET = 6  # characters; shorter values are words such as "true"
 SECRETS: set[str] = set()  # see remember_secrets
 _MIN_TOKEN = 16  # characters; a shorter secret could also be a part of a name or a path
 _MAX_CELL, _MAX_LINE = 60, 300  # characters
@@ -101,7 +101,7 @@ def make_line(text: str) -> str:
 
 def remember_secrets(values: Iterable[str]) -> None:
     """Tokens and passwords that this process uses. They may have any form, and errors of libraries contain them."""
-    SECRETS.update(value for value in values if len(value) >= _MIN_SECRET)
+    SECRETS.update(value for value in values if len(value) >= MIN_SECRET)
 
 
 def hide_result_secrets(result: dict[str, Any]) -> dict[str, Any]:
@@ -127,7 +127,7 @@ def hide_secrets(value: Any, values: Any = None) -> Any:
 
 def _list_strings(values: Any) -> Iterator[str]:
     """The strings in nested values that may be secrets."""
-    if isinstance(values, str) and len(values) >= _MIN_SECRET:
+    if isinstance(values, str) and len(values) >= MIN_SECRET:
         yield values
     elif isinstance(values, (dict, list, set)):
         for entry in values.values() if isinstance(values, dict) else values.copy():  # other threads may add some

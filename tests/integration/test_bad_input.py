@@ -203,3 +203,13 @@ def test_site_stops_with_several_findings(api_lab: Lab, small_crds: str) -> None
         kubeblocks_helm_binary="helm-none-such",
         kubeblocks_crds=small_crds,
     )
+
+
+def test_restore_stops_at_a_typo_until_it_is_accepted(api_lab: Lab) -> None:
+    """Without its time, it would restore to the end."""
+    words = ["playbooks/restore.yml", "-e", "restore_name=db2 restore_time=2026-12-24T18:30:00Z"]
+    refused = run_playbook(api_lab, *words)
+    assert refused.code and "The nearest one is restore_target_time" in refused.joined_output
+    assert "PLAY [Restore" not in refused.output
+    accepted = run_playbook(api_lab, *words, "-e", "kubeblocks_accept=inventory.variable=restore_time")
+    assert "PLAY [Restore" in accepted.output

@@ -1,31 +1,57 @@
 # Private to this collection.
-"""Sizes and other quantities, as Kubernetes writes them. Pure functions."""
+"""Sizes and other quantities, as Kubernetes writes them. Pure functions.
+
+Source: https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/
+"""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from fractions import Fraction
 
-SIZE = re.compile(r"(\d+(?:\.\d+)?)([KMGT]i|[kMGT]|)")
-_UNITS = {"": 1, "Ki": 2**10, "Mi": 2**20, "Gi": 2**30, "Ti": 2**40, "k": 10**3, "M": 10**6, "G": 10**9, "T": 10**12}
+from .errors import ModuleError
+
+_QUANTITY = re.compile(r"([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d{1,2})?)([KMGTPE]i|[numkMGTPE]|)")
+_FRACTIONS = {"n": Fraction(1, 10**9), "u": Fraction(1, 10**6), "m": Fraction(1, 1000)}
+_UNITS = {
+    **_FRACTIONS,
+    **{unit: Fraction(1000**power) for power, unit in enumerate(["", *"kMGTPE"])},
+    **{f"{unit}i": Fraction(1024**power) for power, unit in enumerate("KMGTPE", 1)},
+}
+
+
+def is_quantity(value: object) -> bool:
+    return bool(_QUANTITY.fullmatch(str(value)))
+
+
+def is_size(text: str) -> bool:
+    """Check that it is a number of bytes. Kubernetes would also take 500m, as half a byte."""
+    return is_quantity(text) and not text.startswith("-") and not text.endswith((*_FRACTIONS,))
+
+
+def _parse(value: object) -> Fraction:
+    if value in (None, ""):
+        return Fraction()
+    match = _QUANTITY.fullmatch(str(value))
+    if not match:
+        raise ModuleError(f"{str(value)[:40]!r} is not a quantity of Kubernetes. Write it like 10Gi, 512Mi or 500m.")
+    return Fraction(match[1]) * _UNITS[match[2]]
 
 
 def parse_size(text: str) -> int:
-    """In bytes. 0 if it is empty or has another form."""
-    match = SIZE.fullmatch(text)
-    return int(float(match[1]) * _UNITS[match[2]]) if match else 0
+    """Return it in bytes, and 0 if it is empty. Raises ModuleError if it cannot be read."""
+    return int(_parse(text))
 
 
 def parse_quantity(value: object) -> float:
-    """Also of processors. 0 if it is none."""
-    text = str(value)
-    if re.fullmatch(r"\d+(\.\d+)?m?", text):
-        return float(text.removesuffix("m")) / (1000 if text.endswith("m") else 1)
-    return parse_size(text)
+    """Return it in bytes or processors, and 0 if it is None or empty. Raises ModuleError if it cannot be read."""
+    return float(_parse(value))
 
 
 def has_quantities(observed: object, desired: object) -> bool:
     """Whether these requests or limits have those. The API server makes 1Gi of 1024Mi."""
     if not (isinstance(observed, Mapping) and isinstance(desired, Mapping)):
         return False
-    return all(0 < parse_quantity(value) == parse_quantity(observed.get(name)) for name, value in desired.items())
+    pairs = [(value, observed.get(name)) for name, value in desired.items()]
+    return all(is_quantity(one) and is_quantity(other) and _parse(one) == _parse(other) for one, other in pairs)

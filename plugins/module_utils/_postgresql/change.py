@@ -44,6 +44,7 @@ from .rules.checks import (
     check_in_use,
     check_marks,
     check_new_volumes,
+    check_quantities,
     check_tls,
     check_unknown_use,
     explain_older_image,
@@ -78,6 +79,7 @@ class Change:
         setup = replace_options(existing, module.params)
         if setup.backup_image:
             setup = record_store(setup, module.params["backup"])
+        refuse(module, check_quantities(database.name, setup), "change")
         findings = check_request(module, setup) + check_store_changes(database.key, existing, setup)
         findings += check_change(database, existing, setup, module.params["placement"])
         findings += check_home(database.key, setup.primary, database.placement)

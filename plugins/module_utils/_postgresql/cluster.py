@@ -37,7 +37,15 @@ from .remains import delete_remains, extend_record, has_members
 from .restore import choose_source
 from .rules import roles
 from .rules.backups import check_backup_options, is_requested, record_store
-from .rules.checks import check_domains, check_etcd, check_etcd_version, check_home, check_options, get_etcd_version
+from .rules.checks import (
+    check_domains,
+    check_etcd,
+    check_etcd_version,
+    check_home,
+    check_options,
+    check_quantities,
+    get_etcd_version,
+)
 from .rules.objects import Rendering, make_secret, make_store_secret, render
 from .rules.proxy import make_proxy
 from .rules.settings import ETCD_PORT, POSTGRESQL
@@ -94,6 +102,8 @@ def _check_entries(params: Mapping[str, Any], setup: Setup) -> list[Finding]:
 def check_request(module: Module, setup: Setup) -> list[Finding]:
     """What can be seen without a cluster."""
     name, backup = module.params["name"], module.params["backup"]
+    if unreadable := check_quantities(name, setup):
+        return unreadable
     of_backups = check_backup_options(name, backup, read_key(backup), setup) if setup.backup_image else []
     return check_options(name, setup) + _check_entries(module.params, setup) + of_backups
 

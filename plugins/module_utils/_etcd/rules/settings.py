@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from statistics import median
 
-from ..._kube.quantities import SIZE, parse_size
+from ..._kube.quantities import is_size, parse_size
 
 HEARTBEAT, ELECTION = "heartbeat-interval", "election-timeout"
 QUOTA, RETENTION = "quota-backend-bytes", "auto-compaction-retention"
@@ -93,7 +93,7 @@ def choose_settings(current: Mapping[str, str], requested: RequestedSettings, ro
     return {
         HEARTBEAT: str(heartbeat),
         ELECTION: str(election),
-        QUOTA: str(parse_size(requested.quota)) if requested.quota else current[QUOTA],
+        QUOTA: str(parse_size(requested.quota)) if is_size(requested.quota) else current[QUOTA],
         RETENTION: requested.retention or current[RETENTION],
         SNAPSHOTS: repair_snapshots(current)[SNAPSHOTS],
     }
@@ -130,7 +130,7 @@ def find_invalid_settings(requested: RequestedSettings, chosen: Mapping[str, str
         )
     if election > _MAX_ELECTION:
         problems.append(f"the election timeout ({election} ms) must not be more than {_MAX_ELECTION} ms")
-    if requested.quota and not SIZE.fullmatch(requested.quota):
+    if requested.quota and not is_size(requested.quota):
         problems.append(f"the quota {requested.quota!r} is neither a number of bytes nor a size such as 4Gi")
     if requested.retention and not _RETENTION_FORM.fullmatch(requested.retention):
         problems.append(f"the retention {requested.retention!r} is neither a number of hours nor a time such as 30m")

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from itertools import product
 from typing import Any
 
-from ..._kube.quantities import parse_quantity, parse_size
+from ..._kube.quantities import is_quantity, is_size, parse_quantity, parse_size
 from ..._kubeblocks.rules.cluster_object import parse_database
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.quorum import QuorumState, get_failure_domain
@@ -37,10 +37,18 @@ _MOVE = (
 )
 
 
-def check_options(name: str, setup: Setup) -> list[Finding]:
-    problems, volume = [*find_refused(setup.parameters)], parse_size(setup.storage)
-    problems += _find_resource_problems(setup.resources, "postgresql_resources", _LEAST_MEMORY)
+def check_quantities(name: str, setup: Setup) -> list[Finding]:
+    """Check the sizes and the resources, from which the parameters are computed."""
+    problems = _find_resource_problems(setup.resources, "postgresql_resources", _LEAST_MEMORY)
     problems += _find_resource_problems(setup.proxy_resources, "postgresql_proxy_resources", _LEAST_PROXY_MEMORY)
+    if not is_size(setup.storage):
+        problems.append((f"postgresql_storage is {setup.storage!r}", "that is not a size", "Write it like 10Gi"))
+    return [FatalFinding("postgresql.option", name, *texts) for texts in problems]
+
+
+def check_options(name: str, setup: Setup) -> list[Finding]:
+    """Check the other options of a setup that ``check_quantities`` has accepted."""
+    problems, volume = [*find_refused(setup.parameters)], parse_size(setup.storage)
     if not _NAME.fullmatch(name):
         cure = "Use at most 30 small letters, digits and dashes, with a letter first"
         problems.append((f"postgresql_name is {name!r}", "it becomes a part of the names of Services", cure))
@@ -61,10 +69,11 @@ def _find_resource_problems(resources: Mapping[str, Any], variable: str, least_m
     if resources.keys() - {"requests", "limits"} or not all(isinstance(each, dict) for each in resources.values()):
         return [(f"{variable} has something else than requests and limits", impact, cure)]
     requests, limits = (
-        {name: parse_quantity(value) for name, value in resources.get(kind, {}).items()}
+        {name: parse_quantity(value) for name, value in resources.get(kind, {}).items() if is_quantity(value)}
         for kind in ("requests", "limits")
     )
-    invalid = [name for name, value in [*requests.items(), *limits.items()] if not value]
+    given = [item for section in resources.values() for item in section.items()]
+    invalid = [name for name, value in given if not is_quantity(value) or parse_quantity(value) <= 0]
     problems = [f"{name} in {variable} is no quantity, such as 500m or 2Gi" for name in invalid]
     unknown = [name for name in requests | limits if not _RESOURCE.fullmatch(str(name))]
     problems += [f"{name} in {variable} is no resource, such as cpu or memory" for name in unknown]

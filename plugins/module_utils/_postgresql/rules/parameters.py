@@ -79,6 +79,7 @@ _HARMFUL = {
     "superuser_reserved_connections": ("0+", "clients could leave no connection for Patroni and the guard"),
 }
 _NAME = re.compile(r"[a-z_][a-z0-9_]*(\.[a-z_][a-z0-9_]*)*")
+_SIZE = re.compile(r"([-+]?(?:0x[\da-fA-F]+|(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d\d?)?))\s*([kMGT]?B)?")
 _MIB = 2**20
 _UNITS = {"B": 1, "kB": 2**10, "MB": _MIB, "GB": 2**30, "TB": 2**40}
 # Parameter → the bytes of a value without a unit.
@@ -156,8 +157,11 @@ def find_refused(requested: Mapping[str, Any]) -> Iterator[Problem]:
 
 def _parse_bytes(text: str, unit: int) -> int:
     """0 for what is no size: the trial refuses that."""
-    match = re.fullmatch(r"\s*(-?\d+(?:\.\d+)?)\s*([kMGT]?B)?\s*", text)
-    return int(float(match[1]) * (_UNITS[match[2]] if match[2] else unit)) if match else 0
+    match = _SIZE.fullmatch(text.strip())
+    if not match:
+        return 0
+    number = int(match[1], 16) if "x" in match[1] else float(match[1])
+    return int(number * (_UNITS[match[2]] if match[2] else unit))
 
 
 def select_too_large(parameters: Mapping[str, str], memory: int) -> dict[str, int]:

@@ -28,6 +28,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     check_etcd,
     check_etcd_version,
     check_options,
+    check_quantities,
     check_trial,
     check_unknown_use,
     parse_trial,
@@ -124,6 +125,8 @@ INVALID_PARAMETERS: list[tuple[dict[Any, Any], str]] = [
     ({"a = 1\nfsync": "off"}, "not the name of a parameter"),
     ({"shared_buffers": "4GB"}, "shared_buffers is 4.0 GiB, but a member has 2.0 GiB"),
     ({"shared_buffers": 262144}, "shared_buffers is 2.0 GiB, but a member has 2.0 GiB"),
+    ({"shared_buffers": "4e3MB"}, "shared_buffers is 3.9 GiB"),
+    ({"work_mem": "0x200000"}, "work_mem is 2.0 GiB"),
     ({"maintenance_work_mem": "2 GB"}, "maintenance_work_mem is 2.0 GiB"),
     ({"max_wal_size": "1GB"}, "allow 1.2 GiB of WAL, but a volume has 1.0 GiB"),
     ({"wal_keep_size": 1024}, "allow 1.2 GiB of WAL, but a volume has 1.0 GiB"),
@@ -136,7 +139,8 @@ INVALID_PARAMETERS: list[tuple[dict[Any, Any], str]] = [
     ("change", "words"), INVALID + [({"parameters": each}, words) for each, words in INVALID_PARAMETERS]
 )
 def test_invalid_options(change: dict[str, Any], words: str) -> None:
-    (finding,) = check_options("db", replace(SETUP, **change))
+    setup = replace(SETUP, **change)
+    (finding,) = check_quantities("db", setup) or check_options("db", setup)
     assert words.lower() in str(finding).lower()
 
 

@@ -1,0 +1,76 @@
+"""Filter that finds misspelled variables, and values that cannot be read."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import yaml
+from ansible.module_utils.common.validation import check_type_list
+from ansible.parsing.dataloader import DataLoader
+from ansible.utils.display import Display
+from ansible.utils.vars import load_extra_vars
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.variables import (
+    check_name,
+    find_unreadable,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL
+
+_ROLES = Path(__file__).parents[2] / "roles"
+
+
+@cache
+def read_options() -> dict[str, Any]:
+    """Return the argument spec of each variable of all roles."""
+    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+    options: dict[str, Any] = {}
+    for path in _ROLES.glob("*/meta/argument_specs.yml"):
+        for entry_point in yaml.load(path.read_text(), loader)["argument_specs"].values():  # noqa: S506 - a safe one
+            options |= entry_point["options"]
+    return options
+
+
+def _evaluate(variables: Mapping[str, Any], name: str) -> Any:
+    """Return the value of a variable as plain data, or None if it has none yet.
+
+    Its template may need the defaults of a role, which Ansible only loads for that role. The role then checks it.
+    """
+    with suppress(Exception):  # Ansible has no public class for what an undefined part of a value raises
+        return json.loads(json.dumps(variables[name], default=str))
+    return None
+
+
+def variable_mistakes(hostvars: Mapping[str, Any], hosts: Sequence[str], *, strict: bool = False) -> list[str]:
+    """See variable_mistakes.yml."""
+    known, given = read_options(), load_extra_vars(DataLoader())
+    names: set[str] = set()
+    accepted: list[str] = []
+    mistakes: list[str] = []
+    for variables in (hostvars[host] for host in hosts):
+        names.update(variables)
+        with suppress(TypeError):
+            accepted += check_type_list(_evaluate(variables, "kubeblocks_accept") or [])
+        for name in variables:
+            if name in known and (strict or name in given):
+                mistakes += find_unreadable(name, _evaluate(variables, name), known)
+    for name in sorted(names):
+        finding = check_name(name, known, is_given=name in given, is_strict=strict)
+        if finding is None or finding.id in accepted:
+            continue
+        if finding.severity == FAIL:
+            mistakes.append(str(finding))
+        else:
+            Display().warning(str(finding))
+    return [*dict.fromkeys(mistakes)]
+
+
+class FilterModule:
+    """Registers the filter."""
+
+    def filters(self) -> dict[str, Callable[..., Any]]:
+        return {"variable_mistakes": variable_mistakes}

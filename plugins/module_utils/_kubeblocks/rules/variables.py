@@ -1,0 +1,157 @@
+# Private to this collection.
+"""Checks the names and the values of the variables that a person has set. Pure functions.
+
+No message has a value, because that could be a password.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+from collections.abc import Callable, Collection, Iterator, Mapping
+from difflib import SequenceMatcher
+from typing import Any
+
+from ansible.module_utils.common import validation
+
+from ..._kube.quantities import is_quantity, is_size
+from ..._report import FAIL, MIN_SECRET, WARN, Finding
+
+# Those of the roles, and those of the playbooks that use the role failover.
+PREFIXES = (
+    *("backup_", "cluster_mesh_", "control_plane_", "data_plane_", "endpoints_", "etcd_", "failover_", "kubeblocks_"),
+    *("load_balancer_", "metrics_", "postgresql_", "preflight_", "repair_", "report_", "restore_", "switchover_"),
+    *("uninstall_", "drill_", "failback_"),
+)
+# No argument spec has these: the results of the roles, two short forms, and a switch for tests.
+OTHER_NAMES = {
+    *(f"{role}_result" for role in ("backup", "endpoints", "etcd", "failover", "metrics", "postgresql", "preflight")),
+    *(f"{role}_result" for role in ("repair", "report", "restore", "switchover", "uninstall")),
+    *(f"{role}_images" for role in ("cluster_mesh", "control_plane", "load_balancer", "metrics", "postgresql")),
+    *("cluster_mesh_connectivity_result", "failover_drill_result", "failover_peers_result", "report_mesh"),
+    *("drill_mode", "drill_consent", "kubeblocks_in_process"),
+}
+_NEAR, _NEAR_WITHOUT_PREFIX = 0.8, 0.9  # see _compare
+_TYPES: dict[str, tuple[Callable[[Any], Any], str, str]] = {
+    "int": (validation.check_type_int, "a whole number", "3"),
+    "float": (validation.check_type_float, "a number", "14"),
+    "bool": (validation.check_type_bool, "true or false", "true"),
+    "dict": (validation.check_type_dict, "a dictionary", "{key: value}"),
+    "list": (validation.check_type_list, "a list", "[one, two]"),
+}
+_EXAMPLES = {
+    "postgresql_parameters": "{work_mem: 16MB}",
+    "postgresql_users": "[{name: shop, secret_namespaces: [shop]}]",
+    "postgresql_databases": "[{name: shop, owner: shop}]",
+    "postgresql_slots": "[{name: debezium, database: shop}]",
+    **dict.fromkeys(("postgresql_clusters", "etcd_clusters"), "[{name: orders}]"),
+    **dict.fromkeys(("backup_s3", "postgresql_backup_s3", "restore_s3"), "{bucket: backups, secret: default/s3}"),
+}
+_SIZES = ("postgresql_storage", "etcd_storage", "etcd_quota")
+# Each message has some of these words. A password among them would be hidden there, and so be given away.
+_OWN_WORDS = "postgresql kubeblocks password database"
+
+
+def _get_shared_prefix(name: str, known: str) -> str:
+    return next((each for each in PREFIXES if name.startswith(each) and known.startswith(each)), "")
+
+
+def _compare(name: str, known: str) -> float:
+    """Return from 0 to 1 how similar two names are. A prefix that both have does not count."""
+    shared = _get_shared_prefix(name, known)
+    first, second = name.removeprefix(shared), known.removeprefix(shared)
+    if shared and sorted(first) == sorted(second):  # letters or words have changed places
+        return 1
+    similarity = SequenceMatcher(None, first, second).ratio()
+    words, all_words = name.split("_"), known.split("_")
+    lacks_one_word = shared and any(words == all_words[:at] + all_words[at + 1 :] for at in range(len(all_words)))
+    return max(similarity, _NEAR) if lacks_one_word else similarity
+
+
+def check_name(name: str, known: Collection[str], *, is_given: bool, is_strict: bool) -> Finding | None:
+    """Return what is wrong with the name of a variable, or None if it is known or has nothing to do with ours.
+
+    ``is_given``: it comes from the command line. ``is_strict``: the playbook creates or deletes databases.
+    """
+    if name in known or name in OTHER_NAMES or name.startswith(("_", "ansible_")):
+        return None
+    has_prefix = name.lower().startswith(PREFIXES)
+    candidates = [each for each in known if has_prefix or abs(len(each) - len(name)) <= 2]
+    candidates = [each for each in candidates if _get_shared_prefix(name.lower(), each)] or candidates
+    scores = {each: _compare(name.lower(), each) for each in sorted(candidates)}
+    nearest = max(scores, key=scores.__getitem__, default="")
+    is_near = scores.get(nearest, 0) >= (_NEAR if has_prefix else _NEAR_WITHOUT_PREFIX)
+    if not (has_prefix or is_near):
+        return None
+    stops = is_given or (is_strict and has_prefix and is_near)
+    return Finding(
+        f"inventory.variable={name}",
+        "command line" if is_given else "inventory",
+        f"this collection has no variable {name}",
+        f"the nearest one is {nearest}",
+        "Correct the name. If it is meant for something else, add this id to kubeblocks_accept",
+        FAIL if stops else WARN,
+    )
+
+
+def find_unreadable(name: str, value: object, options: Mapping[str, Any], shown: str = "") -> Iterator[str]:
+    """Yield a message for each part of this value that cannot be read.
+
+    ``options``: the argument spec of each variable. ``shown``: how the message calls it, by default ``name``.
+    """
+    shown, option = shown or name, options[name]
+    if value is None:
+        return
+    if form := _find_wrong_form(name, value, option):
+        default = json.dumps(option["default"]) if option.get("default") else _TYPES[option["type"]][2]
+        yield f"{shown} is not {form}. Write it like this: {_EXAMPLES.get(name, default)}"
+    elif name in _SIZES and value != "" and not is_size(str(value)):
+        yield f"{shown} is not a size. Write it like this: 10Gi"
+    elif name.endswith("_resources") and isinstance(value, Mapping):
+        yield from _find_wrong_quantities(shown, value)
+    elif name == "postgresql_users" and isinstance(value, list):
+        yield from (text for user in value for text in _find_wrong_password(shown, user))
+    elif name.endswith("_clusters") and isinstance(value, list):
+        yield from (text for entry in value for text in _find_unreadable_keys(name, entry, options))
+
+
+def _find_unreadable_keys(name: str, entry: Mapping[str, Any], options: Mapping[str, Any]) -> Iterator[str]:
+    """Each key in an entry of the list ``name`` stands for a variable of the same role."""
+    for key, value in entry.items():
+        variable = f"{name.removesuffix('clusters')}{key}"
+        if variable in options:
+            yield from find_unreadable(variable, value, options, f"{key} in the entry {entry.get('name')} of {name}")
+
+
+def _find_wrong_form(name: str, value: object, option: Mapping[str, Any]) -> str:
+    """Return the form that this value should have, or an empty string if it has it."""
+    if option["type"] not in _TYPES:
+        return ""
+    convert, form, _example = _TYPES[option["type"]]
+    try:
+        converted = convert(value)
+    except (TypeError, ValueError, OverflowError):
+        return form
+    # Python takes false for 0, which means "keep all" or "choose by yourself" to some variables.
+    if option["type"] in ("int", "float") and (isinstance(value, bool) or not math.isfinite(converted)):
+        return form
+    has_entries = option.get("elements") == "dict" or name == "postgresql_users"
+    if has_entries and not (isinstance(value, list) and all(isinstance(each, Mapping) for each in value)):
+        return "a list of dictionaries"
+    return ""
+
+
+def _find_wrong_quantities(shown: str, resources: Mapping[str, Any]) -> Iterator[str]:
+    for section in (each for each in resources.values() if isinstance(each, Mapping)):
+        for resource, quantity in section.items():
+            if not is_quantity(quantity):
+                example = "500m" if resource == "cpu" else "2Gi"
+                yield f"{resource} in {shown} is not a quantity of Kubernetes. Write it like this: {example}"
+
+
+def _find_wrong_password(shown: str, user: Mapping[str, Any]) -> Iterator[str]:
+    password, start = user.get("password"), f"The password of {user.get('name')} in {shown}"
+    if isinstance(password, (int, float, list, Mapping)):  # YAML makes 342391 of 01234567
+        yield f'{start} is not a text. Put it in quotes, like this: password: "0123"'
+    elif isinstance(password, str) and len(password) >= MIN_SECRET and password in f"{_OWN_WORDS} {user.get('name')}":
+        yield f"{start} is easy to guess, and could not be kept out of messages. Choose another one, or leave it out"
