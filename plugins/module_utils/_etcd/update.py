@@ -191,7 +191,8 @@ class _ImageRoll(Roll):
     def _describe(self, pod: str, body: Mapping[str, Any] | None, sample: MemberSample | None) -> RollMember:
         if body is None or sample is None or body["metadata"].get("deletionTimestamp"):
             return RollMember(pod)
-        reason = "" if _get_images(body["spec"]) == self._images else "another version"
+        # A service mesh may have added a container.
+        reason = "" if _get_images(body["spec"]).items() >= self._images.items() else "another version"
         is_leader = sample["member_id"] == sample["leader_id"]
         return RollMember(
             pod, body["metadata"]["uid"], reason, sample["linearizable"], bool(sample["error"]), is_leader

@@ -74,7 +74,7 @@ def watch_rollout(
 
 def read_rollout(client: Client, namespace: str, release: str) -> dict[str, Any]:
     """``deployments``, their ``pods``, the names of the ``leaders``, ``reconciled`` (controller → number of
-    reconciliations in the leading Pods, None without metrics), ``restarts`` of all containers, and number of
+    reconciliations in the leading Pods, None without metrics), ``restarts`` of their own containers, and number of
     ``databases``."""
     pods = client.list(f"/api/v1/namespaces/{namespace}/pods", labels=f"app.kubernetes.io/instance={release}")
     leases = client.list(f"/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases")
@@ -82,14 +82,17 @@ def read_rollout(client: Client, namespace: str, release: str) -> dict[str, Any]
     leaders = [pod for pod in pods if pod["metadata"]["name"] in holders]
     counts_per_pod = [_read_reconcile_counts(client, pod) for pod in leaders]
     known_counts = [counts for counts in counts_per_pod if counts is not None]
+    deployments = list_operator_deployments(client, namespace, release)
+    own = {each["name"] for body in deployments for each in body["spec"]["template"]["spec"]["containers"]}
+    statuses = [each for pod in pods for each in pod["status"].get("containerStatuses") or []]
     return {
-        "deployments": list_operator_deployments(client, namespace, release),
+        "deployments": deployments,
         "pods": pods,
         "leaders": [pod["metadata"]["name"] for pod in leaders],
         "reconciled": {name: count for counts in known_counts for name, count in counts.items()}
         if known_counts
         else None,
-        "restarts": sum(each["restartCount"] for pod in pods for each in pod["status"].get("containerStatuses") or []),
+        "restarts": sum(each["restartCount"] for each in statuses if each["name"] in own),
         "databases": len(client.list(CLUSTERS, metadata_only=True)),
     }
 

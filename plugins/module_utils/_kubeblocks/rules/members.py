@@ -176,13 +176,13 @@ def get_pod_phase(pod: Mapping[str, Any], container: str) -> str:
     if pod["metadata"].get("deletionTimestamp"):
         return "Terminating"
     status = pod["status"]
+    states = {entry["name"]: entry.get("state", {}) for entry in status.get("containerStatuses", [])}
+    if "running" in states.get(container, {}):  # whatever the containers of others do
+        return "Running"
     for entry in [*status.get("initContainerStatuses", []), *status.get("containerStatuses", [])]:
         waiting = entry.get("state", {}).get("waiting")
         if waiting and waiting.get("reason") not in (None, "PodInitializing"):
             return str(waiting["reason"])
-    states = {entry["name"]: entry.get("state", {}) for entry in status.get("containerStatuses", [])}
-    if "running" in states.get(container, {}):
-        return "Running"
     terminated = states.get(container, {}).get("terminated")
     if terminated:
         return str(terminated.get("reason") or "Terminated")

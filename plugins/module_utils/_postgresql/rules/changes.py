@@ -92,11 +92,11 @@ class Member:
 
     @property
     def image(self) -> str:
-        return str(self.body["spec"]["containers"][0]["image"]) if self.body else ""
+        return str(_get_container(self.body["spec"]).get("image", "")) if self.body else ""
 
     def is_too_small(self, setup: Setup) -> bool:
         """Whether its Pod lacks the memory for these parameters."""
-        resources = self.body["spec"]["containers"][0].get("resources", {}) if self.body else {}
+        resources = _get_container(self.body["spec"]).get("resources", {}) if self.body else {}
         return bool(select_too_large(setup.all_parameters, get_memory(resources)))
 
     def has_loaded(self, setup: Setup) -> bool:
@@ -148,9 +148,14 @@ class Members:
         return find_member_problems(self.samples, MEMBERS, len(self.marked))
 
 
+def _get_container(pod_spec: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the container of PostgreSQL. A service mesh may have put one of its own before it."""
+    return next((each for each in pod_spec["containers"] if each["name"] == POSTGRESQL), {})
+
+
 def get_definition(pod_spec: Mapping[str, Any]) -> str:
     """From which this Pod, or template of Pods, was made."""
-    variables = pod_spec["containers"][0].get("env") or []
+    variables = _get_container(pod_spec).get("env") or []
     return next((str(each.get("value")) for each in variables if each["name"] == DEFINITION_VARIABLE), "")
 
 
@@ -223,7 +228,8 @@ def is_stopped(members: Members, pod: str) -> bool:
     if any(pod in each.confirming for each in members.reports.values()):
         return False
     states = member.body["status"].get("containerStatuses", []) if member.body else []
-    return member.is_kept_stopped or not any("running" in each.get("state", {}) for each in states)
+    is_running = any(each["name"] == POSTGRESQL and "running" in each.get("state", {}) for each in states)
+    return member.is_kept_stopped or not is_running
 
 
 def find_data_obstacle(

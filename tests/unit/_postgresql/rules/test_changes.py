@@ -19,6 +19,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     choose_earlier_reports,
     find_data_obstacle,
     find_home_obstacle,
+    find_reason,
     is_stopped,
     must_delay_parameters,
     offer_one_copy,
@@ -241,7 +242,7 @@ def test_new_pods_come_first_and_members_with_a_vote_last() -> None:
 
 
 def make_member(report: Report, memory: str, state: str = "running") -> Member:
-    spec = {"containers": [{"resources": {"limits": {"memory": memory}}}]}
+    spec = {"containers": [{"name": "postgresql", "resources": {"limits": {"memory": memory}}}]}
     status = {"containerStatuses": [{"name": "postgresql", "state": {state: {"reason": "ContainerCreating"}}}]}
     return Member(report.pod, {"metadata": {"uid": "1"}, "spec": spec, "status": status}, report=report)
 
@@ -265,6 +266,21 @@ def test_check_mode_knows_that_a_removed_parameter_needs_a_restart() -> None:
     running = {name: Setting("a", context, "configuration file", "", False) for name, context in names.items()}
     member = Member("r", report=replace(REPLICA, settings={"postgresql": {"parameters": names}}), settings=running)
     assert predict_reason(member, SETUP) == "a restart for huge_pages"
+
+
+@pytest.mark.parametrize(("own", "of_sidecar"), [("running", "waiting"), ("waiting", "running")])
+def test_container_of_a_service_mesh_comes_first(own: str, of_sidecar: str) -> None:
+    variables = [{"name": "DEFINITION", "value": "present"}]
+    container = {"name": "postgresql", "image": "spilo", "env": variables, "resources": SETUP.resources}
+    sidecar = {"name": "linkerd-proxy", "image": "proxy", "resources": {"limits": {"memory": "64Mi"}}}
+    states = {"linkerd-proxy": of_sidecar, "postgresql": own}
+    statuses = [{"name": name, "state": {state: {"reason": "CrashLoopBackOff"}}} for name, state in states.items()]
+    body = {"metadata": {}, "spec": {"containers": [sidecar, container]}, "status": {"containerStatuses": statuses}}
+    member = Member("r", body)
+    members = Members({"r": member})
+    assert member.image == "spilo" and not member.is_too_small(SETUP)
+    assert find_reason(member, members, SETUP, "present") == ""
+    assert (member.has_container, is_stopped(members, "r")) == (own == "running", own != "running")
 
 
 def test_number_of_a_hostile_member() -> None:
