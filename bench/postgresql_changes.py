@@ -20,10 +20,10 @@ from lab.settings import Lab
 CHANGES: dict[str, Callable[[int], dict[str, Any]]] = {
     "memory": lambda run: {"resources": make_resources(f"{3 + run}Gi")},
     "image": lambda run: {"image": (OLDER_IMAGE, IMAGES[0])[run % 2].reference},
-    "higher-limit": lambda run: {"parameters": {"max_connections": 150 + run}},
+    "higher-limit": lambda run: {"parameters": {"max_connections": 250 + run}},
     "growth": lambda run: {"storage": f"{2 + run}Gi"},
     "new-volumes": lambda run: {"storage": f"{2 + RUNS + run}Gi"},
-    "lower-limit": lambda run: {"parameters": {"max_connections": 90 - run}},
+    "lower-limit": lambda run: {"parameters": {"max_connections": 190 - run}},
 }
 
 

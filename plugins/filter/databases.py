@@ -26,6 +26,7 @@ KEYS = {
         "image",
         "proxy_image",
         "proxy_resources",
+        "pool_size",
     }
     | {"backup_s3", "backup_key_file", "backup_keep_days", "backup_hour", "backup_image"}
     | {"users", "databases", "slots"},

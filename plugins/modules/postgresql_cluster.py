@@ -44,6 +44,7 @@ options:
   storage_class: {description: Its StorageClass. Empty for the default of each cluster., type: str, default: ""}
   resources: {description: Resources of each member., type: dict, default: {}}
   proxy_resources: {description: Resources of HAProxy and of PgBouncer., type: dict, default: {}}
+  pool_size: {description: How many connections each PgBouncer keeps for one user. V(0) chooses what fits the server., type: int, default: 0}
   parameters: {description: Parameters of PostgreSQL., type: dict, default: {}}
   users:
     description: Its users. An entry for one of this collection's own accounts can only have a password.
@@ -292,6 +293,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "storage_class": {"type": "str", "default": ""},
     "resources": {"type": "dict", "default": {}},
     "proxy_resources": {"type": "dict", "default": {}},
+    "pool_size": {"type": "int", "default": 0},
     "parameters": {"type": "dict", "default": {}},
     "users": {"type": "list", "elements": "dict", "default": [], "options": _USER},
     "databases": {"type": "list", "elements": "dict", "default": [], "options": _DATABASE},

@@ -36,6 +36,7 @@ from .pod.places import API_PORT
 from .remains import delete_remains, extend_record, has_members
 from .restore import choose_source
 from .rules import roles
+from .rules.accounts import ACCOUNTS
 from .rules.backups import check_backup_options, is_requested, record_store
 from .rules.checks import (
     check_domains,
@@ -47,6 +48,7 @@ from .rules.checks import (
     get_etcd_version,
 )
 from .rules.objects import Rendering, make_secret, make_store_secret, render
+from .rules.pools import check_pools
 from .rules.proxy import make_proxy
 from .rules.settings import ETCD_PORT, POSTGRESQL
 from .rules.setup import OPTIONS, Setup, get_setup
@@ -86,7 +88,8 @@ def _add_needs(setup: Setup, params: Mapping[str, Any]) -> Setup:
     extensions = sorted(present | ({*setup.extensions} - absent))
     locales = sorted({each[option] for each in databases for option in ("lc_collate", "lc_ctype")} - {""})
     is_logical = setup.is_logical or has_logical_slots(params["slots"])
-    return replace(setup, extensions=extensions, locales=locales, is_logical=is_logical)
+    user_count = len(roles.select(params["users"]).keys() - {*ACCOUNTS})
+    return replace(setup, extensions=extensions, locales=locales, is_logical=is_logical, user_count=user_count)
 
 
 def _check_entries(params: Mapping[str, Any], setup: Setup) -> list[Finding]:
@@ -105,7 +108,9 @@ def check_request(module: Module, setup: Setup) -> list[Finding]:
     if unreadable := check_quantities(name, setup):
         return unreadable
     of_backups = check_backup_options(name, backup, read_key(backup), setup) if setup.backup_image else []
-    return check_options(name, setup) + _check_entries(module.params, setup) + of_backups
+    key = f"{module.params['namespace']}/{name}"
+    of_pools = check_pools(key, setup.pool_size, setup.user_count, setup.all_parameters)
+    return check_options(name, setup) + _check_entries(module.params, setup) + of_backups + of_pools
 
 
 def refuse(module: Module, findings: Sequence[Finding], verb: str) -> None:

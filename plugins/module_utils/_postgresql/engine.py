@@ -49,7 +49,8 @@ from .rules.members import (
     parse_view,
 )
 from .rules.objects import CONTAINER_PORTS, CONTAINER_SECURITY, LABEL, POD_SECURITY
-from .rules.proxy import PROXIES, render_urls
+from .rules.pools import PROXIES
+from .rules.proxy import render_urls
 from .rules.settings import POSTGRESQL
 from .rules.setup import DEFINITION, get_setup
 from .rules.tls import list_copies

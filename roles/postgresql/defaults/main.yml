@@ -14,6 +14,7 @@ postgresql_resources:
 postgresql_proxy_resources:
   requests: {cpu: 10m, memory: 32Mi}
   limits: {cpu: "1", memory: 256Mi}
+postgresql_pool_size: 0
 postgresql_parameters: {}
 postgresql_users: []
 postgresql_databases: []

@@ -53,6 +53,11 @@ argument_specs:
         description: Requests and limits of HAProxy and of PgBouncer, in each of the two proxies of a data plane.
         type: dict
         default: {requests: {cpu: 10m, memory: 32Mi}, limits: {cpu: "1", memory: 256Mi}}
+      postgresql_pool_size:
+        description: How many connections to the primary each of the six PgBouncers keeps for one user. C(0) chooses up to 10, so that
+          the pools of all users fit C(max_connections).
+        type: int
+        default: 0
       postgresql_parameters:
         description: Parameters of PostgreSQL, such as C(work_mem).
         type: dict

@@ -12,6 +12,7 @@
     storage_class: "{{ item.storage_class | default(postgresql_storage_class) }}"
     resources: "{{ item.resources | default(postgresql_resources) }}"
     proxy_resources: "{{ item.proxy_resources | default(postgresql_proxy_resources) }}"
+    pool_size: "{{ item.pool_size | default(postgresql_pool_size) }}"
     parameters: "{{ item.parameters | default(postgresql_parameters) }}"
     users: "{{ __with_users | selectattr('key', 'eq', item.key) | map(attribute='users', default=postgresql_users) | first | default(postgresql_users) }}"
     databases: "{{ item.databases | default(postgresql_databases) }}"

@@ -113,8 +113,8 @@ def test_minor_version(lab: Lab) -> None:
 
 def test_parameter_with_a_restart(lab: Lab) -> None:
     with watching(lab) as effect:
-        change(lab, parameters={"max_connections": 150, "max_prepared_transactions": 1})
-    assert effect.pooled == 0 and show(lab, "SHOW max_connections") == {"150"}
+        change(lab, parameters={"max_connections": 250, "max_prepared_transactions": 1})
+    assert effect.pooled == 0 and show(lab, "SHOW max_connections") == {"250"}
     primary = await_leader(lab)
     query(lab, primary, "BEGIN; PREPARE TRANSACTION 'open'")
     assert "the number of its prepared transactions is 1" in apply_postgresql(lab, parameters={})["msg"]
@@ -176,7 +176,7 @@ def request_all(lab: Lab) -> Callable[[], None]:
     present = read_options(lab)
     number = int(present["storage"].removesuffix("Gi")) + 1
     image, version = (IMAGES[0], "18.6") if present["image"] == OLDER_IMAGE.reference else (OLDER_IMAGE, "18.4")
-    parameters = present.get("parameters", {}) | {"max_connections": 150 + number}
+    parameters = present.get("parameters", {}) | {"max_connections": 250 + number}
     options = {"image": image.reference, "parameters": parameters, "storage": f"{number}Gi"}
     set_options(lab, resources=make_resources(f"{number + 1}Gi"), **options)
 

@@ -37,13 +37,13 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"session_preload_libraries": "auto_explain", "auto_explain.sample_rate": 2}, "outside the valid range"),
     ({"shared_preload_libraries": "pg_stat_statements", "pg_stat_statements.maxx": 1}, "pg_stat_statements.maxx"),
     ({"wal_level": "minimal"}, "WAL archival cannot be enabled"),
-    ({"superuser_reserved_connections": 100}, 'must be less than "max_connections"'),
+    ({"superuser_reserved_connections": 200}, 'must be less than "max_connections"'),
     ({"ssl_ciphers": "TLS_AES_256_GCM_SHA384"}, "could not set the TLSv1.2 cipher list"),
     ({"ssl_dh_params_file": "/etc/passwd"}, "could not load DH parameters"),
     ({"ssl_groups": "absent"}, "could not set group names"),
     ({"ssl_max_protocol_version": "TLSv1.2", "ssl_ciphers": "aDSS"}, "SSL error"),  # it starts, but takes no client
     ({"logging_collector": True, "ssl_ca_file": "/etc/tls/ca.crt"}, "could not load root certificate file"),
-    ({"max_connections": 20}, "Patroni does not allow max_connections = 20"),
+    ({"max_connections": 24}, "Patroni does not allow max_connections = 24"),
 ]
 
 
@@ -88,11 +88,11 @@ def test_parameters_without_a_restart(tuned: LocalPostgreSQL) -> None:
 def test_limit_is_raised_on_the_replicas_first_and_lowered_on_the_primary(tuned: LocalPostgreSQL) -> None:
     apply_parameters(tuned, {})
     primary, *replicas = (each.member.name for each in tuned.await_healthy())
-    assert apply_parameters(tuned, {"max_connections": 150}) == replicas  # the primary restarts in the switchover
-    assert show(tuned, "max_connections") == {"150"}
+    assert apply_parameters(tuned, {"max_connections": 250}) == replicas  # the primary restarts in the switchover
+    assert show(tuned, "max_connections") == {"250"}
     primary, *replicas = (each.member.name for each in tuned.await_healthy())
     assert apply_parameters(tuned, {}) == [primary, *replicas]
-    assert show(tuned, "max_connections") == {"100"}
+    assert show(tuned, "max_connections") == {"200"}
     assert not any("insufficient parameter settings" in each.read_log() for each in tuned.clusters)
 
 

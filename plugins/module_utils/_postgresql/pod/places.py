@@ -25,8 +25,8 @@ CA, CERTIFICATE, KEY = TLS / "ca.pem", TLS / "cert.pem", TLS / "key.pem"
 ETCD_CA, ETCD_CLIENT = ETCD_TLS / "ca.pem", ETCD_TLS / "client.pem"
 VERIFIED = {"PGSSLMODE": "verify-full", "PGSSLROOTCERT": str(CA)}  # variables of libpq
 CONFIGURATION = PROGRAMS / "patroni.json"
-# These two can change while the Pod runs.
-BOOTSTRAP, RESERVE_BYTES = SETTINGS / "bootstrap.json", SETTINGS / "reserve-bytes"
+# These three can change while the Pod runs. The last is for PgBouncer.
+BOOTSTRAP, RESERVE_BYTES, POOL_SIZE = SETTINGS / "bootstrap.json", SETTINGS / "reserve-bytes", SETTINGS / "pool-size"
 SHARED_MEMORY = Path("/dev/shm")  # noqa: S108 - a volume of the Pod
 STOP = SHARED_MEMORY / "stop"  # PostgreSQL does not start while it exists. It outlives the container, and not the Pod
 COPY_ERROR = TEMPORARY / "copy-error"  # why the last copy has failed
@@ -51,7 +51,7 @@ GUARD_SOCKET = TEMPORARY / "guard.socket"
 STREAM_PASSWORD, COPY_PASSWORD = TEMPORARY / "stream.pgpass", TEMPORARY / "copy.pgpass"
 REWINDER, POOLER, EXPORTER = "rewinder", "pooler", "exporter"  # the roles of pg_rewind, PgBouncer and the exporter
 OUTSIDERS = ("postgres", POOLER, EXPORTER)  # the roles whose passwords no member gets
-POOL_USERS, POOL_PEERS = TEMPORARY / "users.txt", TEMPORARY / "peers.ini"
+POOL_USERS, POOL_SETTINGS = TEMPORARY / "users.txt", TEMPORARY / "pool.ini"
 PEERS_VARIABLE = "PEERS"  # in a pooler: the name that leads to all of them in its cluster
 # How a primary that stops lets the poolers pause, and how long it waits for their transactions. See pooler.py.
 HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS = "kubeblocks_hold", 7742356437364736613, 3

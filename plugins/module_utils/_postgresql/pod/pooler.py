@@ -28,8 +28,9 @@ from .places import (
     HOLD_LOCK,
     HOLD_SECONDS,
     PEERS_VARIABLE,
-    POOL_PEERS,
     POOL_PORT,
+    POOL_SETTINGS,
+    POOL_SIZE,
     POOL_USERS,
     POOLER,
     PORT,
@@ -133,7 +134,10 @@ def _update_files() -> str:
     """Returns all that PgBouncer only reads at a reload. Raises OSError while a Secret is being replaced."""
     choose_password(POOLER, _is_accepted)
     password = get_password(POOLER).replace('"', '""')
-    texts = {POOL_USERS: f'"{POOLER}" "{password}"\n', POOL_PEERS: _list_peers()}
+    size = POOL_SIZE.read_text()
+    # Without the second limit, a user would get a pool of that size for each of its databases.
+    sizes = f"default_pool_size = {size}\nmax_user_connections = {size}\n"
+    texts = {POOL_USERS: f'"{POOLER}" "{password}"\n', POOL_SETTINGS: sizes + _list_peers()}
     for path, text in texts.items():
         if not path.exists() or path.read_text() != text:
             write_file(path, text)

@@ -140,4 +140,5 @@ def make_statements(verifiers: Mapping[str, str], existing: Collection[str], ver
     ]
     # Only in a new database: later a DBA may have given a right back, or dropped the schema.
     limits = [] if {POOLER, EXPORTER} & {*existing} else _list_limits(version)
-    return [*session, "BEGIN", *created, *_RIGHTS, *limits, *passwords, "COMMIT"]
+    reserved = [f"GRANT pg_use_reserved_connections TO {REWINDER}, {POOLER}, {EXPORTER}"] if version >= 16 else []
+    return [*session, "BEGIN", *created, *_RIGHTS, *reserved, *limits, *passwords, "COMMIT"]

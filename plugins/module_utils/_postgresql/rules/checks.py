@@ -56,6 +56,8 @@ def check_options(name: str, setup: Setup) -> list[Finding]:
         problems.append((f"postgresql_storage is {setup.storage!r}", "the WAL would fill it", "Use 1Gi or more"))
     else:
         problems += find_misfits(setup.all_parameters, volume, get_memory(setup.resources))
+    if setup.pool_size < 0:
+        problems.append((f"postgresql_pool_size is {setup.pool_size}", "it is negative", "Use 0 for the default"))
     if setup.failover_seconds not in _FAILOVER_SECONDS:
         cure = f"Use {_FAILOVER_SECONDS[0]} to {_FAILOVER_SECONDS[-1]}"
         impact = "a failover would come too early, or no later than without it"

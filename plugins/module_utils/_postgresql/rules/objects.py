@@ -30,6 +30,7 @@ from ..pod.places import (
     VOLUME,
 )
 from .accounts import OF_MEMBERS, list_keys
+from .pools import choose_pool_size
 from .programs import make_command, read_programs
 from .settings import POSTGRESQL, get_programs, make_bootstrap, make_configuration
 from .setup import ANNOTATION, Setup
@@ -41,6 +42,7 @@ PORTS = {"postgresql": PORT, "patroni": API_PORT, "guard": GUARD_PORT}
 CONTAINER_PORTS = [{"name": name, "containerPort": port} for name, port in PORTS.items()]
 TOOLS_VOLUME = {"name": "tools", "emptyDir": {}}
 TOOLS_MOUNT = {"name": "tools", "mountPath": str(places.RCLONE.parent)}
+SETTINGS_MOUNT = {"name": "settings", "mountPath": str(places.SETTINGS), "readOnly": True}
 TLS_MOUNT = {"name": "tls", "mountPath": str(places.TLS), "readOnly": True}
 PASSWORDS_MOUNT = {"name": "passwords", "mountPath": str(places.PASSWORDS), "readOnly": True}
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -60,7 +62,7 @@ def render(database: Database, setup: Setup, policy: str) -> Rendering:
     configuration = json.dumps(make_configuration(setup.version, database.pods[0]), indent=1)
     programs = make_files(database, "programs", {**read_programs(), places.CONFIGURATION.name: configuration})
     settings = _make_settings(database, setup)
-    volumes = [make_volume("programs", programs), make_volume("settings", settings), make_tls_volume(database)]
+    volumes = [make_volume("programs", programs), make_settings_volume(database), make_tls_volume(database)]
     volumes += [
         _make_secret_volume("etcd", get_etcd_secret_name(database)),
         make_passwords_volume(database, OF_MEMBERS),
@@ -88,10 +90,11 @@ def _make_settings(database: Database, setup: Setup) -> dict[str, Any]:
     data = {
         places.BOOTSTRAP.name: json.dumps(bootstrap, indent=1, sort_keys=True),
         places.RESERVE_BYTES.name: str(min(parse_size(setup.storage) // 16, 2**30)),
+        places.POOL_SIZE.name: str(choose_pool_size(setup.pool_size, setup.user_count, setup.all_parameters)),
     }
     if setup.restore:
         data[places.RESTORE_SOURCE.name] = json.dumps(setup.restore, sort_keys=True)
-    metadata = make_metadata(database, f"{database.name}-settings")
+    metadata = make_metadata(database, _get_settings_name(database))
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
 
 
@@ -189,7 +192,7 @@ def _make_container(database: Database, setup: Setup) -> dict[str, Any]:
         "volumeMounts": [
             {"name": "data", "mountPath": str(VOLUME)},
             {"name": "programs", "mountPath": str(PROGRAMS), "readOnly": True},
-            {"name": "settings", "mountPath": str(places.SETTINGS), "readOnly": True},
+            SETTINGS_MOUNT,
             TLS_MOUNT,
             PASSWORDS_MOUNT,
             {"name": "etcd", "mountPath": str(places.ETCD_TLS), "readOnly": True},
@@ -233,6 +236,14 @@ def make_files(database: Database, purpose: str, files: Mapping[str, str]) -> di
 
 def make_volume(name: str, config_map: Mapping[str, Any]) -> dict[str, Any]:
     return {"name": name, "configMap": {"name": config_map["metadata"]["name"], "defaultMode": 0o555}}
+
+
+def _get_settings_name(database: Database) -> str:
+    return f"{database.name}-settings"
+
+
+def make_settings_volume(database: Database) -> dict[str, Any]:
+    return make_volume("settings", {"metadata": {"name": _get_settings_name(database)}})
 
 
 def make_tls_volume(database: Database) -> dict[str, Any]:

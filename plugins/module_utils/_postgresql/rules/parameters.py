@@ -45,6 +45,8 @@ _AT_LEAST_THE_PRIMARYS = {
 _DEFAULTS = {
     **{name: values[0] for name, values in SAFE_VALUES.items()},
     **_AT_LEAST_THE_PRIMARYS,
+    "max_connections": "200",  # with 100, the pools of two applications would not fit
+    "superuser_reserved_connections": "5",  # Patroni, the guard and the playbooks need some of them too
     # Patroni passes these on the command line too, so PostgreSQL does not notice when one is removed.
     "wal_level": "replica",
     "max_replication_slots": "10",

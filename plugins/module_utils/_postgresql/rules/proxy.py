@@ -24,21 +24,23 @@ from .objects import (
     PASSWORDS_MOUNT,
     POD_SECURITY,
     PORTS,
+    SETTINGS_MOUNT,
     TLS_MOUNT,
     format_resources,
     make_files,
     make_metadata,
     make_passwords_volume,
+    make_settings_volume,
     make_tls_volume,
     make_variables,
     make_volume,
 )
+from .pools import PROXIES
 from .programs import make_command, read_pooler
 from .proxy_files import HAPROXY_CA, METRICS_PORT, PGBOUNCER, READ_PORT, START_HAPROXY, STOP_HAPROXY, configure_haproxy
 from .settings import POSTGRESQL
 from .setup import Setup
 
-PROXIES = 2  # in each data plane
 # Annotation of the Deployment. Without it, a setting that was removed would look like one of somebody else.
 _SETTINGS = "kubeblocks.multicluster/pod-settings"
 _DRAIN_SECONDS = 30  # for open transactions, when a Pod is replaced
@@ -60,7 +62,11 @@ def make_proxy(database: Database, setup: Setup, context: str, trusted: str) -> 
         peers = {"selector": {LABEL: database.name}, "clusterIP": "None", "publishNotReadyAddresses": True}
         services.append(_make_service(make_metadata(database, f"{database.name}-poolers"), peers))
         containers.append(_make_pooler(setup.image, f"{database.name}-poolers.{database.namespace}.svc"))
-        volumes += [make_tls_volume(database), make_passwords_volume(database, [POOLER])]
+        volumes += [
+            make_tls_volume(database),
+            make_passwords_volume(database, [POOLER]),
+            make_settings_volume(database),
+        ]
     elif not setup.has_balancers:
         mesh = {"annotations": dict(setup.mesh)}
         services += [
@@ -111,7 +117,8 @@ def _make_pooler(image: str, peers: str) -> dict[str, Any]:
     variables = make_variables({"PYTHONPATH": str(PROGRAMS.parent), PEERS_VARIABLE: peers, **VERIFIED})
     variables.append({"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}})
     container = _make_container("pgbouncer", image, make_command(pooler), POOL_PORT)
-    return container | {"env": variables, "volumeMounts": [*container["volumeMounts"], TLS_MOUNT, PASSWORDS_MOUNT]}
+    mounts = [*container["volumeMounts"], TLS_MOUNT, PASSWORDS_MOUNT, SETTINGS_MOUNT]
+    return container | {"env": variables, "volumeMounts": mounts}
 
 
 def make_settings_annotation(setup: Setup) -> dict[str, str]:

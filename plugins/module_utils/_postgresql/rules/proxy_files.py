@@ -12,8 +12,8 @@ from ..pod.places import (
     CHECK_SECONDS,
     GUARD_PORT,
     KEY,
-    POOL_PEERS,
     POOL_PORT,
+    POOL_SETTINGS,
     POOL_USERS,
     POOLER,
     PORT,
@@ -22,6 +22,7 @@ from ..pod.places import (
     TEMPORARY,
     WRITE,
 )
+from .pools import FOR_LOGINS
 
 READ_PORT, METRICS_PORT = 5433, 8404
 HAPROXY_CA = PROGRAMS / "ca.pem"  # it only reads that when it starts, so another one gives it new Pods
@@ -47,7 +48,9 @@ defaults
   timeout connect 2s
   timeout client 24d
   timeout server 24d
+  # Load balancers and IPVS forget a connection that is idle for some minutes.
   option clitcpka
+  clitcpka-idle 60s
   # A failed check ends no session. These end those of a member that is gone, if no other one takes its place.
   option srvtcpka
   srvtcpka-idle 20s
@@ -104,6 +107,8 @@ PGBOUNCER = f"""\
 [databases]
 postgres = host=127.0.0.1 port={PORT} auth_user={POOLER}
 * = host=127.0.0.1 port={PORT} auth_user={POOLER}
+[users]
+{POOLER} = max_user_connections={FOR_LOGINS}
 [pgbouncer]
 listen_addr = 0.0.0.0
 listen_port = {POOL_PORT}
@@ -117,11 +122,14 @@ auth_type = scram-sha-256
 auth_file = {POOL_USERS}
 auth_query = {_USER_QUERY}
 auth_dbname = postgres
+auth_user = {POOLER}
+stats_users = postgres
 unix_socket_dir = {TEMPORARY}
 pool_mode = transaction
 max_client_conn = 1200
 max_prepared_statements = 200
-default_pool_size = 10
+server_idle_timeout = 10
+tcp_keepidle = 60
 server_login_retry = 1
 server_connect_timeout = 3
 query_wait_timeout = 30
@@ -129,7 +137,7 @@ client_login_timeout = 30
 ignore_startup_parameters = extra_float_digits
 log_connections = 0
 log_disconnections = 0
-%include {POOL_PEERS}
+%include {POOL_SETTINGS}
 """
 
 

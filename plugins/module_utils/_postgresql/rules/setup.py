@@ -20,7 +20,7 @@ ANNOTATION = "kubeblocks.multicluster/postgresql"
 # The options of the module that are in a Setup.
 OPTIONS = (
     *("etcd", "version", "storage_class", "storage", "resources"),
-    *("image", "proxy_image", "proxy_resources", "parameters", "failover_seconds", "primary"),
+    *("image", "proxy_image", "proxy_resources", "parameters", "failover_seconds", "primary", "pool_size"),
     *POD_OPTIONS,
 )
 
@@ -58,6 +58,8 @@ class Setup:
     backup_place: str = ""  # the address of the bucket, with the prefix
     backup_keep_days: float = 0
     primary: str = ""
+    pool_size: int = 0  # as it was requested, 0 for the default
+    user_count: int = 0  # of the inventory, without our own accounts
     proxy_resources: Mapping[str, Any] = field(default_factory=dict)
     tolerations: Sequence[Mapping[str, Any]] = field(default_factory=list)
     node_selector: Mapping[str, Any] = field(default_factory=dict)
@@ -93,6 +95,8 @@ class Setup:
     @property
     def all_parameters(self) -> dict[str, str]:
         own = (ARCHIVING if self.backup_image else {}) | ({"wal_level": "logical"} if self.is_logical else {})
+        if self.version >= 16:  # for those of our own accounts that are not superusers
+            own["reserved_connections"] = "15"
         if self.version >= 17:  # by default, one listener that hangs lets notifications take 8 GB of the volume
             own["max_notify_queue_pages"] = "16384"
         sizes = (parse_size(self.storage), get_memory(self.resources))

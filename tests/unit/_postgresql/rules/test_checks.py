@@ -34,6 +34,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     parse_trial,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.pools import (
+    check_pools,
+    choose_pool_size,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import (
     read_pooler,
     read_programs,
@@ -279,3 +283,20 @@ def test_patch_removes_what_can_run_programs(name: str) -> None:
     assert make_patch(observed, SETUP.settings) == {"standby_cluster": None, "empty": None, "postgresql": {name: None}}
     assert list_foreign_settings(observed) == ["empty", f"postgresql.{name}", "standby_cluster"]
     assert list_foreign_settings(SETUP.settings) == list_foreign_settings({}) == []
+
+
+@pytest.mark.parametrize("version", [14, 18])
+@pytest.mark.parametrize("connections", [100, 200, 1000])
+def test_default_pools_fit_or_are_refused(version: int, connections: int) -> None:
+    parameters = replace(SETUP, version=version, parameters={"max_connections": connections}).all_parameters
+    for users in range(50):
+        size = choose_pool_size(0, users, parameters)
+        is_refused = bool(check_pools("pg/db", 0, users, parameters))
+        assert 1 <= size <= 10 and (size == 1 if is_refused else 6 * users * size <= connections - 25)
+
+
+def test_size_of_the_pools() -> None:
+    parameters = SETUP.all_parameters
+    assert [choose_pool_size(0, users, parameters) for users in (0, 2, 4, 10)] == [10, 10, 5, 2]
+    assert check_pools("pg/db", 13, 2, parameters) == []
+    assert [each.id for each in check_pools("pg/db", 14, 2, parameters)] == ["postgresql.pools=pg/db:168"]

@@ -1,0 +1,59 @@
+"""Applications cannot take the connections that others need."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import POOL_SIZE
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.teams import Teams
+from helpers.waiting import wait_until
+
+HOLD = (Path(__file__).parents[1] / "helpers" / "hold_connections.py").read_text()
+COUNT = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'shop'"
+
+
+def ask(cluster: LocalCluster, user: str, password: str, address: str, statement: str) -> str:
+    return cluster.run("psql", f"postgresql://{user}:{password}@db:{address}", "-XAtc", statement)
+
+
+@contextmanager
+def holding(cluster: LocalCluster, count: int, *addresses: str) -> Iterator[None]:
+    """Let the user shop open this many transactions at each address, as far as it gets."""
+    uris = [f"postgresql://shop:of-shop@db:{address}" for address in addresses]
+    pid = cluster.run("python3", "-c", HOLD, str(count), *uris)
+    try:
+        yield
+    finally:
+        cluster.run("kill", pid)
+
+
+def test_pool_has_its_size_and_gives_idle_connections_back(database: LocalPostgreSQL) -> None:
+    """The user has two databases, and the size changes while PgBouncer runs."""
+    teams = Teams(database)
+    primary, password = teams.primary, database.passwords["postgres"]
+    teams.declare([{"name": name, "owner": "shop"} for name in ("shop", "second")])
+    size = primary.proxy.volumes["settings"] / POOL_SIZE.name
+    before = size.read_text()
+    size.write_text("3")
+    wait_until(lambda: "max_user_connections|3|" in ask(primary, "postgres", password, "6432/pgbouncer", "SHOW CONFIG"))
+    with holding(primary, 5, "6432/shop", "6432/second"):
+        pools = ask(primary, "postgres", password, "6432/pgbouncer", "SHOW POOLS").splitlines()
+        assert {line.split("|")[0] for line in pools if "|shop|" in line} == {"shop", "second"}
+        wait_until(lambda: primary.query(COUNT) == "3")
+    ask(primary, "shop", "of-shop", "6432/shop", "SELECT")
+    wait_until(lambda: primary.query(COUNT) == "0", timeout=120)  # by default, PgBouncer would keep it for 600 s
+    size.write_text(before)
+    teams.drop_all()
+
+
+def test_own_accounts_get_into_a_full_server(database: LocalPostgreSQL) -> None:
+    teams = Teams(database)
+    teams.declare([{"name": "shop", "owner": "shop"}])
+    with holding(teams.primary, 200, "5432/shop"):
+        assert 100 < int(teams.primary.query(COUNT)) <= 180
+        for user in ("postgres", "pooler", "rewinder", "exporter"):
+            assert ask(teams.primary, user, database.passwords[user], "5432/postgres", "SELECT user") == user
+    teams.drop_all()
