@@ -61,7 +61,7 @@ RETURN = r"""
 status_report:
   description:
     - The report as data. C(contexts) by name, and C(summary) and C(problems) in words.
-    - C(failures) is empty unless a database does not exist or cannot write, or no context responds.
+    - C(failures) is empty unless a database does not exist, cannot write or has not said whether it can, or no context responds.
     - C(notes) has risks that somebody may have accepted, such as open ports.
   returned: success
   type: dict
@@ -103,6 +103,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
     DatabaseStatus,
     States,
+    choose_verdict,
     find_expiring,
     find_failures,
     find_filling_volumes,
@@ -204,7 +205,8 @@ def run(module: Module) -> dict[str, Any]:
     further = sorted({*unknown, *(each.coordinator for each in statuses)} - {"", *keys})
     if further or any(each.samples and not each.can_write for each in statuses):
         time.sleep(0 if further else _ELECTION_SECONDS)  # an election must not wake anybody
-        states, statuses, refused = _observe(contexts, params, [*keys, *further])
+        patience = 0.8 * params["request_timeout"] if any(each.is_unknown for each in statuses) else 0
+        states, statuses, refused = _observe(contexts, params, [*keys, *further], max(_EXEC_SECONDS, patience))
     statuses = _map_parallel(partial(_add_failures, contexts, states), statuses)
     statuses = _add_wrong_links(contexts, states, statuses, params["operator_namespace"])
     result = _describe(contexts, params, states, statuses, refused, unknown)
@@ -238,7 +240,7 @@ def _describe(
     is_well = not (actions or warnings) and all(each["has_spare"] for each in databases)
     shown = {
         "time": f"{datetime.fromtimestamp(now, UTC):%Y-%m-%dT%H:%M:%SZ}",
-        "verdict": "failure" if failures else "well" if is_well else "warning",
+        "verdict": choose_verdict(statuses, failures, is_well=is_well),
         "actions": [*map(overview.make_advice, actions)],
         "warnings": [*map(overview.make_advice, warnings)],
         "notes": hints,
@@ -261,16 +263,19 @@ def _map_parallel(function: Callable[[Item], Result], items: Sequence[Item]) -> 
 
 
 def _observe(
-    contexts: Contexts, params: Mapping[str, Any], keys: Sequence[str]
+    contexts: Contexts, params: Mapping[str, Any], keys: Sequence[str], seconds: float = _EXEC_SECONDS
 ) -> tuple[States, list[DatabaseStatus], list[str]]:
-    """The contexts, the databases, and a line for each object that only looks like a part of them."""
+    """Return the contexts, the databases, and a line for each object that only looks like a part of them.
+
+    ``seconds``: in which a member must answer.
+    """
 
     def query(context: str) -> dict[str, Any]:
         client = contexts.client(context)
         state = {"error": "", "version": read_version(client), "server": client.server}
         if contexts[context]["plane"] == "control":
             return state | _read_operator(client, params, keys)
-        found = _map_parallel(lambda key: _read_members(client, _select(params, key)), keys)
+        found = _map_parallel(lambda key: _read_members(client, _select(params, key), seconds), keys)
         return state | {"found": dict(zip(keys, found, strict=True))}
 
     answers, problems = query_all(contexts, query, params["request_timeout"] * (3 + 3 * len(keys)))
@@ -284,12 +289,13 @@ def _observe(
     control = states.get(contexts.control, {})
     clusters, marked = control.pop("clusters", {}), control.get("marked_contexts", [])
     found = {context: state.pop("found") for context, state in states.items() if "found" in state}
+    unreachable = [context for context in contexts.data if states[context]["error"]]
     statuses, refused = [], []
     for key in keys:
         cluster, own = clusters.get(key), [each[key] for each in found.values()]
         status = _make_status(_select(params, key), cluster, own, get_cluster_phase(cluster) if clusters else "")
         samples, others = select_members(status.database, discount_strays(status.samples))
-        status = replace(status, samples=samples, marked=marked)
+        status = replace(status, samples=samples, marked=marked, unreachable=unreachable)
         absence = (
             describe_absence(cluster, get_engine(status.database.definition).get_home(cluster), status.leader)
             if cluster
@@ -353,15 +359,13 @@ def _make_status(
     )
 
 
-def _read_members(client: Client, names: Mapping[str, Any]) -> dict[Engine, list[MemberSample]]:
+def _read_members(client: Client, names: Mapping[str, Any], seconds: float) -> dict[Engine, list[MemberSample]]:
     namespace = names["namespace"]
     pods = client.list(f"/api/v1/namespaces/{namespace}/pods", labels=f"app.kubernetes.io/instance={names['name']}")
     pods = [pod for pod in pods if is_host(pod["metadata"]["name"])]  # names become parts of commands
 
     def read(engine: Engine, pod: Mapping[str, Any]) -> MemberSample:
-        sample = query_member(
-            client, pod, engine.name, engine.parts.inspect_member or engine.read_member, _EXEC_SECONDS
-        )
+        sample = query_member(client, pod, engine.name, engine.parts.inspect_member or engine.read_member, seconds)
         with suppress(ApiError, TimeoutError):
             if sample["error"] and engine.parts.read_space:
                 return {
@@ -394,7 +398,9 @@ def _describe_backups(states: States, statuses: Sequence[DatabaseStatus]) -> dic
         database = each.database
         if notes is not None and get_engine(database.definition).parts.backup and each.phase != ABSENT:
             key = make_database_key(database.namespace, database.name, database.component)
-            lines[each.name] = notes.get(key, "no backup is known. Run backup")
+            is_coordinator = any(other.coordinator == database.key for other in statuses)
+            cure = "PostgreSQL needs none of it" if is_coordinator else "Run backup"
+            lines[each.name] = notes.get(key, f"no backup is known. {cure}")
     return {name: line for name, line in lines.items() if line}
 
 

@@ -76,8 +76,8 @@ def query_member(
         state = ask(client, namespace, name, timeout)
     except ApiError as problem:
         sample["phase"] = sample["error"] = problem.reason
-        return sample
+        return {**sample, "is_unknown": True}
     if state is None:
         sample["phase"] = sample["error"] = f"{container} does not respond yet"
-        return sample
+        return {**sample, "is_unknown": True}
     return {**sample, **state}

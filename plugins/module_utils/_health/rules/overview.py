@@ -77,7 +77,8 @@ def _list_members(status: DatabaseStatus, context: str, state: Mapping[str, Any]
         member = {"database": status.name, "name": pod, "is_leader": False, "size": None, "free": None}
         if sample := samples.get(pod):
             member |= {key: sample.get(key) for key in ("size", "free")}
-            known = {"is_healthy": sample["linearizable"], "is_leader": is_leader(sample)}
+            is_healthy = None if sample.get("is_unknown") else sample["linearizable"]
+            known = {"is_healthy": is_healthy, "is_leader": is_leader(sample)}
             yield member | known | {"state": shorten(describe_member(sample))}
         elif state["error"]:
             yield member | {"is_healthy": None, "state": "unknown"}
@@ -118,7 +119,7 @@ def list_databases(
         is_known = bool(each.samples or each.database.replicas)
         summary, has_spare = describe_quorum(each, by_key.get(each.coordinator), domains) if is_known else (None, False)
         entry: Entry = {"name": each.name, "engine": each.engine.name, "phase": each.phase or None, "summary": summary}
-        entry |= {"can_write": each.can_write if each.samples else None, "has_spare": has_spare}
+        entry |= {"can_write": each.can_write if each.samples and not each.is_unknown else None, "has_spare": has_spare}
         days = round((each.first_expiry - now) / DAY, 1) if each.first_expiry else None
         entries.append(entry | {"backups": backups.get(each.name), "certificate_days": days})
     return entries

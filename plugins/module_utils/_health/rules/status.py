@@ -13,7 +13,7 @@ from ..._kubeblocks.rules.cluster_object import ABSENT
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import EngineRules
 from ..._kubeblocks.rules.members import MemberSample, list_voters
-from ..._kubeblocks.rules.quorum import LOST, QuorumState, add_coordinator, calculate_quorum
+from ..._kubeblocks.rules.quorum import LOST, QuorumState, add_coordinator, calculate_quorum, quorum
 from ..._kubeblocks.rules.tls import WARNING_DAYS
 from ..._report import DAY, shorten
 
@@ -40,6 +40,7 @@ class DatabaseStatus:
     notes: Sequence[str] = ()
     expires: float = 0
     backups: str = ""
+    unreachable: Collection[str] = ()  # the data planes that do not respond
 
     @property
     def name(self) -> str:
@@ -53,6 +54,20 @@ class DatabaseStatus:
     @property
     def can_write(self) -> bool:
         return any(sample["linearizable"] for sample in self.counted) and not self.engine.find_alarms(self.counted)
+
+    @property
+    def is_unknown(self) -> bool:
+        """Whether no member is known to work, but those that have not answered could be a quorum.
+
+        That is not so if all members that could be reached say that they have none.
+        """
+        if any(each["linearizable"] for each in self.counted) or self.engine.find_alarms(self.counted):
+            return False
+        away = {*self.unreachable} - {*self.marked}
+        unreached = len(self.database.unavailable_members(away)) if self.database.replicas else len(away)
+        unanswered = sum(each.get("is_unknown", False) for each in self.counted)
+        voters = self.database.replicas or len(self.counted) + unreached
+        return unanswered + unreached >= quorum(voters) and (unanswered > 0 or not self.counted)
 
     @property
     def leader(self) -> str:
@@ -81,9 +96,21 @@ def find_failures(statuses: Sequence[DatabaseStatus], states: States) -> list[st
     if all(state["error"] for state in states.values()):
         return ["no cluster responds"]
     absent = [each.name for each in statuses if each.phase == ABSENT]
-    stopped = [each.name for each in statuses if not each.can_write and each.name not in absent]
+    stopped = [
+        f"it is unknown whether {each.name} can write" if each.is_unknown else f"{each.name} cannot write"
+        for each in statuses
+        if not each.can_write and each.name not in absent
+    ]
     others = [f"{each.name}: {line.partition('. ')[0]}" for each in statuses for line in each.failures]
-    return [f"{name} does not exist" for name in absent] + [f"{name} cannot write" for name in stopped] + others
+    return [f"{name} does not exist" for name in absent] + stopped + others
+
+
+def choose_verdict(statuses: Sequence[DatabaseStatus], failures: Sequence[str], *, is_well: bool) -> str:
+    """Return well, warning, failure, or unknown if all failures are databases of which nothing is known."""
+    if not failures:
+        return "well" if is_well else "warning"
+    unknown = [each for each in statuses if each.is_unknown and each.phase != ABSENT]
+    return "unknown" if len(unknown) >= len(failures) else "failure"
 
 
 def list_actions(statuses: Sequence[DatabaseStatus], states: States) -> list[str]:
@@ -120,6 +147,11 @@ def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]
     lines = engine.find_alarms(status.counted)
     if denied := [each["context"] for each in status.counted if "forbidden" in each["error"]]:
         return [f"you may not ask its members in {', '.join(denied)}. Run preflight, which lists the rights"]
+    if status.is_unknown:
+        return [
+            "it is unknown whether it can write, because its members have not answered in time. Try a write with a "
+            "client, check the load of their nodes, and ask again with a longer kubeblocks_request_timeout"
+        ]
     lines += [f"{each['pod']}: {line}" for each in status.counted if (line := _diagnose_member(status, each))]
     known = {*database.unavailable_members([*status.marked, *unreachable]), *(each["pod"] for each in status.counted)}
     lines += [
@@ -128,18 +160,22 @@ def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]
         if pod not in known
     ]
     if not any(sample["linearizable"] for sample in status.counted):
-        lines.insert(0, "it cannot write. Repair its clusters. If most are lost for good, run restore --check")
+        restore = f"run restore --check -e kubeblocks_database={status.name}"
+        lines.insert(0, f"it cannot write. Repair its clusters. If most are lost for good, {restore}")
     return lines
 
 
 def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> str:
     """Empty if it needs nothing of its own."""
     is_broken = sample["error"] or (status.can_write and not sample["linearizable"])
+    is_full = sample.get("free", _FULL) < _FULL and not sample["linearizable"]
+    if sample.get("is_unknown") and not is_full:
+        return f"its state is unknown ({shorten(describe_member(sample))}). Check its log, and the load of its node"
     if cure := status.database.line.lacks.get(REPAIR):
         return f"{shorten(describe_member(sample))}. {cure}" if is_broken else ""
     for_others = f"run repair -e kubeblocks_database={status.name}"
     for_volume = f"{for_others} -e repair_new_volumes={sample['pod']}"
-    if sample.get("free", _FULL) < _FULL and not sample["linearizable"]:
+    if is_full:
         return f"its volume is full: {for_volume if status.can_write else for_others}"
     if sample["phase"] in ("Pending", "Terminating"):
         return f"{sample['phase']}. After a drain, uncordon its node. If its node or disk is lost, {for_volume}"
@@ -150,6 +186,8 @@ def describe_quorum(
     status: DatabaseStatus, coordinator: DatabaseStatus | None, domains: Mapping[str, str]
 ) -> tuple[str, bool]:
     """What it would survive, and whether that is the loss of any cluster."""
+    if status.is_unknown:
+        return "it is unknown how many members work", False
     state = status.predict(domains)
     if coordinator:
         state = add_coordinator(state, coordinator.name, coordinator.predict(domains))

@@ -55,6 +55,7 @@ class MemberState(TypedDict):
     role: NotRequired[str]
     expires: NotRequired[float]
     details: NotRequired[Mapping[str, Any]]
+    is_unknown: NotRequired[bool]  # it runs, but has not said in time whether it works
 
 
 class MemberSample(MemberState):

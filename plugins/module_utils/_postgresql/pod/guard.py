@@ -91,7 +91,7 @@ class Guard:
         self._problems.pop(step.__name__, None)
         return result
 
-    def renew_certificate(self) -> None:
+    def check_its_certificate(self) -> None:
         """A server that does not listen yet may have read the old one already, so Patroni must have answered."""
         certificate = CERTIFICATE.read_text()
         if certificate == self._shown or not patroni_api.is_alive():
@@ -373,7 +373,7 @@ def main() -> None:
         (guard.revive_server, _HELP_SECONDS),
         (guard.revive_patroni, _HELP_SECONDS),
         (guard.member.server.probe_volume, _VOLUME_SECONDS),
-        (guard.renew_certificate, _CERTIFICATE_SECONDS),
+        (guard.check_its_certificate, _CERTIFICATE_SECONDS),
         (guard.choose_passwords, _PASSWORD_SECONDS),
     ):
         threading.Thread(target=guard.repeat, args=[step, pause], daemon=True).start()

@@ -13,7 +13,7 @@ from typing import Any
 from ..._kube.networks import is_host
 from ..._kubeblocks.rules.members import ListedMember, MemberSample, MemberState, MemberView, find_missing_members
 from ..._report import format_size, shorten_list
-from ..pod.election import EMPTY, PROMOTING, STANDBYS, WARM, Position, Progress, is_winner
+from ..pod.election import EMPTY, PRIMARY, PROMOTING, STANDBYS, WARM, Position, Progress, is_winner
 from ..pod.health import STALL_SECONDS
 from ..pod.peers import parse_state
 from ..pod.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
@@ -214,6 +214,8 @@ def make_state(report: Report) -> MemberState:
         "members": listed,
         "role": _describe_role(report),
         "alarm": _find_alarm(report),
+        # Only Patroni has not answered. Its server runs, and clients do not need Patroni.
+        "is_unknown": not report.scope and report.guard is not None and report.guard.role in (PRIMARY, *STANDBYS),
         "details": {
             **{name: getattr(report, name) for name in shown},
             "has_guard": report.guard is not None,

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import product
 from typing import Any
 
 import pytest
@@ -12,6 +14,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engi
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules import overview
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
     DatabaseStatus,
+    choose_verdict,
     find_failures,
     list_actions,
 )
@@ -24,6 +27,7 @@ CONTEXTS = ["k8s-1", "k8s-2", "k8s-3"]
 DATABASE = Database("etcd", "e", "etcd", CONTEXTS, 3)
 DEAD, CRASH = None, {"phase": "CrashLoopBackOff", "error": "yes", "linearizable": False, "member_id": ""}
 ALONE = {"linearizable": False, "leader_id": "0"}
+SLOW = {**CRASH, "phase": "no output for 16 s", "is_unknown": True}
 # Changes of each member, marked contexts → the beginning of the first line, and whether it is an error.
 CASES: dict[str, tuple[list[Any], list[str], str, bool]] = {
     "healthy": ([{}, {}, {}], [], "etcd/e: 3 of 3 members vote: any one more cluster may fail", False),
@@ -57,9 +61,9 @@ def make(changes: Sequence[Any], marked: Sequence[str] = ()) -> tuple[DatabaseSt
         }
         members = [] if changed is None else [{**common, **own, **changed}]
         states[context] = {"plane": "data", "error": "" if members else "timeout", "members": members}
-    return DatabaseStatus(
-        DATABASE, Etcd(), [each for state in states.values() for each in state["members"]], "Running", marked
-    ), states
+    samples = [each for state in states.values() for each in state["members"]]
+    unreachable = [context for context, state in states.items() if state["error"]]
+    return DatabaseStatus(DATABASE, Etcd(), samples, "Running", marked, unreachable=unreachable), states
 
 
 def summarize(statuses: list[DatabaseStatus], states: dict[str, Any]) -> list[str]:
@@ -79,6 +83,22 @@ def test_first_line(case: str) -> None:
     lines = summarize([status], states)
     assert lines[0].startswith(first), lines
     assert bool(find_failures([status], states)) is lines[-1].endswith("no writes are possible") is is_error
+
+
+def test_timeouts_are_no_facts() -> None:
+    """Of all combinations, only those without a member that works, and with a possible quorum, are unknown."""
+    for changes in product([{}, ALONE, CRASH, SLOW, DEAD], repeat=3):
+        status, states = make(changes)
+        may_work = changes.count(SLOW) + changes.count(DEAD)
+        is_unknown = {} not in changes and may_work >= 2 and (SLOW in changes or may_work == 3)
+        lines, failures = summarize([status], states), find_failures([status], states)
+        assert (choose_verdict([status], failures, is_well=False) == "unknown") == is_unknown, changes
+        if is_unknown:
+            assert failures == ["it is unknown whether etcd/e can write"]
+            assert not re.search("repair|restore|cannot write|no writes", " ".join(lines), re.IGNORECASE), lines
+            assert overview.list_databases([status], {}, {}, 0)[0]["can_write"] is None
+        for number in (number for number, each in enumerate(changes) if each is SLOW):
+            assert not [line for line in lines if f"e-etcd-{number}" in line and "repair" in line]
 
 
 def test_only_a_marked_cluster_can_write() -> None:
