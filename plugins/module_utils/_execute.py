@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import traceback
 from collections.abc import Callable
+from copy import deepcopy
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
@@ -23,6 +24,7 @@ MISSING_LIBRARY = (
 )
 OUTPUT = "output_lines"  # in the result of another process, for the action to display
 RunFunction = Callable[[Module], dict[str, Any]]
+_REPETITIONS = 2
 _WITH_OWN_CHECK: set[RunFunction] = set()
 
 
@@ -32,22 +34,39 @@ def check_identity_itself(run: RunFunction) -> RunFunction:
     return run
 
 
+def _run_once(run: RunFunction, module: Module, params: dict[str, Any]) -> dict[str, Any]:
+    module.params = use_operator_names(params, module.warn)
+    if "context" in module.params and run not in _WITH_OWN_CHECK:
+        verify_identity(module)
+    return run(module)
+
+
+def _repeat_after_timeouts(run: RunFunction, module: Module) -> dict[str, Any]:
+    params = module.params
+    for _attempt in range(_REPETITIONS if module.is_patient else 0):
+        try:
+            return _run_once(run, module, deepcopy(params))
+        except ApiError as problem:
+            if not problem.is_timeout:
+                raise
+            module.display(f"{problem.context} has not answered in time, so this task is repeated")
+    return _run_once(run, module, params)
+
+
 def execute(run: RunFunction, module: Module) -> dict[str, Any]:
     """Run the module and return its result as a task does, also when it failed. Both bodies of a module end here."""
     if IMPORT_ERROR:
         return {"failed": True, "changed": False, "msg": MISSING_LIBRARY.format(problem=IMPORT_ERROR)}
     try:
         with temporary_key_files(), limited_plugins():
-            module.params = use_operator_names(module.params, module.warn)
-            if "context" in module.params and run not in _WITH_OWN_CHECK:
-                verify_identity(module)
-            result = {"changed": False, **run(module)}
+            result = {"changed": False, **_repeat_after_timeouts(run, module)}
         if not module.diff:
             result.pop("diff", None)
     except ModuleError as problem:
         result = {"changed": False, **problem.result, "failed": True, "msg": str(problem)}
     except ApiError as problem:
-        result = {"changed": False, "failed": True, "msg": str(problem)}
+        cure = " If the cluster is only slow, raise kubeblocks_request_timeout." if module.is_patient else ""
+        result = {"changed": False, "failed": True, "msg": f"{problem}{cure if problem.is_timeout else ''}"}
     except Exception as problem:  # without this, Ansible would show it, and perhaps a credential in it
         message = f"unexpected error, please report it: {type(problem).__name__}: {problem}"
         result = {"changed": False, "failed": True, "msg": message, "exception": traceback.format_exc()}

@@ -34,6 +34,8 @@ class Module:
     private_folder: str = ""
     # Context → UID of its cluster, as verified before run() is called.
     uids: dict[str, str] = field(default_factory=dict)
+    # It is run again after a timeout. That suits the tasks of site, which go on where an earlier run has ended.
+    is_patient: bool = False
 
     def warn(self, text: str) -> None:
         if text not in self.warnings:

@@ -18,6 +18,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_run_id
 
 _IN_PROCESS = "kubeblocks_in_process"
+_GROUP_OF_SITE = "kubeblocks_available"  # site puts its hosts into it, after preflight
 _PR_SET_PDEATHSIG = 1
 _CONTEXTS = trust_as_template("hostvars | kubeblocks.multicluster.contexts(groups)")
 # Option → its variable. Never namespace and name: a task that restores or deletes must say which database it means.
@@ -64,6 +65,7 @@ class InProcess(ActionBase):  # type: ignore[misc]
         params = self.validate_argument_spec(self.ARGUMENT_SPEC)[1]
         module = Module(params, self._task.check_mode, self._task.diff, Display().display)
         module.private_folder = constants.DEFAULT_LOCAL_TMP
+        module.is_patient = _GROUP_OF_SITE in (task_vars or {}).get("group_names", ())
         return {**result, **execute(type(self).RUN, module)}
 
     def _read_inventory(self, task_vars: dict[str, Any]) -> dict[str, Any]:

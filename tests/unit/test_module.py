@@ -171,3 +171,28 @@ def test_displayed_lines_have_no_secrets() -> None:
     )
     assert lines[0] == "helm: http://*** hidden ***@charts.example.net is not a repository"
     assert lines[1] == "a plain row"
+
+
+@pytest.mark.parametrize(
+    ("is_patient", "reasons", "calls", "message"),
+    [
+        (True, ["timeout", "no output for 16 s"], 3, ""),
+        (True, 3 * ["timeout"], 3, "raise kubeblocks_request_timeout."),
+        (True, ["forbidden"], 1, "forbidden."),
+        (False, ["timeout"], 1, "timeout."),
+    ],
+)
+def test_task_of_site_is_repeated_after_a_timeout(
+    is_patient: bool, reasons: list[str], calls: int, message: str
+) -> None:
+    made = list[Module]()
+
+    def run(module: Module) -> dict[str, Any]:
+        made.append(module)
+        if len(made) <= len(reasons):
+            raise ApiError("k8s-3", "get", "pods", reasons[len(made) - 1])
+        return {}
+
+    result = execute(run, Module({}, is_patient=is_patient))
+    assert len(made) == calls and result.get("msg", "").endswith(message)
+    assert result.get("failed", False) == bool(message)

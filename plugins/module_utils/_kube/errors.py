@@ -26,6 +26,11 @@ class ApiError(Exception):
         self.status = status
         super().__init__(self.format_message())
 
+    @property
+    def is_timeout(self) -> bool:
+        """Whether the answer has only not come in time. The request may well have had its effect."""
+        return any(words in self.reason.lower() for words in ("timeout", "timed out", "no output for"))
+
     def format_message(self) -> str:
         code = f" (HTTP {self.status})" if self.status else ""
         hint = f" {self.hint}" if self.hint else ""

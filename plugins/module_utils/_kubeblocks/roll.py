@@ -36,6 +36,7 @@ class Roll(ABC):
     ) -> None:
         self.module, self.database, self.clients, self.lock = module, database, clients, lock
         self.replaced: list[str] = []
+        self.is_new = False  # the database has no clients yet, so nobody waits for a failover
         self._since: dict[str, float] = {}  # Pod and its UID, or "" for the clusters → since when they do not work
 
     @abstractmethod
@@ -75,10 +76,11 @@ class Roll(ABC):
         def find_missing() -> list[str]:
             view = self.observe()
             seconds = self._count_seconds(view)
-            if view.unreachable and seconds[""] >= _LOST_SECONDS:
+            if view.unreachable and seconds[""] >= _LOST_SECONDS and not self.is_new:
                 raise ModuleError(
                     f"{self.database.key}: stopped, because {'; '.join(view.unreachable)}. If a cluster is dead, run "
-                    "failover now: until then, a member without a Pod gets none. Then run again."
+                    "failover now: until then, a member without a Pod gets none. If it is only slow, raise "
+                    "kubeblocks_request_timeout. Then run again."
                 )
             stuck = [each.pod for each in view.members if seconds[each.pod] >= STUCK_SECONDS]
             steps[:] = [choose_step(view, stuck)]

@@ -201,6 +201,7 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
 def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
     """Wait until all members run as the setup says, and open it to clients. Raises ModuleError."""
     module, database = roll.module, roll.database
+    roll.is_new = is_new
     copies = save_copies(module)  # now, so that a new control plane knows of a change that is half done
     was_helped = False
     if module.check_mode:
