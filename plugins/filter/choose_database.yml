@@ -4,7 +4,7 @@ DOCUMENTATION:
   short_description: The one database that a run works on
   version_added: 0.1.0
   description:
-    - Fails if there are several, and none is named.
+    - Fails if there are several, and none is named. The etcd of a PostgreSQL does not count.
   positional: name
   options:
     _input:

@@ -86,7 +86,7 @@ def choose_databases(entries: Sequence[Entry], name: str) -> list[Entry]:
         return [{"namespace": namespace, "name": rest, "engine": "", "key": name}]
     if len(found) != 1:
         keys = ", ".join(each["key"] for each in found or entries)
-        start = f"Several databases are named {name}" if found else f"The inventory has no database {name}"
+        start = f"Several databases are named {name}" if found else f"The inventory has no PostgreSQL or etcd {name}"
         raise AnsibleFilterError(
             f"{start}. Name one of {keys}{'' if found or slash else ', or another as namespace/name'}."
         )
@@ -96,6 +96,11 @@ def choose_databases(entries: Sequence[Entry], name: str) -> list[Entry]:
 def choose_database(entries: Sequence[Entry], name: str) -> Entry:
     """See choose_database.yml."""
     found = choose_databases(entries, name)
+    # An etcd that is only there for the one PostgreSQL does not count as a second database.
+    own_etcds = {each.get("etcd") for each in found}
+    others = [each for each in found if each["key"] not in own_etcds]
+    if len(others) == 1:
+        return others[0]
     if len(found) > 1:
         options = " or ".join(f"-e kubeblocks_database={each['key']}" for each in found)
         raise AnsibleFilterError(f"Nothing was done, because the inventory has several databases. Add {options}")

@@ -10,9 +10,6 @@
     restore_test: "{{ backup_restore_test }}"
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
     timeout: "{{ backup_timeout }}"
-  vars:
-    __backup_has_key: "{{ postgresql_backup_key_file | default('') != '' or __common_databases | selectattr('backup_key_file', 'defined') | length > 0 }}"
-    __common_engines: "{{ ['etcd', 'postgresql'] if __backup_has_key else ['etcd'] }}"
   run_once: true
   register: backup_result
   tags: [backup]

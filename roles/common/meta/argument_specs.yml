@@ -35,7 +35,7 @@ argument_specs:
         type: str
       kubeblocks_database:
         description: Chooses one database, by its name or as C(namespace/name). Set it with C(-e). Without it, C(site), C(status) and
-          C(endpoints) work on all, and playbooks that need one ask if there are several.
+          C(endpoints) work on all, and playbooks that need one ask if there are several. The etcd of a PostgreSQL does not count.
         type: str
         default: ""
       kubeblocks_database_namespaces:

@@ -79,6 +79,12 @@ def test_mistakes(clusters: Any, words: str) -> None:
         declare(clusters=clusters)
 
 
+def test_only_postgresql_is_the_default() -> None:
+    assert choose_database(declare(name="db"), "")["key"] == "pg/db"
+    with pytest.raises(AnsibleFilterError, match="has several databases"):
+        choose_database(declare({"clusters": [{"name": "a"}, {"name": "b"}]}, name="db"), "")
+
+
 def test_choice() -> None:
     entries = declare(clusters=[{"name": "a"}, {"name": "a", "namespace": "other"}])
     assert choose_databases(entries, "") == entries and choose_database(entries[:1], "") == entries[0]
@@ -90,8 +96,8 @@ def test_choice() -> None:
     for name, words in (
         ("", "has several databases"),
         ("a", "Name one of pg/a, other/a"),
-        ("b", "no database b"),
-        ("a/", "no database a/"),
+        ("b", "no PostgreSQL or etcd b"),
+        ("a/", "no PostgreSQL or etcd a/"),
     ):
         with pytest.raises(AnsibleFilterError, match=words):
             choose_database(entries, name)
