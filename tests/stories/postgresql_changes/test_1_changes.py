@@ -184,7 +184,7 @@ def request_all(lab: Lab) -> Callable[[], None]:
         pods = [get_object(lab, "pods", pod, NAMESPACE, context) for context, pod in MEMBERS.items()]
         assert {pod["spec"]["containers"][0]["resources"]["limits"]["memory"] for pod in pods} == {f"{number + 1}Gi"}
         statement = "SELECT left(version(), 15), current_setting('max_connections')"
-        assert {query(lab, context, statement) for context in MEMBERS} == {f"PostgreSQL {version}|{150 + number}"}
+        assert {query(lab, context, statement) for context in MEMBERS} == {f"PostgreSQL {version}|{250 + number}"}
         assert read_sizes(lab) == {number}
 
     return check

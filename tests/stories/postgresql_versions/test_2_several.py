@@ -89,7 +89,8 @@ def test_one_is_chosen(lab: Lab, tmp_path: Path) -> None:
     assert asked.code != 0 and "or -e kubeblocks_database=money/billing" in asked.joined_output, asked.output
     succeed(lab, "switchover", switchover_avoid=["k8s-1"], kubeblocks_database="billing")
     assert "orders" not in succeed(lab, "status", kubeblocks_database="billing")
-    assert "The inventory has no database shop" in run(lab, "playbooks/status.yml", kubeblocks_database="shop").output
+    unknown = run(lab, "playbooks/status.yml", kubeblocks_database="shop")
+    assert "The inventory has no PostgreSQL or etcd shop" in unknown.output
     succeed(lab, "endpoints", endpoints_render=["env"], endpoints_directory=str(tmp_path))
     files = {str(path.relative_to(tmp_path)) for path in tmp_path.rglob("*.env")}
     assert files == {"etcd.env", "other/second/etcd.env", "postgresql.env", "money/billing/postgresql.env"}

@@ -71,7 +71,7 @@ def test_etcd_of_a_postgresql() -> None:
         ([{"name": "a", "postgresql_storage": "1Gi"}], "has postgresql_storage. It can have backup_hour"),
         ([{"name": "a"}, {"name": "a"}], "has pg/a twice"),
         ([{"name": "etcd", "namespace": "etcd"}], "has etcd/etcd twice"),
-        ([{"name": "a", "etcd": "absent"}], "has no database absent"),
+        ([{"name": "a", "etcd": "absent"}], "has no PostgreSQL or etcd absent"),
     ],
 )
 def test_mistakes(clusters: Any, words: str) -> None:
