@@ -161,6 +161,25 @@ def is_signed_by(certificate: bytes, ca_certificate: bytes, *, or_same_key: bool
     return True
 
 
+def is_root(certificate: bytes) -> bool:
+    """Check that it names itself as its issuer. Like OpenSSL, this ignores its signature, which may use SHA-1."""
+    loaded = x509.load_pem_x509_certificate(certificate)
+    return loaded.issuer == loaded.subject
+
+
+def select_chain(text: str) -> str:
+    """Return the first certificate in this text, followed by those that lead from it to its root.
+
+    Companies hand out files with several roots, in any order.
+    """
+    rest = split_certificates(text)
+    chain, rest = rest[:1], rest[1:]
+    while issuer := next((each for each in rest if is_signed_by(chain[-1].encode(), each.encode())), ""):
+        chain.append(issuer)
+        rest.remove(issuer)
+    return "".join(chain)
+
+
 def find_handshake_problem(certificates_and_key: str, trusted: str) -> str:
     """Why OpenSSL refuses it for a server or for a client. Empty if it does not."""
     connections, pipes = [], [ssl.MemoryBIO(), ssl.MemoryBIO()]

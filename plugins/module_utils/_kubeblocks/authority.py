@@ -105,16 +105,16 @@ def read_authority(control: Client, database: Database) -> Authority | None:
 def _read_unchecked(control: Client, database: Database) -> Authority | None:
     secret = control.get(object_path(rules.make_secret(database, rules.get_ca_name(database.name), {})))
     data = decode_secret(secret)
-    chain = join_certificates(data.get("tls.crt", ""), data.get("ca.crt", ""))
+    chain = certificates.select_chain(join_certificates(data.get("tls.crt", ""), data.get("ca.crt", "")))
     return Authority(chain, data.get("tls.key", "")) if secret else None
 
 
 def _find_problem(authority: Authority) -> str:
-    chain, parts = authority.chain.encode(), [each.encode() for each in split_certificates(authority.chain)]
+    chain = authority.chain.encode()
     if problem := certificates.check_ca(chain, authority.key.encode())["problem"]:
         return str(problem)
-    if not all(map(certificates.is_signed_by, parts, [*parts[1:], parts[-1]])):
-        return "the CAs above it are missing in its ca.crt"
+    if not certificates.is_root(split_certificates(authority.chain)[-1].encode()):
+        return "the CAs above it are missing in its ca.crt, or one has signed another with SHA-1"
     return "" if (certificates.get_seconds_left(chain) or 0) > 0 else "it has expired"
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -12,6 +14,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import certificates
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.credentials import read_expiry
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import Authority
 
 CA = certificates.create_ca("Cilium CA")
 OTHER_CA = certificates.create_ca("Cilium CA")
@@ -106,3 +109,18 @@ def test_days_left_and_fingerprint() -> None:
     assert 99 < left < 101
     assert certificates.get_days_left(b"?") is None
     assert certificates.get_fingerprint(b"?") == ""
+
+
+def test_chain_to_a_root_that_has_signed_itself_with_sha1(tmp_path: Path) -> None:
+    """The file also has a second root, as during a change of roots."""
+    new = ["openssl", "req", "-x509", "-nodes", "-newkey", "rsa:2048"]
+    for options in (
+        ["-sha1", "-subj", "/CN=root", "-keyout", "root.key", "-out", "root.crt"],
+        ["-subj", "/CN=own", "-keyout", "own.key", "-out", "own.crt", "-CA", "root.crt", "-CAkey", "root.key"],
+    ):
+        subprocess.run([*new, *options], cwd=tmp_path, capture_output=True, check=True)
+    own, root, key = ((tmp_path / name).read_text() for name in ("own.crt", "root.crt", "own.key"))
+    chain = certificates.select_chain(own + CA["ca.crt"].decode() + root + OTHER_CA["ca.crt"].decode())
+    assert chain == own + root and certificates.is_root(root.encode()) and not certificates.is_root(own.encode())
+    files = Authority(chain, key).issue(["db"], has_clients=False)
+    assert certificates.find_handshake_problem(files["cert.pem"] + files["key.pem"], chain) == ""
