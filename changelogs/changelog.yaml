@@ -23,6 +23,10 @@ releases:
           and each cluster can have its own StorageClass. The playbook ``images`` lists all images and charts.
         - "``postgresql_users``, ``postgresql_databases`` and ``postgresql_slots`` declare users, databases, extensions and replication slots.
           An application gets its login as a Secret in each cluster. ``postgresql_new_passwords`` changes passwords, also those of the members."
+        - Usual mistakes lose no data. A misspelled variable stops the run. Fewer days of backups, another store and the drop of a database with
+          tables must be accepted. A restore stops right after the last commit of its time, and never guesses its archive.
+        - The owner of a database cannot become a superuser through ``site``, and cannot stop the work for other teams. The pools of PgBouncer
+          fit the server (``postgresql_pool_size``). ``status`` says when it does not know whether a database can write.
         - Prepared statements and cancelled queries work through PgBouncer, which must be 1.21 or newer. One failed connection ends no other.
         - With ``kubeblocks_version`` 0.9.0, the etcd of KubeBlocks' guide works, with ``status``, ``failover``, ``failback`` and ``uninstall``.
         - With ``postgresql_primary``, ``site`` and ``failback`` move the primary to its home.

@@ -72,9 +72,9 @@ options:
     type: str
     default: etcd-3
   storage:
-    description: Size of a member's volume.
+    description: Size of a member's volume. A new etcd needs 1.5Gi or more.
     type: str
-    default: 1Gi
+    default: 2Gi
   storage_class:
     description: StorageClass of the volumes. Empty for the default of each cluster.
     type: str
@@ -273,7 +273,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "replicas": {"type": "int", "default": 3},
     "version": {"type": "str", "default": ""},
     "definition": {"type": "str", "default": "etcd-3"},
-    "storage": {"type": "str", "default": "1Gi"},
+    "storage": {"type": "str", "default": "2Gi"},
     "storage_class": {"type": "str", "default": ""},
     "resources": {"type": "dict", "default": {}},
     "termination_policy": {"type": "str", "default": "Delete", "choices": ["DoNotTerminate", "Delete", "WipeOut"]},

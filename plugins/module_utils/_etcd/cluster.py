@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from .._contexts import Contexts
@@ -31,6 +31,7 @@ from .rules.cluster_changes import require_safe_change, require_same_tls
 from .rules.cluster_object import add_pod_settings, get_pod_settings, keep_other_settings, make_cluster, select_clouds
 from .rules.configuration import make_config_map, make_reference
 from .rules.placement import check_replicas
+from .rules.settings import find_volume_problem
 from .rules.versions import find_tls_problem
 from .update import get_component
 
@@ -70,10 +71,8 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     if observed:
         _require_protection(module, observed)
     require_safe_change(client.context, observed, desired)
-    if observed is None and data_planes:
-        if findings := check_placement_names(placement, data_planes) + check_replicas(params["replicas"]):
-            raise ModuleError("\n".join(str(finding) for finding in findings))
-        require_unused_name(params, client, desired)
+    if observed is None:
+        _require_creatable(params, client, desired, placement)
     _keep_resolved_definition(observed, desired)
     if observed is None and ETCD_SETTINGS not in client.line.lacks:
         desired["spec"]["componentSpecs"][0]["configs"] = [make_reference(params["name"])]
@@ -104,6 +103,18 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     for change in [*settings, *changes]:
         client.apply(object_path(change.desired), change.desired)
     return result
+
+
+def _require_creatable(
+    params: Mapping[str, Any], client: Client, desired: dict[str, Any], placement: Sequence[str]
+) -> None:
+    """Raise ModuleError if there can be no new etcd with these options."""
+    if problem := find_volume_problem(params["storage"]):
+        raise ModuleError(f"cannot create {params['namespace']}/{params['name']}: {problem}.")
+    if data_planes := Contexts(params).data:
+        if findings := check_placement_names(placement, data_planes) + check_replicas(params["replicas"]):
+            raise ModuleError("\n".join(str(finding) for finding in findings))
+        require_unused_name(params, client, desired)
 
 
 def _require_definition(module: Module) -> None:

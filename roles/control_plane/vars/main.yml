@@ -41,4 +41,8 @@ __control_plane_etcd_values:
     registry: "{{ __common_quay }}"
   images:
     registry: "{{ __common_docker }}"
+  # Those that we test. The addon's own newest one is 3.6.1, in which a repaired member may not start again.
+  etcdVersions:
+    - {version: 3.6.5, imageTag: v3.6.5}
+    - {version: 3.5.15, imageTag: v3.5.15}
 __control_plane_namespace_list: "{{ ([kubeblocks_namespace] + kubeblocks_database_namespaces) | unique }}"

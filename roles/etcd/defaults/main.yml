@@ -6,7 +6,7 @@ etcd_placement: []
 etcd_replicas: 3
 etcd_version: ""
 etcd_definition: "{{ __common_of_version.etcd_definition }}"
-etcd_storage: 1Gi
+etcd_storage: 2Gi
 etcd_storage_class: ""
 etcd_resources:
   requests: {cpu: 100m, memory: 256Mi}

@@ -39,9 +39,9 @@ argument_specs:
         type: str
         default: etcd-3
       etcd_storage:
-        description: Size of a member's volume.
+        description: Size of a member's volume, at least 1.5Gi. Its log and the programs of the addon take 1Gi of it.
         type: str
-        default: 1Gi
+        default: 2Gi
       etcd_storage_class:
         description: StorageClass of the volumes. Empty for the default of each cluster.
         type: str

@@ -36,7 +36,7 @@ def test_full_volume(lab: Lab) -> None:
             lambda: read_status(lab, ETCD), lambda report: report["summary"][0] == first and not report["failures"]
         )
         assert report["summary"][1] == "etcd/etcd: 2 of 3 members vote: if k8s-1 or k8s-3 fails too, writes stop"
-        refused = call_for(lab, "database_repair", ETCD, new_volumes=["etcd-etcd-0"], storage="2Gi")
+        refused = call_for(lab, "database_repair", ETCD, new_volumes=["etcd-etcd-0"], storage="4Gi")
         assert "all volumes must grow" in refused["msg"]
         repaired = run(lab, REPAIR, "-e", f"repair_new_volumes={POD}")
         assert repaired.code == 0, repaired.output
@@ -79,13 +79,13 @@ def test_volume_on_a_node_that_does_not_answer(lab: Lab) -> None:
 def test_larger_volumes(lab: Lab) -> None:
     """The steps of docs/etcd/repair.md#larger-volumes."""
     run_in_member(lab, CONTEXT, POD, "etcdctl", "put", "before", "it")
-    refused, option = run(lab, SITE, etcd_storage="2Gi"), f"repair_new_volumes={','.join(PODS)}"
+    refused, option = run(lab, SITE, etcd_storage="4Gi"), f"repair_new_volumes={','.join(PODS)}"
     assert refused.code != 0 and option in refused.output, refused.output
-    kill_run(lab, "Repair the members", "6", "-e", f"{option} etcd_storage=2Gi", playbook=REPAIR)
-    repaired = run(lab, REPAIR, "-e", option, etcd_storage="2Gi")
+    kill_run(lab, "Repair the members", "6", "-e", f"{option} etcd_storage=4Gi", playbook=REPAIR)
+    repaired = run(lab, REPAIR, "-e", option, etcd_storage="4Gi")
     assert repaired.code == 0, repaired.output
-    assert [claim["status"]["capacity"]["storage"] for claim in read_claims(lab)] == 3 * ["2Gi"]
-    (lab.inventory / "group_vars/all/volumes.yml").write_text("etcd_storage: 2Gi\n")
+    assert [claim["status"]["capacity"]["storage"] for claim in read_claims(lab)] == 3 * ["4Gi"]
+    (lab.inventory / "group_vars/all/volumes.yml").write_text("etcd_storage: 4Gi\n")
     site = run(lab, SITE)
     assert site.code == 0 and get_phase(lab, ETCD) == "Running", site.output
     assert run_in_member(lab, CONTEXT, POD, "etcdctl", "get", "before") == "before\nit\n"

@@ -1,4 +1,4 @@
-"""The CRDs in MetalLB's chart."""
+"""The CRDs in MetalLB's chart, and the versions that the charts install."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 import yaml
 
 from lab.build.charts import add_conversion, crd_template
-from lab.build.programs import METALLB_VERSION, MODULES
+from lab.build.programs import ETCD_VERSION, METALLB_VERSION, MODULES, OLDER_ETCD_VERSION
 from lab.inventory import CHARTS
 
 
@@ -44,3 +44,9 @@ def test_versions_of_metallb_are_the_same() -> None:
     chart = yaml.safe_load((CHARTS / "metallb" / "Chart.yaml").read_text())
     assert (chart["version"], chart["appVersion"]) == (METALLB_VERSION, f"v{METALLB_VERSION}")
     assert f"\tgo.universe.tf/metallb v{METALLB_VERSION} " in (MODULES / "metallb" / "go.mod").read_text()
+
+
+def test_users_get_the_versions_of_etcd_that_the_lab_builds() -> None:
+    variables = yaml.safe_load((CHARTS.parents[1] / "roles/control_plane/vars/main.yml").read_text())
+    expected = [{"version": each, "imageTag": f"v{each}"} for each in (ETCD_VERSION, OLDER_ETCD_VERSION)]
+    assert variables["__control_plane_etcd_values"]["etcdVersions"] == expected

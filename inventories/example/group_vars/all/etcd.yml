@@ -4,7 +4,7 @@ etcd_name: etcd
 etcd_replicas: 3
 # etcd_placement: [k8s-1, k8s-2, k8s-3]                 # default: no change; for a new etcd, all data planes
 # etcd_version: 3.6.1                                   # default: that of the etcd addon
-# etcd_storage: 1Gi
+# etcd_storage: 2Gi
 # etcd_storage_class: ""                                # default: that of each cluster
 # etcd_resources: {requests: {cpu: 100m, memory: 256Mi}, limits: {cpu: "1", memory: 1Gi}}
 # etcd_termination_policy: Delete                       # WipeOut also deletes backups, DoNotTerminate prevents deletion

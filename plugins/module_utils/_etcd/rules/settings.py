@@ -26,6 +26,9 @@ _LINE = re.compile(r'^"?([a-z-]+)"?: *(.*?) *$', re.MULTILINE)
 _RETENTION_FORM = re.compile(r"\d+([smh]|)")
 _DEFAULT_QUOTA, _SMALLEST_QUOTA = 2**31, 2**26
 _LOG_SIZE = 2**29  # etcd keeps five files of its log, and prepares the next ones: 64 MB each
+_ADDON_SIZE = 2**29  # the public addon copies 400 programs onto the volume, which take 467 MiB
+_USABLE = 0.93  # of a volume is left by its file system
+_SMALLEST_VOLUME = "1.5Gi"
 
 
 @dataclass(frozen=True)
@@ -50,10 +53,20 @@ def choose_quota(volume: str) -> int:
     """The quota of a new etcd, 0 for etcd's default. ``volume``: its size, as in Kubernetes.
 
     If the database reaches its quota, etcd refuses writes. If the volume is full first, all members end. It also has
-    the log, and a second copy of the database while it is defragmented."""
+    the log, the addon's programs, and a second copy of the database while it is defragmented."""
     size = parse_size(volume)
-    quota = max((size - _LOG_SIZE) // 2, _SMALLEST_QUOTA)
+    quota = max((int(_USABLE * size) - _LOG_SIZE - _ADDON_SIZE) // 2, _SMALLEST_QUOTA)
     return 0 if not size or quota >= _DEFAULT_QUOTA else quota
+
+
+def find_volume_problem(volume: str) -> str:
+    """Return why a new etcd cannot have volumes of this size, or an empty string."""
+    if not is_size(volume):
+        return f"etcd_storage is {volume!r}, which is not a size. Write it like 2Gi"
+    if parse_size(volume) < parse_size(_SMALLEST_VOLUME):
+        impact = "Its log and the programs of the addon take 1Gi, so backup and restore would have no room"
+        return f"etcd_storage is {volume}. {impact}. Use {_SMALLEST_VOLUME} or more"
+    return ""
 
 
 def find_unusable_quota(quota: int, sizes: Mapping[str, Mapping[str, int]]) -> list[str]:

@@ -21,6 +21,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rule
     find_invalid_settings,
     find_tight_quota,
     find_unusable_quota,
+    find_volume_problem,
     get_round_trip,
     read_settings,
 )
@@ -92,13 +93,14 @@ def test_round_trip_to_the_farthest_member() -> None:
     assert get_round_trip({"a": []}) == get_round_trip({}) == 0
 
 
-@pytest.mark.parametrize("volume", ["100Mi", "600Mi", "1Gi", "2G", "2.5Gi", "4Gi", "5Gi", "1Ti"])
+@pytest.mark.parametrize("volume", ["1.5Gi", "2G", "2Gi", "2.5Gi", "4Gi", "5Gi", "1Ti"])
 def test_database_is_full_before_its_volume(volume: str) -> None:
-    """With six files of the log and a second copy of the database. etcd needs 64 MiB to be of any use."""
+    """With six files of the log, the public addon's programs and a second copy of the database, on ext4."""
     units = {"Mi": 2**20, "G": 10**9, "Gi": 2**30, "Ti": 2**40}
     number, unit = volume.rstrip("GMTi"), volume.lstrip("0123456789.")
     quota = choose_quota(volume) or 2 * 2**30
-    assert 2 * quota + 6 * 64e6 <= float(number) * units[unit] or quota == 64 * 2**20
+    assert 2 * quota + 6 * 64e6 + 467 * 2**20 <= float(number) * units[unit] * 958 / 1024
+    assert find_volume_problem(volume) == ""
     assert quota <= 2 * 2**30
     assert (
         f"quota-backend-bytes: {choose_quota(volume)}\n"
@@ -134,3 +136,8 @@ def test_configuration_is_changed_in_place() -> None:
     assert changed.splitlines()[: len(others)] == others
     assert f'{RETENTION}: "30m"' in changed.splitlines()
     assert read_settings("  heartbeat-interval: 7\n") == DEFAULTS
+
+
+@pytest.mark.parametrize(("volume", "words"), [("1Gi", "Use 1.5Gi or more"), ("2GB", "not a size"), ("", "not a size")])
+def test_volume_of_a_new_etcd(volume: str, words: str) -> None:
+    assert words in find_volume_problem(volume)
