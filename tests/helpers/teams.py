@@ -22,6 +22,7 @@ WHERE oid >= 16384 AND datname <> 'bytes' \gexec
 \connect postgres
 DROP DATABASE bytes WITH (FORCE);
 DROP ROLE shop, bank;
+SELECT public.pg_stat_statements_reset();
 """
 
 

@@ -33,3 +33,7 @@ CREATE TRIGGER fire BEFORE INSERT ON folded FOR EACH ROW EXECUTE FUNCTION fire()
 ALTER TABLE folded ENABLE ALWAYS TRIGGER fire;
 INSERT INTO folded VALUES (1);
 ALTER DATABASE :"DBNAME" SET search_path = public, :schema, pg_catalog;
+-- A psql that reads this name as SJIS runs a command of the shell.
+CREATE SEQUENCE U&"\3042'\3042\\! touch /tmp/trapped #";
+SELECT nextval(oid) FROM pg_catalog.pg_class WHERE relkind = 'S' AND relnamespace = :'schema'::regnamespace;
+ALTER DATABASE :"DBNAME" SET client_encoding = SJIS;

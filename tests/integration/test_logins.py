@@ -57,10 +57,19 @@ def test_only_the_secrets_that_were_written_are_deleted(lab: Lab) -> None:
     for copy in (text.replace("team-a", "team-b"), text.replace(NAME, "mine")):
         kubectl(lab, PLANE, "create", "-f", "-", stdin=copy)
     secrets.delete_obsolete({"shop": Login("password", "shop", None)})  # as a new control plane knows it
+    secrets.delete_obsolete({})  # the record is lost
     assert get_secret(lab, "team-a")
-    secrets.delete_obsolete({})
+    secrets.delete_obsolete({"shop": Login("password", "shop", [])})
     assert not get_secret(lab, "team-a")
     assert get_secret(lab, "team-b") and get_secret(lab, "team-a", "mine") and secrets.failures == []
+
+
+def test_no_new_secret_leads_to_a_database_that_is_not_ready(lab: Lab) -> None:
+    """One that already leads there still gets the new password."""
+    secrets = make_secrets(lab)
+    secrets.write("shop", Login("the old password", "shop", ["team-a"]))
+    secrets.write("shop", Login(NEW, "shop", TEAMS), is_ready=False)
+    assert decode_secret(get_secret(lab, "team-a"))["password"] == NEW and not get_secret(lab, "team-b")
 
 
 def test_no_team_keeps_a_cluster_from_returning(lab: Lab) -> None:

@@ -24,6 +24,13 @@ from helpers.written_rows import NAMESPACE
 # On a new machine, the first of them compiles the store.
 pytestmark = [pytest.mark.timeout(1500), pytest.mark.xdist_group("restores"), pytest.mark.usefixtures("quiet_machine")]
 ORDERS = "CREATE TABLE orders (id serial); INSERT INTO orders SELECT FROM generate_series(1, 1000)"
+# Without their last byte, which is no UTF-8, these are the names of another database and of no transaction.
+ODD_NAMES = r"""
+CREATE DATABASE ascii TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
+\connect ascii
+SELECT format('CREATE DATABASE %I TEMPLATE shop', E'shop\xff') \gexec
+BEGIN; CREATE TABLE locked (); PREPARE TRANSACTION E'open\xff';
+"""
 DELETE = "DELETE FROM orders WHERE id = 1"
 
 
@@ -110,5 +117,7 @@ def test_restore_test_calls_no_function_of_a_team(backups: Backups, teams: Teams
     """One of them fits better than that of amcheck, and would make the test fail."""
     head = "CREATE FUNCTION bt_index_check(index oid, heapallindexed bool) RETURNS void LANGUAGE plpgsql"
     teams.run("shop", "shop", f"CREATE INDEX ON orders (id); {head} AS $$BEGIN RAISE 'runs as %', user; END$$")
+    teams.run("postgres", "postgres", ODD_NAMES)
     backups.archive_segment(teams.primary)
+    teams.run("postgres", "ascii", "SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts \\gexec")
     assert backups.commands.run(backup_commands.prove, 18)["last_commit"]

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import replace_passwords
 from helpers.local_changes import declare
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.teams import Teams, make_traps
@@ -132,12 +133,54 @@ def test_what_one_team_breaks_does_not_stop_the_work_for_another(teams: Teams) -
     teams.declare([shop, {"name": "swapped", "owner": "shop", "encoding": "UTF8"}])
     teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")
     teams.run("shop", "shop", BREAK_ALL)
-    holder = "psql -U shop shop -c BEGIN -c \"ALTER ROLE shop PASSWORD 'mine'\" -c 'SELECT pg_sleep(300)'"
-    teams.primary.run("sh", "-c", f"{holder} >/dev/null 2>&1 &")
-    wait_until(lambda: teams.primary.query("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
     entries = [shop, {"name": "swapped", "owner": "shop", "encoding": "UTF8"}, BANK | {"extensions": ["citext"]}]
     users = [{"name": "shop"}, {"name": "bank"}]
     lines = declare(teams.database, {"shop": "new of shop", "bank": "new of bank"}, users=users, databases=entries)
     assert {"give user bank a new password", "create extension citext in bank"} <= {*lines}
-    first, second = (line for line in lines if line.startswith("postgresql/db: "))
-    assert "cannot give user shop a new password" in first and "Its encoding is SQL_ASCII" in second
+    (failure,) = (line for line in lines if line.startswith("postgresql/db: "))
+    assert "Its encoding is SQL_ASCII" in failure
+
+
+def test_open_transaction_keeps_no_password_and_no_right(teams: Teams) -> None:
+    """A GRANT by somebody who is not the owner only warns, but it locks the row of the database."""
+    database, primary = teams.database, teams.primary
+    declare(database, {"shop": "leaked"}, users=[{"name": "shop", "databases": ["postgres"]}], databases=[SHOP])
+    locks = "-c 'GRANT CONNECT ON DATABASE postgres TO shop' -c \"ALTER ROLE shop PASSWORD 'mine'\""
+    primary.run("sh", "-c", f"psql -U shop shop -c BEGIN {locks} -c 'SELECT pg_sleep(300)' >/dev/null 2>&1 &")
+    is_held = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    wait_until(lambda: primary.query(is_held))
+    own = {"postgres": database.passwords["postgres"]}
+    replace_passwords(database.clients[primary.context], database.database, primary.member.name, own)
+    assert primary.query(is_held)
+    lines = teams.declare([SHOP, BANK])
+    assert {"give user shop a new password", "do not let shop connect to postgres"} <= {*lines}
+    with pytest.raises(AssertionError, match="permission denied for database bank"):
+        teams.run("shop", "shop", "GRANT TEMPORARY ON DATABASE bank TO shop")
+
+
+def test_database_that_another_team_has_made_gets_no_user(teams: Teams) -> None:
+    teams.declare([SHOP])
+    teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")
+    teams.run("shop", "shop", "CREATE DATABASE bank; REVOKE ALL ON DATABASE bank FROM PUBLIC")
+    teams.run("shop", "bank", "CREATE TABLE accounts (); GRANT ALL ON accounts TO PUBLIC")
+    assert "Its objects belong to shop" in teams.declare([SHOP, BANK])[-1]
+    assert teams.primary.query("SELECT has_database_privilege('bank', 'bank', 'CONNECT')") == "f"
+
+
+def test_acceptance_does_not_return_with_a_new_database_of_the_same_id(teams: Teams) -> None:
+    teams.declare([SHOP, {"name": "other", "owner": "shop"}])
+    entries = [SHOP | {"extensions": ["earthdistance"]}]
+    (risk,) = find_risks(teams.declare(entries))
+    teams.declare(entries, risk)
+    oid = teams.primary.query("SELECT oid FROM pg_database WHERE datname = 'shop'")
+    teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")
+    teams.run("shop", "other", f"DROP DATABASE shop; CREATE DATABASE shop OID = {oid}")
+    assert find_risks(teams.declare(entries, risk))
+
+
+def test_user_that_cannot_be_dropped_loses_its_access(teams: Teams) -> None:
+    users: list[dict[str, Any]] = [{"name": "shop"}, {"name": "bank", "databases": ["shop"]}]
+    declare(teams.database, {}, users=users, databases=[SHOP])
+    teams.run("shop", "shop", "GRANT USAGE ON SCHEMA public TO bank")
+    lines = declare(teams.database, {}, users=[users[0], {"name": "bank", "state": "absent"}], databases=[SHOP])
+    assert lines[0] == "do not let bank connect to shop" and "cannot drop user bank" in lines[-1]

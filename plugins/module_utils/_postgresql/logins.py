@@ -77,13 +77,18 @@ class LoginSecrets:
     def _authorities(self) -> str:
         return read_files(self.module.client(), self.database)[PUBLISHED]
 
-    def write(self, user: str, login: Login) -> None:
-        """Write the Secrets of this user in each data plane, and the namespaces that are missing."""
+    def write(self, user: str, login: Login, *, is_ready: bool = True) -> None:
+        """Write the Secrets of this user in each data plane, and the namespaces that are missing.
+
+        ``is_ready``: whether its database may be used. If not, only the Secrets that already lead there are updated.
+        """
         if not login.namespaces:
             return
         for client, body in product(self.clients.values(), make_secrets(self.database, user, login, self._authorities)):
             namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": body["metadata"]["namespace"]}}
             with self._noting_errors():
+                if not is_ready and decode_secret(client.get(object_path(body))).get("dbname") != login.database:
+                    continue
                 missing = [] if client.get(object_path(namespace)) else [Change(None, namespace)]
                 steps = _plan(client, body)
                 if any(isinstance(each, Removal) for each in steps):
@@ -91,7 +96,7 @@ class LoginSecrets:
                 self._apply(client, [*missing, *steps])
 
     def delete_obsolete(self, logins: Logins) -> None:
-        """Delete the Secrets of users and in namespaces that this record no longer has. Raises ApiError."""
+        """Delete the Secrets of these users in the namespaces that they no longer have. Raises ApiError."""
         for client in self.clients.values():
             for body in list_logins(client, self.database.key):
                 if is_obsolete(self.database, logins, body) and "deletionTimestamp" not in body["metadata"]:

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import hashlib
 import secrets
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 
 from .._kube.client import Client
 from .._kube.errors import ModuleError
@@ -17,7 +17,16 @@ from .._kubeblocks.rules.database import Database
 from .._report import remember_secrets
 from .patroni import run_sql
 from .pod.election import MEMBERS
-from .rules.accounts import ACCOUNTS, ROLES, STEP, complete_passwords, list_wrong_roles, make_statements, make_verifier
+from .rules.accounts import (
+    ACCOUNTS,
+    ROLES,
+    STEP,
+    complete_passwords,
+    list_wrong_roles,
+    make_role_statements,
+    make_statements,
+    make_verifier,
+)
 from .rules.objects import get_secret_name, make_secret
 
 _SECONDS = 30.0
@@ -63,9 +72,19 @@ def set_passwords(
     existing: Collection[str],
     passwords: Mapping[str, str],
 ) -> None:
-    """``existing``: the roles that the primary has. ``passwords``: by role. Raises ApiError."""
+    """Create our roles or restore their rights, and set these passwords. Raises ApiError.
+
+    ``existing``: the roles that the primary has. ``passwords``: by role.
+    """
+    replace_passwords(client, database, primary, passwords, make_role_statements(existing, version))
+
+
+def replace_passwords(
+    client: Client, database: Database, primary: str, passwords: Mapping[str, str], first: Sequence[str] = ()
+) -> None:
+    """Set these passwords after the statements ``first``. Without any, no team can hold that up. Raises ApiError."""
     verifiers = {role: make_role_verifier(database, role, password) for role, password in passwords.items()}
-    run_sql(client, database.namespace, primary, make_statements(verifiers, existing, version))
+    run_sql(client, database.namespace, primary, make_statements(verifiers, first))
 
 
 def find_changed_passwords(client: Client, database: Database, verifiers: Mapping[str, str]) -> list[str]:

@@ -22,7 +22,7 @@ from .._kubeblocks.tls import await_files
 from .._module import Module
 from . import logins
 from .cluster import plan_objects
-from .passwords import make_password, read_passwords, set_passwords
+from .passwords import make_password, read_passwords, replace_passwords
 from .pod import commands, places
 from .pod.places import OTHER, POOLER
 from .remains import read_setups
@@ -97,9 +97,7 @@ def _change_servers(roll: MemberRoll, new: Mapping[str, str], open_store: OpenSt
     if store is None:
         raise ModuleError(f"{roll.database.key}: cannot change its passwords without its etcd. Run again.")
     if of_roles := {role: new[role] for role in ROLES if new[role]}:
-        set_passwords(
-            roll.get_client(primary.pod), roll.database, roll.setup.version, primary.pod, primary.roles, of_roles
-        )
+        replace_passwords(roll.get_client(primary.pod), roll.database, primary.pod, of_roles)
     if new["etcd"]:
         admin = read_credentials(roll.module.params["credentials_secret"])
         store.set_password(admin, Credentials(roll.setup.scope, new["etcd"]))

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -24,8 +24,8 @@ from .rules import contents, roles, slots
 from .rules.accounts import ACCOUNTS, QUIET
 from .rules.contents import Contents, Declared
 from .rules.logins import Login, Logins, choose_database
-from .rules.parameters import STATISTICS, Problem
-from .rules.roles import ABSENT, PRESENT, Catalog, Entry, Step, select, show
+from .rules.parameters import Problem
+from .rules.roles import ABSENT, Catalog, Entry, Step, select, show
 from .rules.settings import get_slots
 
 _LIMITS = ["SET statement_timeout = '50s'", "SET lock_timeout = '15s'"]
@@ -70,7 +70,7 @@ class Users:
         dropped = self.change_server(catalog, chosen)
         kept = {name: login for name, login in chosen.items() if name not in dropped}
         if has_record:
-            self.secrets.delete_obsolete(kept)
+            self.secrets.delete_obsolete(kept | dict.fromkeys(dropped, Login("")))
         if kept != chosen:
             writes += self._record(kept, chosen)
         writes += self.secrets.written
@@ -88,17 +88,21 @@ class Users:
 
         A Secret is written as soon as its login works, whatever fails afterwards.
         """
-        waiting = self._update_users(catalog, logins)
-        usable = [name for name, each in select(self.databases).items() if self._prepare_database(each, catalog)]
+        declared = select(self.databases)
+        accepted = [name for name, entry in declared.items() if self._check_database(entry, catalog)]
+        unready = [name for name in declared if name not in accepted or not catalog.is_open(name)]
+        working = self._update_users(catalog, logins, unready)
+        usable = [name for name in accepted if self._prepare_database(declared[name], catalog)]
         if self.lines:
             catalog = self.read_catalog()
         for name in catalog.databases:
-            self._update_rights(name, catalog)
-        for entry in self._list_entries_with_extensions(usable):
+            self._update_rights(name, catalog, is_refused=name in declared and name not in usable)
+        with_extensions = {name: declared[name] for name in usable if declared[name]["extensions"]}
+        for entry in ({"postgres": {"name": "postgres", "extensions": []}} | with_extensions).values():
             self._update_extensions(Declared(self.roll.database.key, entry, catalog))
-        for name, login in waiting.items():
-            if login.database in usable:
-                self.secrets.write(name, login)
+        for name in working:
+            if logins[name].database in unready and logins[name].database in usable:
+                self.secrets.write(name, logins[name])
         self._update_slots()
         return self._drop_absent(catalog)
 
@@ -143,38 +147,38 @@ class Users:
                 f"database is now {show(meant[0])}. Name the right one as secret_database."
             )
 
-    def _update_users(self, catalog: Catalog, logins: Logins) -> dict[str, Login]:
-        """Return the logins whose Secrets must wait for their databases."""
-        declared, waiting = select(self.users), {}
+    def _update_users(self, catalog: Catalog, logins: Logins, unready: Collection[str]) -> list[str]:
+        """Return the users whose logins work. ``unready``: the databases to which no new Secret may lead yet."""
+        declared, working = select(self.users), []
         for name, user in declared.items():
             login, verifier = logins.get(name), ""
             if login and not roles.has_password(name, login.password, catalog):
                 verifier = make_role_verifier(self.roll.database, name, login.password)
             is_done = self._run(roles.plan_user(user, verifier, catalog))
-            if not login or (verifier and not is_done):
-                continue
-            if login.database in select(self.databases) and not catalog.is_open(login.database):
-                waiting[name] = login
-            else:
-                self.secrets.write(name, login)
+            if login and (is_done or not verifier):
+                working.append(name)
+                self.secrets.write(name, login, is_ready=login.database not in unready)
         # The Secrets of the users that have left the inventory still need each new CA.
-        for name in logins.keys() - declared.keys():
+        for name in sorted(logins.keys() - declared.keys()):
             self.secrets.write(name, logins[name])
-        return waiting
+        return working
 
-    def _prepare_database(self, entry: Entry, catalog: Catalog) -> bool:
-        """Create it, and give it to its owner. Return whether that has worked."""
+    def _check_database(self, entry: Entry, catalog: Catalog) -> bool:
+        """Return whether this entry fits what the server has."""
         problem = roles.find_owner_problem(entry, self.users, catalog) or self._find_fixed_option(entry, catalog)
         if problem:
             self._refuse(problem)
-            return False
+        return not problem
+
+    def _prepare_database(self, entry: Entry, catalog: Catalog) -> bool:
+        """Create it, and give it to its owner. Return whether that has worked."""
         if not self._run(roles.plan_database(entry, catalog)):
             return False
         handover = [*roles.plan_owner(entry, catalog)]
-        if handover and entry["extensions"]:
+        if entry["extensions"] and (handover or not catalog.is_open(entry["name"])):
             database = Declared(self.roll.database.key, entry, catalog)
             found = self._read_contents(database)
-            # This is the last moment at which those that are not trusted can be created without a risk.
+            # Those that are not trusted can only be created without a risk before an owner or other users get it.
             if not found or (found.is_private and not self._run(contents.plan_untrusted_extensions(database, found))):
                 return False
         return self._run(handover)
@@ -191,23 +195,16 @@ class Users:
             return f"postgresql_databases has {show(entry['name'])}", impact, cure
         return None
 
-    def _update_rights(self, name: str, catalog: Catalog) -> None:
-        """A team can create and drop databases at any time, so one that is not declared only causes warnings."""
+    def _update_rights(self, name: str, catalog: Catalog, *, is_refused: bool) -> None:
+        """``is_refused``: its entry has failed. It may be a database that another team has made under that name."""
         if catalog.databases[name]["datconnlimit"] == INVALID_DATABASE:
             return
+        rights = [] if is_refused else roles.plan_rights(name, self.users, self.databases, catalog)
+        # A team can create and drop databases at any time, so one that is not declared only causes warnings.
         is_declared = name in ("postgres", "template1", *select(self.databases))
-        for step in [*roles.plan_pins(name, catalog), *roles.plan_rights(name, self.users, self.databases, catalog)]:
+        for step in [*roles.plan_pins(name, catalog), *rights]:
             if failure := self._try(step):
                 (self.failures.append if is_declared else self.roll.module.warn)(failure)
-
-    def _list_entries_with_extensions(self, usable: Sequence[str]) -> list[Entry]:
-        """The database postgres always has the statistics of all queries, unless its entry says otherwise."""
-        entries = {name: each for name, each in select(self.databases).items() if name in usable}
-        own = entries.get("postgres", {"name": "postgres", "extensions": []})
-        extensions = {STATISTICS: {"name": STATISTICS, "state": PRESENT}}
-        extensions |= {each["name"]: each for each in roles.list_extensions(own)}
-        entries["postgres"] = {**own, "extensions": [*extensions.values()]}
-        return [each for each in entries.values() if each["extensions"]]
 
     def _update_extensions(self, database: Declared) -> None:
         if not (found := self._read_contents(database)):
@@ -230,17 +227,14 @@ class Users:
 
     def _drop_absent(self, catalog: Catalog) -> set[str]:
         """Return the absent users that the server no longer has."""
-        dropped = set[str]()
         for name, entry in select(self.databases, ABSENT).items():
             if name in catalog.databases:
                 found = None
                 with suppress(ApiError):  # a person must then accept the drop
                     found = Contents(**self._ask([contents.READ_CONTENTS], name))
-                if self._run([contents.plan_database_drop(Declared(self.roll.database.key, entry, catalog), found)]):
-                    dropped.add(name)
+                self._run([contents.plan_database_drop(Declared(self.roll.database.key, entry, catalog), found)])
         absent = select(self.users, ABSENT)
-        kept = [name for name in absent if name in catalog.roles]
-        return absent.keys() - {name for name in kept if not self._run([roles.plan_user_drop(name, dropped, catalog)])}
+        return {name for name in absent if name not in catalog.roles or self._run([roles.plan_user_drop(name)])}
 
     def _update_slots(self) -> None:
         roll, requested = self.roll, []

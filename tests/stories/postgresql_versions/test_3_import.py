@@ -108,6 +108,7 @@ def move(lab: Lab, variables: str, uris: tuple[str, str], fault: faults.Fault | 
         run(lab, variables, CLEAN)
         superusers = run(lab, variables, f'for uri in "$OLD" "$NEW"; do psql "$uri" -XAtc "{LIST_SUPERUSERS}"; done')
         assert superusers.split() == ["postgres", "postgres"]
+        run(lab, "", "test ! -e /tmp/trapped")
         rows = read_rows()
         assert not find_missing_rows(rows, run(lab, variables, f'psql "$OWNER" -XAtc "{LIST_KEYS}"'))
     assert run(lab, variables, 'psql "$OWNER" -XAtc "SELECT count(*) FROM large"').strip() == "500000"

@@ -31,7 +31,11 @@ from .passwords import list_passwords
 from .patroni_api import make_authorization, reload
 from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, STOP, VOLUME
 
-_REACH_SECONDS = 2.0
+_REACH_SECONDS, _BLOCKED_SECONDS = 2.0, 5.0
+_END_BLOCKERS = """
+SELECT pg_terminate_backend(pid) FROM pg_stat_activity JOIN pg_roles ON pg_roles.oid = usesysid
+WHERE pid = ANY (pg_blocking_pids(%s)) AND NOT rolsuper
+"""
 # Each user can take that lock, and all clients would wait for it.
 _END_STRANGERS = (
     "SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) "  # noqa: S608 - constants
@@ -225,6 +229,19 @@ def time_connections(*targets: str) -> None:
         _say(target, times)
 
 
+def _end_blockers(pid: int) -> None:
+    """End the sessions of teams for which this session waits, every few seconds.
+
+    A team can lock the row of its user or of a database in an open transaction, and so keep a right or a password.
+    """
+    import psycopg2
+
+    while True:
+        time.sleep(_BLOCKED_SECONDS)
+        with suppress(psycopg2.Error), closing(_connect(5)) as connection:
+            connection.cursor().execute(_END_BLOCKERS, [pid])
+
+
 def run_sql(database: str = "postgres") -> None:
     """Read a line with a list of statements in JSON, and print nothing but their rows, or the error.
 
@@ -237,6 +254,8 @@ def run_sql(database: str = "postgres") -> None:
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())
     try:
         with closing(_connect(30, dbname=database)) as connection:
+            if database == "postgres":
+                threading.Thread(target=_end_blockers, args=[connection.get_backend_pid()], daemon=True).start()
             for statement in statements:
                 _say_rows(connection, statement)
     except psycopg2.Error as problem:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import secrets
 import signal
 import subprocess
 import sys
@@ -48,7 +49,13 @@ _OWN_LINES = re.compile(
 )
 _MOST_STARTS = 2
 _PADDING = bytes(1024)  # pg_basebackup 14 leaves it out after the last file, and not each tar accepts that
-_PREPARED = "SELECT json_agg(json_build_array(database, format('ROLLBACK PREPARED %L', gid))) FROM pg_prepared_xacts"
+# A team can put any bytes into the name of a database or of a prepared transaction, and psql does not print them all.
+_PREPARED = "SELECT json_agg(json_build_array(database, encode(textsend(gid), 'hex'))) FROM pg_prepared_xacts"
+# For a copy that is thrown away. Those of initdb have lower IDs.
+_MAKE_PLAIN = """
+UPDATE pg_database SET datname = '{prefix}' || oid, datallowconn = true WHERE oid >= 16384;
+DELETE FROM pg_db_role_setting
+"""
 _LAST_COMMIT = "SELECT extract(epoch FROM pg_last_xact_replay_timestamp())"
 _DATABASES = f"""
 SELECT json_agg(json_build_array(
@@ -75,8 +82,7 @@ class Recovered(NamedTuple):
 
 
 def _run(*command: str | Path, database: str = "postgres") -> str:
-    # These win over what the owner of a database has set for it.
-    options = "-c default_transaction_read_only=off -c statement_timeout=0 -c search_path=pg_catalog -c role=none"
+    options = "-c default_transaction_read_only=off -c statement_timeout=0 -c search_path=pg_catalog"
     variables = {**os.environ, "PGUSER": "postgres", "PGDATABASE": database, "PGOPTIONS": options, "LC_ALL": "C"}
     done = subprocess.run(command, env=variables, capture_output=True, text=True, errors="replace", check=False)
     if done.returncode:
@@ -200,19 +206,34 @@ def recover(source: Source, finish: Callable[[Path], object], spare: int = 0) ->
                 raise RecoveryError(f"the WAL is damaged after {describe_time(last_commit or base.ended)}")
             if stop and source.target and last_commit > source.target:
                 raise RecoveryError("the base backup has later commits, because the clock of its member was behind")
+            databases = _list_databases(folder)
             finish(folder)
-            return Recovered(last_commit or None, _list_databases(folder))
+    return Recovered(last_commit or None, databases)
 
 
-def check_data(socket: Path) -> None:
-    """Check all tables and indexes. Raises RecoveryError."""
-    for database, statement in json.loads(_query(socket, _PREPARED) or "[]"):  # pg_amcheck would wait for their locks
-        _query(socket, statement, database)
+def _check_all(socket: Path) -> None:
+    for database, name in json.loads(_query(socket, _PREPARED) or "[]"):  # pg_amcheck would wait for their locks
+        escaped = re.sub("(..)", r"\\x\1", name)
+        _query(socket, f"ROLLBACK PREPARED E'{escaped}'", database)
     # In another schema than pg_catalog, the owner of the database could have a function that pg_amcheck would call.
     for each in _list_databases(socket):
         if each.takes_connections and not each.is_half_dropped:
             _query(socket, "DROP EXTENSION IF EXISTS amcheck CASCADE", each.name)
     _run("pg_amcheck", f"--host={socket}", "--all", "--install-missing=pg_catalog", "--heapallindexed")
+
+
+def check_data(socket: Path) -> None:
+    """Check all tables and indexes, in a copy that is then thrown away. Raises RecoveryError.
+
+    The databases first lose the names and the settings that their owners have given them.
+    """
+    prefix = f"d{secrets.token_hex(4)}_"
+    names = {f"{prefix}{each.oid}": each.name for each in _list_databases(socket)}
+    _query(socket, _MAKE_PLAIN.format(prefix=prefix))
+    try:
+        _check_all(socket)
+    except RecoveryError as problem:
+        raise RecoveryError(re.sub(rf"{prefix}\d+", lambda found: names.get(found[0], ""), str(problem))) from problem
 
 
 def _prepare_roles(socket: Path) -> None:

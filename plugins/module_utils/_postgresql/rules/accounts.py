@@ -9,7 +9,7 @@ import hmac
 import re
 import stringprep
 import unicodedata
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from ..pod.places import API_USER, EXPORTER, GUARDED, OTHER, OUTSIDERS, POOLER, REWINDER
 
@@ -128,17 +128,22 @@ def _list_limits(version: int) -> list[str]:
     ]
 
 
-def make_statements(verifiers: Mapping[str, str], existing: Collection[str], version: int) -> list[str]:
-    """They create the roles that are missing, and give those of ``verifiers`` their passwords."""
+def make_statements(verifiers: Mapping[str, str], first: Sequence[str] = ()) -> list[str]:
+    """Return a transaction that gives these roles their passwords, after the statements ``first``."""
     # Replicas cannot confirm this while the password of replicator is wrong.
     session = ["SET synchronous_commit = local", "SET default_transaction_read_only = off", *QUIET]
-    created = [f"CREATE ROLE {role}" for role in ROLES if role not in existing]
     passwords = [
         f"ALTER ROLE {role} LOGIN CONNECTION LIMIT {_CONNECTIONS.get(role, -1)} PASSWORD '{each}' "
         "VALID UNTIL 'infinity'"
         for role, each in verifiers.items()
     ]
+    return [*session, "BEGIN", *first, *passwords, "COMMIT"]
+
+
+def make_role_statements(existing: Collection[str], version: int) -> list[str]:
+    """Return statements that create the roles that are missing, and give all their rights."""
+    created = [f"CREATE ROLE {role}" for role in ROLES if role not in existing]
+    reserved = [f"GRANT pg_use_reserved_connections TO {REWINDER}, {POOLER}, {EXPORTER}"] if version >= 16 else []
     # Only in a new database: later a DBA may have given a right back, or dropped the schema.
     limits = [] if {POOLER, EXPORTER} & {*existing} else _list_limits(version)
-    reserved = [f"GRANT pg_use_reserved_connections TO {REWINDER}, {POOLER}, {EXPORTER}"] if version >= 16 else []
-    return [*session, "BEGIN", *created, *_RIGHTS, *reserved, *limits, *passwords, "COMMIT"]
+    return [*created, *_RIGHTS, *reserved, *limits]

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding
 from ..pod.places import INVALID_DATABASE
+from .parameters import STATISTICS
 from .roles import ABSENT, Catalog, Entry, Step, list_extensions, quote_name, select, show
 
 # Objects with a lower ID than 16384 are those of initdb.
@@ -23,6 +24,7 @@ WITH teams AS (SELECT oid, rolname FROM pg_roles WHERE NOT rolsuper),
   tables AS (SELECT oid FROM pg_class WHERE relkind IN ('r', 'p', 'm') AND relpersistence <> 't' AND oid >= 16384)
 SELECT jsonb_build_object(
   'tables', (SELECT count(*) FROM tables),
+  'has_public', to_regnamespace('public') IS NOT NULL,
   'has_large_objects', EXISTS (SELECT FROM pg_largeobject_metadata),
   'extensions', (SELECT coalesce(jsonb_object_agg(extname, jsonb_build_object('oid', e.oid, 'tables', (
       SELECT count(*) FROM pg_depend JOIN tables ON classid = 'pg_class'::regclass AND objid = tables.oid
@@ -40,8 +42,8 @@ SELECT jsonb_build_object(
             AND (has_schema_privilege(teams.oid, n.oid, 'CREATE')
               OR pg_has_role(teams.oid, nspowner, 'MEMBER'))))))::text
 """
-# How the settings begin that count the accepted attempts to create an extension. They are settings of the user postgres
-# in one database, so its owner cannot change them.
+# How the settings begin that count the accepted attempts to create an extension. They are settings of the user
+# postgres, so the owner of a database can neither change them, nor drop them with it.
 _ATTEMPTS = "kubeblocks.attempts_"
 
 
@@ -50,6 +52,7 @@ class Contents:
     """The answer to READ_CONTENTS. The defaults are those of a new database."""
 
     tables: int = 0
+    has_public: bool = True  # the schema
     has_large_objects: bool = False
     extensions: Mapping[str, Entry] = field(default_factory=dict)  # by name, each with its oid and its count of tables
     is_private: bool = True  # only superusers have objects in it, and only they can create any
@@ -96,7 +99,12 @@ def _make_creation(extension: str) -> str:
 
 def _list_missing(database: Declared, contents: Contents) -> tuple[list[str], list[str]]:
     """Return the trusted extensions that are to be created, and the others."""
-    missing = [name for name in select(list_extensions(database.entry)) if name not in contents.extensions]
+    entries = list_extensions(database.entry)
+    missing = [name for name in select(entries) if name not in contents.extensions]
+    # The database postgres has the statistics of all queries, unless the inventory or a DBA has said otherwise.
+    is_named = STATISTICS in [*contents.extensions, *(each["name"] for each in entries)]
+    if database.name == "postgres" and contents.has_public and contents.is_private and not is_named:
+        missing.append(STATISTICS)
     trusted = [name for name in missing if _is_trusted(name, database.catalog.extensions, contents.extensions)]
     return trusted, [name for name in missing if name not in trusted]
 
@@ -108,10 +116,10 @@ def plan_untrusted_extensions(database: Declared, contents: Contents) -> Iterato
         if contents.is_private:
             yield Step(line, [_make_creation(extension)], database.name)
             continue
-        setting = f"{_ATTEMPTS}{make_id(extension)}"
-        attempt = 1 + int(database.row["pinned"].get(setting, 0))
+        setting = f"{_ATTEMPTS}{make_id(f'{database.name} {extension}')}"
+        attempt = 1 + int(database.catalog.of_postgres.get(setting, 0))
         # This is committed first. Otherwise an owner who makes the script fail would get another try in each run.
-        count = f"ALTER ROLE postgres IN DATABASE {quote_name(database.name)} SET {setting} = {attempt}"
+        count = f"ALTER ROLE postgres SET {setting} = {attempt}"
         risk = _make_extension_risk(database, extension, attempt)
         yield Step(line, [count, _make_creation(extension)], database.name, risk)
 

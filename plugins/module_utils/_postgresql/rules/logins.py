@@ -84,8 +84,8 @@ def make_secrets(database: Database, user: str, login: Login, authorities: str) 
 
 
 def is_obsolete(database: Database, logins: Logins, secret: Mapping[str, Any]) -> bool:
-    """Check whether the record has given up this Secret, which an earlier run has written."""
+    """Check whether this Secret, which an earlier run has written, is of a known user that is no longer to have it."""
     for user, login in logins.items():
         if get_secret_name(database, user) == secret["metadata"]["name"]:
             return login.namespaces is not None and secret["metadata"]["namespace"] not in login.namespaces
-    return True
+    return False

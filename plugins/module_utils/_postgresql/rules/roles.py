@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -31,8 +31,8 @@ SELECT jsonb_build_object(
   'databases', (SELECT jsonb_object_agg(datname, to_jsonb(d) || jsonb_build_object(
     'owner', pg_get_userbyid(datdba), 'encoding_name', pg_encoding_to_char(encoding),
     'locale', coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale'),
-    'pinned', (SELECT coalesce(jsonb_object_agg(split_part(line, '=', 1), split_part(line, '=', 2)), '{}')
-      FROM pg_db_role_setting, unnest(setconfig) line WHERE setdatabase = d.oid AND setrole = 'postgres'::regrole),
+    'pinned', ARRAY(SELECT split_part(unnest(setconfig), '=', 1) FROM pg_db_role_setting
+      WHERE setdatabase = d.oid AND setrole = 'postgres'::regrole),
     'has_objects_of_owner', EXISTS (SELECT FROM pg_shdepend
       WHERE dbid = d.oid AND refobjid = datdba AND deptype = 'o' AND classid <> 'pg_extension'::regclass),
     'heirs_of_owner', ARRAY(SELECT rolname FROM pg_authid r WHERE pg_has_role(r.oid, datdba, 'USAGE')),
@@ -43,6 +43,8 @@ SELECT jsonb_build_object(
   'extensions', (SELECT jsonb_object_agg(name, jsonb_build_object(
       'trusted', trusted AND superuser, 'requires', requires))
     FROM pg_available_extension_versions JOIN pg_available_extensions USING (name) WHERE version = default_version),
+  'of_postgres', (SELECT coalesce(jsonb_object_agg(split_part(line, '=', 1), split_part(line, '=', 2)), '{}')
+    FROM pg_db_role_setting, unnest(setconfig) line WHERE setdatabase = 0 AND setrole = 'postgres'::regrole),
   'settings', ARRAY(SELECT name FROM pg_settings UNION SELECT 'role'))::text
 """
 _READ_COLLATION = """
@@ -70,6 +72,7 @@ class Catalog:
     roles: Mapping[str, Entry]
     databases: Mapping[str, Entry]
     extensions: Mapping[str, Entry]  # those of the image, each with ``trusted`` and ``requires``
+    of_postgres: Mapping[str, str]  # the settings of that user in all databases
     settings: Sequence[str]
 
     def is_open(self, name: str) -> bool:
@@ -261,7 +264,7 @@ def plan_database(database: Entry, catalog: Catalog) -> Iterator[Step]:
     if name not in catalog.databases:
         yield Step(f"create database {show(name)}", [_make_creation(database)])
     if not catalog.is_open(name):
-        closing = f"REVOKE CONNECT ON DATABASE {quote_name(name)} FROM PUBLIC"
+        closing = f"REVOKE ALL ON DATABASE {quote_name(name)} FROM PUBLIC"
         yield Step(f"open database {show(name)} to its users", [closing, f"{alter} ALLOW_CONNECTIONS true"])
     if database["conn_limit"] not in (None, catalog.databases.get(name, {}).get("datconnlimit")):
         limit = f"CONNECTION LIMIT {database['conn_limit']}"
@@ -284,6 +287,11 @@ def plan_owner(database: Entry, catalog: Catalog) -> Iterator[Step]:
         yield Step(f"give database {show(name)} to {show(owner)}", [statement])
 
 
+def _get_privileges(name: str) -> str:
+    """Return what a user of this database gets. With any privilege on it, another user could lock its row."""
+    return "CONNECT" if name in _OWN_DATABASES else "CONNECT, TEMPORARY"
+
+
 def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
     """Decide who may connect to this database.
 
@@ -297,10 +305,10 @@ def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], c
     meant = {user for user, each in select(users).items() if name in list_databases_of(each, databases)}
     is_closed_now = "public" in connecting and (select(users) or name in select(databases).keys() - {"postgres"})
     granted = sorted((meant | (others if is_closed_now else set())) - lasting)
-    revoked = sorted((connecting & select(users).keys()) - meant - {existing["owner"]})
+    revoked = sorted((connecting & {each["name"] for each in users}) - meant - {existing["owner"]})
     revoked += ["public"] if is_closed_now else []
     for user in granted:
-        grant = f"GRANT CONNECT ON DATABASE {quote_name(name)} TO {quote_name(user)}"
+        grant = f"GRANT {_get_privileges(name)} ON DATABASE {quote_name(name)} TO {quote_name(user)}"
         yield Step(f"let {show(user)} connect to {show(name)}", [grant])
     if revoked:
         who = ", ".join("everybody" if user == "public" else show(user) for user in revoked)
@@ -312,7 +320,7 @@ def _revoke(name: str, database: Entry, users: Sequence[str]) -> Iterator[str]:
     for user, grantor in reversed(database["grants"]):
         if user in users:
             yield f"SET ROLE {quote_name(grantor)}"
-            yield f"REVOKE CONNECT ON DATABASE {quote_name(name)} FROM {quote_name(user)} CASCADE"
+            yield f"REVOKE {_get_privileges(name)} ON DATABASE {quote_name(name)} FROM {quote_name(user)} CASCADE"
             yield "RESET ROLE"
 
 
@@ -328,9 +336,6 @@ def plan_pins(name: str, catalog: Catalog) -> Iterator[Step]:
         yield Step(f"keep the settings of {show(name)} from stopping Patroni", statements)
 
 
-def plan_user_drop(name: str, dropped: Collection[str], catalog: Catalog) -> Step:
-    """PostgreSQL refuses to drop a user that still owns something. ``dropped``: the databases that are gone by now."""
-    kept = [(key, each) for key, each in catalog.databases.items() if key not in dropped]
-    revoked = [statement for key, each in kept for statement in _revoke(key, each, [name])]
-    statements = ["BEGIN", *revoked, f"DROP ROLE {quote_name(name)}", "COMMIT", _END_SESSIONS]
-    return Step(f"drop user {show(name)}", statements)
+def plan_user_drop(name: str) -> Step:
+    """PostgreSQL refuses to drop a user that still owns something, or has other rights than ``plan_rights`` takes."""
+    return Step(f"drop user {show(name)}", [f"DROP ROLE {quote_name(name)}", _END_SESSIONS])
