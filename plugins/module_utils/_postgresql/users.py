@@ -95,15 +95,16 @@ class Users:
         usable = [name for name in accepted if self._prepare_database(declared[name], catalog)]
         if self.lines:
             catalog = self.read_catalog()
+        failed = declared.keys() - {*usable}
         for name in catalog.databases:
-            self._update_rights(name, catalog, is_refused=name in declared and name not in usable)
+            self._update_rights(name, catalog, is_refused=name in failed)
         with_extensions = {name: declared[name] for name in usable if declared[name]["extensions"]}
         for entry in ({"postgres": {"name": "postgres", "extensions": []}} | with_extensions).values():
             self._update_extensions(Declared(self.roll.database.key, entry, catalog))
         for name in working:
             if logins[name].database in unready and logins[name].database in usable:
                 self.secrets.write(name, logins[name])
-        self._update_slots()
+        self._update_slots(failed)
         return self._drop_absent(catalog)
 
     def _record(self, logins: Logins, before: Logins | None) -> Writes:
@@ -236,13 +237,14 @@ class Users:
         absent = select(self.users, ABSENT)
         return {name for name in absent if name not in catalog.roles or self._run([roles.plan_user_drop(name)])}
 
-    def _update_slots(self) -> None:
+    def _update_slots(self, failed: Collection[str]) -> None:
+        """``failed``: the databases that may not exist. Patroni could not create a slot there."""
         roll, requested = self.roll, []
         primary = roll.members.reports[self._primary]
         for slot in roll.module.params["slots"]:
             if problem := next(slots.find_changed_slots([slot], primary.slots), None):
                 self._refuse(problem)
-            else:
+            elif slot["database"] not in failed:
                 requested.append(slot)
         patch = slots.make_patch(requested, get_slots(primary.settings))
         self._announce(f"{'keep' if each else 'give up'} slot {name} on all members" for name, each in patch.items())
