@@ -11,6 +11,8 @@ from ..._kube.certificates import find_first_expiry
 from .database import Database
 from .quorum import Member
 
+_AGENT = "kbagent"  # the container that KubeBlocks adds to the Pods of an engine that has actions
+
 
 class ListedMember(TypedDict):
     """An entry of the member list. ``has_other_urls``: whether some were left out, because they are no URLs."""
@@ -178,12 +180,15 @@ def get_pod_phase(pod: Mapping[str, Any], container: str) -> str:
         return "Terminating"
     status = pod["status"]
     states = {entry["name"]: entry.get("state", {}) for entry in status.get("containerStatuses", [])}
-    if "running" in states.get(container, {}):  # whatever the containers of others do
-        return "Running"
+    is_running = "running" in states.get(container, {})
     for entry in [*status.get("initContainerStatuses", []), *status.get("containerStatuses", [])]:
         waiting = entry.get("state", {}).get("waiting")
-        if waiting and waiting.get("reason") not in (None, "PodInitializing"):
+        # A member that runs can be asked, whatever the sidecar of a service mesh does.
+        counts = not is_running or entry["name"] == _AGENT
+        if counts and waiting and waiting.get("reason") not in (None, "PodInitializing"):
             return str(waiting["reason"])
+    if is_running:
+        return "Running"
     terminated = states.get(container, {}).get("terminated")
     if terminated:
         return str(terminated.get("reason") or "Terminated")

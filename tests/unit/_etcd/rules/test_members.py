@@ -165,9 +165,13 @@ PHASES: dict[str, tuple[dict[str, Any], str]] = {
         {"phase": "Pending", "containerStatuses": [make_waiting_status(None)]},
         "PodInitializing",
     ),
-    "another container waits": (
-        {"phase": "Running", "containerStatuses": [RUNNING, make_waiting_status("ErrImagePull", "side")]},
+    "the agent waits": (
+        {"phase": "Running", "containerStatuses": [RUNNING, make_waiting_status("ErrImagePull", "kbagent")]},
         "ErrImagePull",
+    ),
+    "a sidecar waits": (
+        {"phase": "Running", "containerStatuses": [RUNNING, make_waiting_status("ErrImagePull", "side")]},
+        "Running",
     ),
     "another container runs": (
         {"phase": "Running", "containerStatuses": [{"name": "side", "state": {"running": {}}}]},
