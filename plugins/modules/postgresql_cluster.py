@@ -141,7 +141,7 @@ options:
     type: dict
     suboptions:
       origin: {description: Name of that database. It need not exist., type: str, required: true}
-      backup: {description: 'One of the archives that check mode lists. V(latest) is that of the origin, or the only one if that is gone.', type: str, default: ""}
+      backup: {description: 'An archive that check mode lists. V(latest) is that of the origin, or the only one if that is gone.', type: str, default: ""}
       target_time: {description: With a zone. Empty for the end., type: str, default: ""}
       timeout: {description: 'Seconds to restore the data, and to copy it to the replicas.', type: int, default: 3600}
   preflight:
