@@ -162,7 +162,7 @@ def is_signed_by(certificate: bytes, ca_certificate: bytes, *, or_same_key: bool
 
 
 def is_root(certificate: bytes) -> bool:
-    """Check that it names itself as its issuer. Like OpenSSL, this ignores its signature, which may use SHA-1."""
+    """Check that this certificate is its own issuer. As in OpenSSL, its signature is ignored, which may use SHA-1."""
     loaded = x509.load_pem_x509_certificate(certificate)
     return loaded.issuer == loaded.subject
 

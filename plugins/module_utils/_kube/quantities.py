@@ -40,12 +40,12 @@ def _parse(value: object) -> Fraction:
 
 
 def parse_size(text: str) -> int:
-    """Return it in bytes, and 0 if it is empty. Raises ModuleError if it cannot be read."""
+    """Return this size in bytes, and 0 for an empty text. Raises ModuleError if the text cannot be read."""
     return int(_parse(text))
 
 
 def parse_quantity(value: object) -> float:
-    """Return it in bytes or processors, and 0 if it is None or empty. Raises ModuleError if it cannot be read."""
+    """Return this quantity in bytes or processors, and 0 for None or "". Raises ModuleError if it cannot be read."""
     return float(_parse(value))
 
 

@@ -61,7 +61,7 @@ def _connect(seconds: int, **address: str) -> Any:
 
 
 def _say_rows(connection: Any, statement: str) -> None:
-    """The names that a team has chosen can have any bytes, also some that are no UTF-8."""
+    """Print the rows of this statement. A name that a team has chosen can have bytes that are not UTF-8."""
     from psycopg2.extensions import BYTES, register_type
 
     cursor = connection.cursor()

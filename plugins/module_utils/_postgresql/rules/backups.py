@@ -190,7 +190,7 @@ def describe_archives(archives: Mapping[str, Any]) -> list[tuple[str, str, str, 
 
 
 def get_archive_name(folder: str) -> str:
-    """Return it as restore_backup takes it."""
+    """Return the name of the archive in this folder, as restore_backup takes it."""
     return make_line(folder.rpartition("/")[2])
 
 
