@@ -21,6 +21,8 @@ releases:
         - PostgreSQL and etcd also work without a mesh, with a load balancer for each member (``kubeblocks_network``, ``kubeblocks_clouds``).
         - All Pods follow ``kubeblocks_tolerations``, ``kubeblocks_node_selector``, ``kubeblocks_priority_class`` and ``kubeblocks_pull_secrets``,
           and each cluster can have its own StorageClass. The playbook ``images`` lists all images and charts.
+        - "``kubeblocks_pod_labels`` and ``kubeblocks_pod_annotations`` reach members, proxies, exporters and temporary Pods, for example to keep
+          the sidecar of a service mesh out of them."
         - "``postgresql_users``, ``postgresql_databases`` and ``postgresql_slots`` declare users, databases, extensions and replication slots.
           An application gets its login as a Secret in each cluster. ``postgresql_new_passwords`` changes passwords, also those of the members."
         - Usual mistakes lose no data. A misspelled variable stops the run. Fewer days of backups, another store and the drop of a database with

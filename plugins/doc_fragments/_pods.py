@@ -25,4 +25,12 @@ options:
     description: PriorityClass of all Pods in data planes.
     type: str
     default: ""
+  pod_labels:
+    description: More labels for all Pods.
+    type: dict
+    default: {}
+  pod_annotations:
+    description: More annotations for all Pods.
+    type: dict
+    default: {}
 """

@@ -31,6 +31,8 @@ _SHARED_OPTIONS = {
     "tolerations": "kubeblocks_tolerations",
     "node_selector": "kubeblocks_node_selector",
     "priority_class": "kubeblocks_priority_class",
+    "pod_labels": "kubeblocks_pod_labels",
+    "pod_annotations": "kubeblocks_pod_annotations",
     "request_timeout": "kubeblocks_request_timeout",
     "wait_timeout": "kubeblocks_wait_timeout",
 }

@@ -321,6 +321,8 @@ def make_preflight_options(contexts: list[dict[str, Any]], **changed: Any) -> di
         "tolerations": [],
         "node_selector": {},
         "priority_class": "",
+        "pod_labels": {},
+        "pod_annotations": {},
         "manage_access": True,
         "service_account": "kubeblocks-operator",
         "helm_binary": str(tools() / "helm"),

@@ -21,14 +21,19 @@ from .._kubeblocks.rules.cluster_object import get_storage, parse_database
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
 from .._kubeblocks.rules.former_members import NAME_ACCEPTED_ANNOTATION, NAME_TAKEN
 from .._kubeblocks.rules.placement import check_placement_names
-from .._kubeblocks.rules.pod_settings import is_scheduled, make_pod_settings
+from .._kubeblocks.rules.pod_settings import changes_members, check_pod_metadata, make_pod_settings
 from .._kubeblocks.stubs import create_stubs
 from .._module import Module, join_results
 from .._report import select_blocking
-from .pod_settings import require_unmarked, set_priority_class
+from .pod_settings import prepare_pod_settings, require_unmarked
 from .ports import close_ports
 from .rules.cluster_changes import require_safe_change, require_same_tls
-from .rules.cluster_object import add_pod_settings, get_pod_settings, keep_other_settings, make_cluster, select_clouds
+from .rules.cluster_object import (
+    add_pod_settings,
+    keep_other_settings,
+    make_cluster,
+    select_clouds,
+)
 from .rules.configuration import make_config_map, make_reference
 from .rules.placement import check_replicas
 from .rules.settings import find_volume_problem
@@ -39,13 +44,16 @@ from .update import get_component
 def require_features(module: Module) -> None:
     """Before anything is changed. Raises ModuleError."""
     params = module.params
+    key = f"{params['namespace']}/{params['name']}"
+    if findings := check_pod_metadata(key, params):
+        raise ModuleError("\n".join(str(finding) for finding in findings))
     settings = [params[each] for each in ("version", "heartbeat_interval", "election_timeout", "quota", "retention")]
     requested = {
         TLS: params["tls"],
         ETCD_SETTINGS: any(settings),
-        POD_SETTINGS: is_scheduled(make_pod_settings(params)),
+        POD_SETTINGS: changes_members(make_pod_settings(params)),
     }
-    module.client().line.require(f"{params['namespace']}/{params['name']}", *filter(requested.get, requested))
+    module.client().line.require(key, *filter(requested.get, requested))
 
 
 def require_requested_tls(module: Module) -> None:
@@ -94,8 +102,7 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
         result = join_results(create_certificates(desired), result)
     if module.check_mode:
         return result
-    if get_pod_settings(desired) or (observed and get_pod_settings(observed)):
-        result["changed"] |= set_priority_class(client, desired)
+    result["changed"] |= prepare_pod_settings(module, observed, desired)
     if changes:
         _require_definition(module)
     # The Cluster is written last. If the run is killed before that, the next one creates a new token, and the operator

@@ -10,9 +10,10 @@ from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import collection_path
 from .._kubeblocks.marks import read_unavailable_contexts
+from .._kubeblocks.pod_annotations import remove_pod_annotations
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._module import Module
-from .rules.cluster_object import ETCD, PRIORITY, get_pod_settings
+from .rules.cluster_object import ETCD, PRIORITY, get_pod_settings, list_removed_annotations
 
 _DEFINITIONS = collection_path("apps.kubeblocks.io/v1", "ComponentDefinition")
 _MAY_CHANGE = {"apps.kubeblocks.io/skip-immutable-check": "true"}
@@ -26,13 +27,24 @@ def require_unmarked(module: Module, observed: Mapping[str, Any] | None, desired
     marked = read_unavailable_contexts(module.client(), module.params["operator_namespace"])
     if away := database.unavailable_members(marked):
         raise ModuleError(
-            f"{database.key}: cannot change its node selector, tolerations or priority class: {', '.join(away)} is in "
+            f"{database.key}: cannot change the settings of its Pods: {', '.join(away)} is in "
             "a marked cluster, and one more member away could stop writes. Run failback first. Until then, use the "
             "earlier inventory."
         )
 
 
-def set_priority_class(control: Client, cluster: Mapping[str, Any]) -> bool:
+def prepare_pod_settings(module: Module, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> bool:
+    """Write what the Cluster cannot carry, and return whether the priority class has changed.
+
+    Raises ApiError and ModuleError.
+    """
+    if observed:
+        remove_pod_annotations(module, parse_database(observed, ETCD), list_removed_annotations(observed, desired))
+    has_settings = any(get_pod_settings(each) for each in (observed, desired) if each)
+    return has_settings and _set_priority_class(module.client(), desired)
+
+
+def _set_priority_class(control: Client, cluster: Mapping[str, Any]) -> bool:
     """A Cluster has no field for it, and the addon's chart no value. So all etcds of a definition have the same.
     Returns whether that had another. Raises ApiError."""
     requested, prefix = get_pod_settings(cluster).get(PRIORITY), parse_database(cluster, ETCD).definition
@@ -51,5 +63,5 @@ def prepare_takeover(
 ) -> Mapping[str, Any]:
     """Or the new operator would replace the members."""
     if PRIORITY in get_pod_settings(cluster) and parse_database(cluster, ETCD).definition:
-        set_priority_class(control, cluster)
+        _set_priority_class(control, cluster)
     return cluster

@@ -18,7 +18,7 @@ APPS, WORKLOADS, OPERATIONS = "apps.kubeblocks.io/v1", "workloads.kubeblocks.io/
 # What a line may lack, in words.
 TLS, POSTGRESQL, REPAIR, RESTORE, TAKEOVER = "TLS", "PostgreSQL", "repair", "restore", "a new control plane"
 METRICS = "metrics"
-ETCD_SETTINGS, POD_SETTINGS = "another version or other settings of etcd", "a choice of nodes, or a priority class"
+ETCD_SETTINGS, POD_SETTINGS = "another version or other settings of etcd", "settings for the Pods of members"
 
 
 @dataclass(frozen=True, eq=False)
@@ -97,7 +97,10 @@ OLDER = Line(
         TLS: "Set etcd_tls to false",
         POSTGRESQL: "Remove it from the inventory, or use KubeBlocks 1.0",
         ETCD_SETTINGS: "Remove etcd_version, etcd_quota, etcd_retention and the two timeouts from the inventory",
-        POD_SETTINGS: "Remove kubeblocks_node_selector, kubeblocks_tolerations and kubeblocks_priority_class",
+        POD_SETTINGS: (
+            "Remove kubeblocks_node_selector, kubeblocks_tolerations, kubeblocks_priority_class, "
+            "kubeblocks_pod_labels and kubeblocks_pod_annotations"
+        ),
         METRICS: "Remove metrics_enabled",
         REPAIR: "See 'Without repair' in docs/explanation/kubeblocks-guide.md",
         RESTORE: "Restore a backup in other clusters with KubeBlocks 1.0",

@@ -16,6 +16,7 @@ from typing import Any
 
 from .client import Client
 from .errors import ApiError
+from .pod_template import make_template
 from .rbac import Permission
 from .wait import wait_until
 
@@ -80,7 +81,7 @@ def parse_connect_times(text: str, names: Sequence[str]) -> dict[str, list[float
 
 PROBE_LABEL = "kubeblocks.multicluster/probe"
 # A sidecar would never end, and would delay the first connections. Istio and Kuma read the labels, Linkerd and Consul
-# the annotations. Keep in sync with roles/control_plane/templates/objects.yml.j2.
+# the annotations.
 WITHOUT_SIDECAR = {
     "labels": {"sidecar.istio.io/inject": "false", "kuma.io/sidecar-injection": "disabled"},
     "annotations": {"linkerd.io/inject": "disabled", "consul.hashicorp.com/connect-inject": "false"},
@@ -92,8 +93,8 @@ _IMAGE_ERRORS = ("ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrIma
 
 @dataclass(frozen=True)
 class ProbePod:
-    """The command, image and environment of the Pod, in an existing namespace. ``settings``: more fields of its spec,
-    such as imagePullSecrets and tolerations. ``memory``: its limit. ``folders``: path → one more
+    """The command, image and environment of the Pod, in an existing namespace. ``settings``: such as
+    imagePullSecrets and tolerations, see ``make_template``. ``memory``: its limit. ``folders``: path → one more
     volume."""
 
     namespace: str
@@ -202,7 +203,8 @@ def _first_line(text: str) -> str:
     return text.split("\n", maxsplit=1)[0][:200]
 
 
-def make_probe_spec(probe: ProbePod) -> dict[str, Any]:
+def make_probe_template(probe: ProbePod, name: str = "") -> dict[str, Any]:
+    """Return the ``metadata`` and the ``spec`` of the Pod. ``name`` is that of its Job."""
     folders = {"/tmp": {"name": "tmp", "emptyDir": {}}, **probe.folders}  # noqa: S108 - the container's own
     container = {
         "name": PROBE_CONTAINER,
@@ -214,7 +216,7 @@ def make_probe_spec(probe: ProbePod) -> dict[str, Any]:
         "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
         "volumeMounts": [{"name": volume["name"], "mountPath": path} for path, volume in folders.items()],
     }
-    return {
+    spec = {
         "restartPolicy": "Never",
         "automountServiceAccountToken": False,
         "enableServiceLinks": False,
@@ -222,24 +224,27 @@ def make_probe_spec(probe: ProbePod) -> dict[str, Any]:
         "securityContext": {"runAsNonRoot": True, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
         "containers": [container],
         "volumes": [*folders.values()],
-        **probe.settings,
     }
+    return make_job_template(spec, probe.settings, {PROBE_LABEL: name})
+
+
+def make_job_template(
+    spec: Mapping[str, Any], settings: Mapping[str, Any], labels: Mapping[str, str]
+) -> dict[str, Any]:
+    """Return the template of a Pod that ends by itself, and so must not get a sidecar. See ``make_template``."""
+    return make_template(spec, settings, {**WITHOUT_SIDECAR, "labels": {**labels, **WITHOUT_SIDECAR["labels"]}})
 
 
 def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
-    labels = {PROBE_LABEL: name}
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",
-        "metadata": {"name": name, "namespace": probe.namespace, "labels": labels},
+        "metadata": {"name": name, "namespace": probe.namespace, "labels": {PROBE_LABEL: name}},
         "spec": {
             "backoffLimit": 0,
             "activeDeadlineSeconds": seconds,
             "ttlSecondsAfterFinished": _DEFAULT_DEADLINE,
-            "template": {
-                "metadata": {**WITHOUT_SIDECAR, "labels": labels | WITHOUT_SIDECAR["labels"]},
-                "spec": make_probe_spec(probe),
-            },
+            "template": make_probe_template(probe, name),
         },
     }
 

@@ -18,10 +18,12 @@ from .._kubeblocks.cluster_copies import require_unused_name
 from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.definitions import wait_for_definition
 from .._kubeblocks.marks import connect_unmarked, read_unavailable_contexts
+from .._kubeblocks.pod_annotations import remove_pod_annotations
 from .._kubeblocks.rules.cluster_object import get_member_service, get_placement, parse_database
 from .._kubeblocks.rules.database import UNIQUE_KEY, Database
 from .._kubeblocks.rules.links import SUFFIX
 from .._kubeblocks.rules.placement import check_placement_names
+from .._kubeblocks.rules.pod_settings import check_pod_metadata
 from .._kubeblocks.rules.quorum import QuorumState
 from .._kubeblocks.rules.tls import TRUSTED, Files
 from .._kubeblocks.store import OpenStore
@@ -110,7 +112,8 @@ def check_request(module: Module, setup: Setup) -> list[Finding]:
     of_backups = check_backup_options(name, backup, read_key(backup), setup) if setup.backup_image else []
     key = f"{module.params['namespace']}/{name}"
     of_pools = check_pools(key, setup.pool_size, setup.user_count, setup.all_parameters)
-    return check_options(name, setup) + _check_entries(module.params, setup) + of_backups + of_pools
+    of_pods = check_pod_metadata(key, module.params)
+    return check_options(name, setup) + _check_entries(module.params, setup) + of_backups + of_pools + of_pods
 
 
 def refuse(module: Module, findings: Sequence[Finding], verb: str) -> None:
@@ -248,6 +251,9 @@ def write_objects(
             store.add_user(read_credentials(params["credentials_secret"]), user, setup.prefix)
         if last:
             wait_for_definition(module, control, database.definition, params["wait_timeout"])
+            if observed:
+                removed = get_setup(observed).pod_annotations.keys() - setup.pod_annotations.keys()
+                remove_pod_annotations(module, database, removed)
             # A patch replaces the list of components, with all that the setup no longer has.
             (control.patch if observed else control.apply)(object_path(rendering.cluster), rendering.cluster)
     return join_results(summarize_steps([*(step for _client, step in steps), *last]), {"changed": not has_user})

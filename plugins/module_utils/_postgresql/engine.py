@@ -27,7 +27,7 @@ from .links import read_links
 from .passwords import find_changed_passwords
 from .patroni import inspect_member, make_probe, parse_state, read_member, read_reports, time_addresses
 from .pod.election import MEMBERS
-from .pod.places import API_PORT, PORT, get_database_name
+from .pod.places import API_PORT, GUARD_PORT, POOL_PORT, PORT, get_database_name
 from .remains import delete_remains, list_etcds
 from .repair import repair
 from .rotation import update_returned
@@ -51,6 +51,7 @@ from .rules.members import (
 from .rules.objects import CONTAINER_PORTS, CONTAINER_SECURITY, LABEL, POD_SECURITY
 from .rules.pools import PROXIES
 from .rules.proxy import render_urls
+from .rules.proxy_files import READ_PORT
 from .rules.settings import POSTGRESQL
 from .rules.setup import DEFINITION, get_setup
 from .rules.tls import list_copies
@@ -96,6 +97,7 @@ def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -
 class PostgreSQL(Engine):
     name, definition = POSTGRESQL, DEFINITION
     client_port, peer_port = PORT, API_PORT
+    proxy_ports = MappingProxyType({"ingress": (PORT, READ_PORT, POOL_PORT), "egress": (PORT, GUARD_PORT)})
     leader_move = Switchover
     formats = MappingProxyType({"env": render_urls})
     shown_format, protocol = "env", "tls"
@@ -161,7 +163,8 @@ class PostgreSQL(Engine):
         container = {"name": POSTGRESQL, "image": image, "ports": CONTAINER_PORTS, "resources": resources}
         return {"securityContext": POD_SECURITY, "containers": [container | {"securityContext": CONTAINER_SECURITY}]}
 
-    def make_proxy_specs(self, image: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
+    def make_proxy_templates(self, name: str, image: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
         container = {"image": image, "resources": resources, "securityContext": CONTAINER_SECURITY}
-        containers = [container | {"name": name} for name in ("haproxy", "pgbouncer")]
-        return PROXIES * [{"securityContext": POD_SECURITY, "containers": containers}]
+        containers = [container | {"name": each} for each in ("haproxy", "pgbouncer")]
+        spec = {"securityContext": POD_SECURITY, "containers": containers}
+        return PROXIES * [{"metadata": {"labels": {LABEL: name}}, "spec": spec}]

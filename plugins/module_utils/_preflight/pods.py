@@ -13,7 +13,8 @@ from .._engines import ENGINES
 from .._helm.releases import RenderedCharts
 from .._kube.client import Client
 from .._kube.errors import ApiError
-from .._kube.probe_pod import ProbePod, make_probe_spec
+from .._kube.pod_template import make_template
+from .._kube.probe_pod import ProbePod, make_probe_template
 from .._kube.rbac import Permission
 from .._kubeblocks.rules.database import Database
 from .rules.pods import OPERATOR, PROXIES, TEMPORARY, is_refusal
@@ -38,7 +39,7 @@ def read_operator_pods(
     template = deployment["spec"]["template"] if deployment else {"metadata": {}, "spec": {}}
     spec = {field: value for field, value in template["spec"].items() if field not in _CREATED_BY_CHART}
     labels = template["metadata"].get("labels") or {}
-    refusal = find_refusal(client, namespace, labels, spec) if deployment else ""
+    refusal = find_refusal(client, namespace, {"metadata": template["metadata"], "spec": spec}) if deployment else ""
     return {
         "owner": OPERATOR,
         "namespace": namespace,
@@ -53,30 +54,35 @@ def read_operator_pods(
 def read_member_pods(
     client: Client, database: Mapping[str, Any], image: str, settings: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """The same for the members of a database. Also ``spec``, ``others`` (the ``kind``, ``specs`` and ``refusal`` of
-    its other Pods) and ``quotas``. ``settings``: of all Pods."""
+    """The same for the members of a database. Also ``spec``, ``others`` (the ``kind``, ``labels``, ``specs`` and
+    ``refusal`` of its other Pods) and ``quotas``. ``settings``: of all Pods."""
     engine = next(each for each in ENGINES if each.name == database["engine"])
     namespace, labels = database["namespace"], Database(database["namespace"], database["name"], engine.name).labels
-    spec: dict[str, Any] = {**engine.make_pod_spec(image, database["resources"]), **settings}
-    proxies = engine.make_proxy_specs(image, database.get("proxy_resources", {}))
-    # An exporter is like one container of a proxy.
-    exporters = [{**each, "containers": each["containers"][:1]} for each in proxies[:1] if database.get("metrics")]
-    others = {
-        PROXIES: [{**each, **settings} for each in (*proxies, *exporters)],
-        TEMPORARY: [make_probe_spec(ProbePod(namespace, image, [], {}, settings))],
-    }
+    member = make_template(engine.make_pod_spec(image, database["resources"]), settings, {"labels": labels})
+    proxies = engine.make_proxy_templates(database["name"], image, database.get("proxy_resources", {}))
+    proxies = [make_template(each["spec"], settings, each["metadata"]) for each in proxies]
+    if proxies and database.get("metrics"):  # an exporter is like one container of a proxy
+        spec = proxies[0]["spec"]
+        proxies.append(proxies[0] | {"spec": spec | {"containers": spec["containers"][:1]}})
+    others = {PROXIES: proxies, TEMPORARY: [make_probe_template(ProbePod(namespace, image, [], {}, settings))]}
     return {
         "owner": f"{namespace}/{database['name']}",
         "engine": engine.name,
-        "ports": {port["name"]: port["containerPort"] for port in spec["containers"][0].get("ports", [])},
+        "ports": {port["name"]: port["containerPort"] for port in member["spec"]["containers"][0].get("ports", [])},
+        "proxy_ports": {direction: [*ports] for direction, ports in engine.proxy_ports.items()},
         "namespace": namespace,
-        "labels": labels,
-        "spec": spec,
-        "refusal": find_refusal(client, namespace, labels, spec),
+        "labels": member["metadata"]["labels"],
+        "spec": member["spec"],
+        "refusal": find_refusal(client, namespace, member),
         "others": [
-            {"kind": kind, "specs": specs, "refusal": find_refusal(client, namespace, {}, specs[0])}
-            for kind, specs in others.items()
-            if specs
+            {
+                "kind": kind,
+                "labels": templates[0]["metadata"]["labels"],
+                "specs": [each["spec"] for each in templates],
+                "refusal": find_refusal(client, namespace, templates[0]),
+            }
+            for kind, templates in others.items()
+            if templates
         ],
         "policies": _list_policies(client, namespace),
         "quotas": _unless_forbidden(lambda: client.list(f"/api/v1/namespaces/{namespace}/resourcequotas")) or [],
@@ -117,10 +123,10 @@ def list_assigned_namespaces(client: Client, namespaces: Iterable[str]) -> list[
     return [each for each in dict.fromkeys(namespaces) if not _unless_forbidden(partial(is_allowed, each))]
 
 
-def find_refusal(client: Client, namespace: str, labels: Mapping[str, str], spec: Mapping[str, Any]) -> str:
+def find_refusal(client: Client, namespace: str, template: Mapping[str, Any]) -> str:
     """Why the API server would not create such a Pod. Empty if it would, or if the namespace does not exist yet."""
-    metadata = {"name": "kubeblocks-multicluster-check", "labels": dict(labels)}
-    body = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": dict(spec)}
+    metadata = {**template["metadata"], "name": "kubeblocks-multicluster-check"}
+    body = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]}
     try:
         client.create(f"/api/v1/namespaces/{namespace}/pods", body, dry_run=True)
     except ApiError as problem:

@@ -26,5 +26,7 @@ kubeblocks_pull_secrets: []
 kubeblocks_tolerations: []
 kubeblocks_node_selector: {}
 kubeblocks_priority_class: ""
+kubeblocks_pod_labels: {}
+kubeblocks_pod_annotations: {}
 kubeblocks_probe_image: "{{ __common_docker }}/apecloud/kubeblocks-tools:{{ kubeblocks_version }}"
 kubeblocks_bash_image: "{{ __common_docker }}/apecloud/bash-busybox:1.37.0-musl-curl"

@@ -140,6 +140,14 @@ argument_specs:
         description: The PriorityClass of these Pods. It must exist in each data plane.
         type: str
         default: ""
+      kubeblocks_pod_labels:
+        description: More labels for all Pods that do not come from a chart, such as members, proxies and temporary Pods.
+        type: dict
+        default: {}
+      kubeblocks_pod_annotations:
+        description: More annotations for the same Pods, for example to keep the sidecar of a service mesh out of them.
+        type: dict
+        default: {}
       kubeblocks_probe_image:
         description: Image of temporary Pods that query API servers. It needs a shell and kubectl.
         type: str

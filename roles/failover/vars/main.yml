@@ -18,5 +18,6 @@ __failover_undo_limit: "{{ (4 * failover_window + failover_drill_seconds + failo
 # role, and the shared ones that it needs.
 __failover_variables: >-
   {{ query('ansible.builtin.varnames', '^failover_(?!.*result)',
-           '^kubeblocks_(namespace|release|database|helm_binary|probe_image|bash_image|pull_secrets|tolerations|request_timeout)$') }}
+           '^kubeblocks_(namespace|release|database|helm_binary|probe_image|bash_image|pull_secrets|tolerations|request_timeout)$',
+           '^kubeblocks_pod_(labels|annotations)$') }}
 __failover_undo: "{{ dict(__failover_variables | zip(query('ansible.builtin.vars', *__failover_variables))) }}"

@@ -143,7 +143,7 @@ def delete_database(lab: Lab, example: dict[str, Any]) -> None:
 def test_what_it_lacks_is_refused_before_anything_is_written(lab: Lab, before: set[str]) -> None:
     more = {"etcd_tls": True, "postgresql_name": "db", "kubeblocks_tolerations": [{"operator": "Exists"}]}
     refused = run(lab, "site", OWN_MACHINES | more)
-    for feature in ("TLS", "PostgreSQL", "a choice of nodes, or a priority class"):
+    for feature in ("TLS", "PostgreSQL", "settings for the Pods of members"):
         assert refused.code and f"does not offer {feature} with KubeBlocks 0.9" in refused.joined_output, refused.output
     assert "[version.feature]" in refused.output
     refused = run(lab, "site", SEVERAL_CLOUDS | {"kubeblocks_accept": []})

@@ -1,10 +1,12 @@
-"""Clusters as companies run them: tainted nodes, a registry with a password, and other StorageClasses in each."""
+"""Clusters as companies run them: tainted nodes, a registry with a password, other StorageClasses in each, and a
+label that every Pod must have."""
 
 from __future__ import annotations
 
 import json
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -37,10 +39,13 @@ SETTINGS: dict[str, Any] = {
     "kubeblocks_tolerations": [TOLERATION],
     "kubeblocks_node_selector": {"pool": "database"},
     "kubeblocks_priority_class": "high",
+    "kubeblocks_pod_labels": {"team": "shop", "cost-center": 7},
+    "kubeblocks_pod_annotations": {"linkerd.io/inject": "disabled", "example.com/owner": "Jo <jo@example.com>"},
     "kubeblocks_pull_secrets": [PULL_NAME],
     "etcd_storage_class": "database",
     "postgresql_storage_class": "database",
 }
+LABEL_POLICY = Path(__file__).with_name("label_policy.yml")
 VARIABLES = "group_vars/all/postgresql.yml"
 
 
@@ -116,6 +121,8 @@ def images(lab: Lab) -> set[str]:
         for namespace in ("kb-system", "etcd", NAMESPACE, "metallb-system"):
             create_pull_secret(lab, context, namespace)
     (lab.inventory / "hosts.yml").write_text(yaml.safe_dump(hosts, sort_keys=False))
+    for node in lab.nodes:
+        kubectl(lab, node.name, "create", "-f", "-", stdin=LABEL_POLICY.read_text())
     set_variables(lab, **SETTINGS, postgresql_proxy_resources=PROXY_RESOURCES)
     listed = {*re.findall(r"- image (\S+)", succeed(lab, "images"))}
     push_images(lab, listed)
@@ -133,6 +140,7 @@ def test_site_needs_only_the_listed_images(lab: Lab, images: set[str]) -> None:
         spec["imagePullSecrets"] == [{"name": PULL_NAME}] and TOLERATION in spec["tolerations"] for spec in specs
     )
     check_databases(lab, "high")
+    check_metadata(lab, {"team": "shop", "cost-center": "7"}, SETTINGS["kubeblocks_pod_annotations"])
     again = run(lab, SITE)
     assert again.code == 0 and not any(again.changed.values()), again
 
@@ -153,6 +161,23 @@ def check_databases(lab: Lab, priority_class: str) -> None:
         }
         assert limits == "1Gi"
         assert kubectl(lab, context, "get", "pv", "-o", "jsonpath={..storageClassName}").split()[:2] == 2 * ["database"]
+
+
+def check_metadata(lab: Lab, labels: dict[str, str], annotations: dict[str, str]) -> None:
+    """Assert that of the keys in SETTINGS, members and proxies have exactly these, and the CronJob these labels."""
+    pods = [each for context in MEMBERS for each in list_lasting_pods(lab, context)]
+    found = [each["metadata"] for each in pods if each["metadata"]["namespace"] in ("etcd", NAMESPACE)]
+    assert len(found) == 4 * len(MEMBERS)
+
+    def select(metadata: dict[str, Any], kind: str) -> dict[str, str]:
+        return {
+            key: value for key, value in metadata.get(kind, {}).items() if key in SETTINGS[f"kubeblocks_pod_{kind}"]
+        }
+
+    for metadata in found:
+        assert (select(metadata, "labels"), select(metadata, "annotations")) == (labels, annotations), metadata["name"]
+    job = json.loads(kubectl(lab, "control", "-n", "kb-system", "get", "cronjobs", "-o", "json"))["items"][0]
+    assert select(job["spec"]["jobTemplate"]["spec"]["template"]["metadata"], "labels") == labels
 
 
 @pytest.mark.usefixtures("images")
@@ -184,6 +209,18 @@ def test_another_priority_class(lab: Lab) -> None:
     set_variables(lab, kubeblocks_priority_class="higher")
     succeed(lab, "site")
     check_databases(lab, "higher")
+    await_writes(lab, MEMBERS)
+    check_rows(lab)
+
+
+@pytest.mark.usefixtures("images")
+def test_labels_and_annotations_are_removed(lab: Lab) -> None:
+    """A label that no Pod can have is refused while all members still have their Pods."""
+    refused = run(lab, SITE, kubeblocks_pod_labels={"team": "shop & bank"})
+    assert refused.code and "[pods.metadata]" in refused.joined_output, refused
+    set_variables(lab, kubeblocks_pod_labels={"team": "bank"}, kubeblocks_pod_annotations={})
+    succeed(lab, "site")
+    check_metadata(lab, {"team": "bank"}, {})
     await_writes(lab, MEMBERS)
     check_rows(lab)
 

@@ -14,6 +14,7 @@ kubeblocks_version: 1.0.2
 # kubeblocks_tolerations: [{key: dedicated, value: database}]
 # kubeblocks_node_selector: {pool: database}
 # kubeblocks_priority_class: database
+# kubeblocks_pod_labels: {team: platform}
 # kubeblocks_helm_binary: helm
 # kubeblocks_etcd_chart_version: 1.0.2
 # kubeblocks_experimental: true                         # allow versions that were not tested with this collection

@@ -4,11 +4,13 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from ..._kube.exposure import CLOUDS, GLOBAL_SERVICE, LOAD_BALANCER, MESH, make_annotations
+from ..._kube.pod_template import METADATA
 from ..._kube.quantities import parse_size
+from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.cluster_object import get_member_service, get_storage, make_claim, make_placed_cluster
 from ..._kubeblocks.rules.database import UNIQUE, UNIQUE_KEY
 from ..._kubeblocks.rules.tls import CERTIFICATE, KEY, SIGNERS, get_files_name
@@ -19,6 +21,9 @@ ETCD = "etcd"  # name of the engine, and prefix of its ComponentDefinitions
 _UNIQUE_SERVICE = {UNIQUE_KEY: UNIQUE}
 PRIORITY = "priorityClassName"
 _SCHEDULING, _SETTINGS = ("nodeSelector", "tolerations"), "kubeblocks.multicluster/pod-settings"
+# KubeBlocks writes labels and annotations into running Pods, and removes none. A webhook only reads those of new Pods.
+# With another value of this variable, the operator replaces the Pods one after the other.
+_METADATA_VARIABLE = "POD_METADATA_ID"
 _SERVICE_TYPES = {MESH: "ClusterIP", LOAD_BALANCER: "LoadBalancer"}
 
 
@@ -47,14 +52,36 @@ def add_pod_settings(cluster: dict[str, Any], settings: Mapping[str, Any]) -> No
     """Its pull Secrets come from the operator. An annotation says which settings are ours, and lets the operator notice
     another priority class."""
     component = next(each for each in cluster["spec"]["componentSpecs"] if each["name"] == ETCD)
-    own, before = (
-        {field: settings[field] for field in (*_SCHEDULING, PRIORITY) if field in settings},
-        get_pod_settings(cluster),
-    )
-    if own != before:
-        others = {field: each for field, each in component.get("schedulingPolicy", {}).items() if field not in before}
-        component["schedulingPolicy"] = others | {field: own[field] for field in _SCHEDULING if field in own}
-        component["annotations"] = {**component.get("annotations", {}), _SETTINGS: json.dumps(own, sort_keys=True)}
+    own = {field: settings[field] for field in (*_SCHEDULING, PRIORITY, METADATA) if field in settings}
+    before = get_pod_settings(cluster)
+    if own == before:
+        return
+    component["schedulingPolicy"] = _replace_own(component.get("schedulingPolicy", {}), before, own, _SCHEDULING)
+    if own.get(METADATA) != before.get(METADATA):
+        _replace_metadata(component, before.get(METADATA, {}), own.get(METADATA, {}))
+    component["annotations"] = {**component.get("annotations", {}), _SETTINGS: json.dumps(own, sort_keys=True)}
+
+
+def _replace_metadata(component: dict[str, Any], before: Mapping[str, Any], own: Mapping[str, Any]) -> None:
+    for kind in ("labels", "annotations"):
+        entries = own.get(kind, {})
+        component[kind] = _replace_own(component.get(kind, {}), before.get(kind, {}), entries, entries)
+    variable = {"name": _METADATA_VARIABLE, "value": make_id(json.dumps(own, sort_keys=True))}
+    component["env"] = _replace(component.get("env") or [], variable)
+
+
+def _replace_own(
+    present: Mapping[str, Any], before: Mapping[str, Any], own: Mapping[str, Any], keys: Iterable[str]
+) -> dict[str, Any]:
+    """Keep what others have set, remove what we had set ``before``, and add these ``keys`` if ``own`` has them."""
+    others = {key: value for key, value in present.items() if key not in before}
+    return others | {key: own[key] for key in keys if key in own}
+
+
+def list_removed_annotations(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> set[str]:
+    """Return the keys that this collection has given to the members, and that they shall not have any more."""
+    before, now = (get_pod_settings(each).get(METADATA, {}).get("annotations", {}) for each in (observed, desired))
+    return {*before} - {*now}
 
 
 def get_pod_settings(cluster: Mapping[str, Any]) -> dict[str, Any]:

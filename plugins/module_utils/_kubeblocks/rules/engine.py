@@ -47,6 +47,7 @@ class EngineRules(ABC):
     definition: str  # prefix of its ComponentDefinitions
     client_port: int
     peer_port: int  # by which the Services between members are recognized
+    proxy_ports: Mapping[str, Sequence[int]] = MappingProxyType({})  # for the ingress and the egress of its proxies
     formats: Mapping[str, Render] = MappingProxyType({})  # by their names in endpoints_render
     shown_format = ""  # the one that endpoints always prints
     shows_commit_times = False  # whether a commit needs the leader and one more member, and endpoints says so
@@ -96,6 +97,6 @@ class EngineRules(ABC):
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
         """Like that of a member, for a dry run."""
 
-    def make_proxy_specs(self, image: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
-        """The same of each proxy that a data plane has."""
+    def make_proxy_templates(self, name: str, image: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
+        """Return the ``metadata`` and the ``spec`` for a dry run of each proxy that a data plane has."""
         return []

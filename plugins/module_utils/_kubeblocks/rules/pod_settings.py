@@ -1,25 +1,37 @@
 # Private to this collection.
-"""What a Pod needs in its spec to get a node and its images. Pure functions."""
+"""What a Pod needs to be admitted, and to get a node and its images. Pure functions."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ..._kube.pod_template import METADATA
+from ..._report import FatalFinding, Finding
 from .operator import get_pull_secrets
 
-PodSettings = dict[str, Any]  # fields of a Pod's spec
+PodSettings = dict[str, Any]  # fields of a Pod's spec, and METADATA
 # Keep in sync with plugins/doc_fragments/_pods.py.
 POD_OPTIONS: dict[str, Any] = {
     "pull_secrets": {"type": "list", "elements": "str", "default": [], "no_log": False},
     "tolerations": {"type": "list", "elements": "dict", "default": []},
     "node_selector": {"type": "dict", "default": {}},
     "priority_class": {"type": "str", "default": ""},
+    "pod_labels": {"type": "dict", "default": {}},
+    "pod_annotations": {"type": "dict", "default": {}},
 }
 
 _COPIED_FIELDS = ("imagePullSecrets", "nodeSelector", "priorityClassName", "serviceAccountName", "tolerations")
 # In other clusters, the other fields may name something that does not exist.
-_PORTABLE_FIELDS = ("imagePullSecrets", "tolerations")
+_PORTABLE_FIELDS = ("imagePullSecrets", "tolerations", METADATA)
+# The syntax is from https://kubernetes.io/docs/concepts/overview/working-with-objects/labels/.
+_NAME = r"[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?"
+_DNS_LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
+_KEY = re.compile(rf"((?=[^/]{{1,253}}/){_DNS_LABEL}(\.{_DNS_LABEL})*/)?{_NAME}")
+_LABEL_VALUE = re.compile(f"({_NAME})?")
+# KubeBlocks and this collection find and steer their objects by these keys.
+_RESERVED_KEY = re.compile(r"(.*\.)?kubeblocks\.(io|multicluster)/.*|app\.kubernetes\.io/(instance|managed-by)")
 
 
 def copy_pod_settings(spec: Mapping[str, Any]) -> PodSettings:
@@ -41,12 +53,19 @@ def make_settings_from_values(values: Mapping[str, Any]) -> PodSettings:
 def make_pod_settings(options: Mapping[str, Any]) -> PodSettings:
     """For a Pod in a data plane. ``options``: with POD_OPTIONS."""
     settings = {
+        METADATA: make_pod_metadata(options["pod_labels"], options["pod_annotations"]),
         "imagePullSecrets": _make_references(options["pull_secrets"]),
         "tolerations": [dict(each) for each in options["tolerations"]],
-        "nodeSelector": {name: _format_label(value) for name, value in options["node_selector"].items()},
+        "nodeSelector": _format_values(options["node_selector"]),
         "priorityClassName": options["priority_class"],
     }
     return {field: value for field, value in settings.items() if value}
+
+
+def make_pod_metadata(labels: Mapping[str, Any], annotations: Mapping[str, Any]) -> dict[str, dict[str, str]]:
+    """Return the setting METADATA, which is empty if the user has set nothing."""
+    kinds = {"labels": labels, "annotations": annotations}
+    return {kind: _format_values(entries) for kind, entries in kinds.items() if entries}
 
 
 def adapt_pod_settings(
@@ -63,15 +82,42 @@ def _select_portable(settings: Mapping[str, Any]) -> PodSettings:
     return {field: value for field, value in settings.items() if field in _PORTABLE_FIELDS}
 
 
-def _format_label(value: object) -> str:
-    """YAML makes other types of true and 1."""
-    return str(value).lower() if isinstance(value, bool) else str(value)
+def _format_values(entries: Mapping[str, object]) -> dict[str, str]:
+    """Make texts of all values, because YAML makes other types of true and 1."""
+    return {str(key): str(value).lower() if isinstance(value, bool) else str(value) for key, value in entries.items()}
 
 
 def _make_references(secrets: Sequence[str]) -> list[dict[str, str]]:
     return [{"name": secret} for secret in secrets]
 
 
-def is_scheduled(settings: Mapping[str, Any]) -> bool:
-    """Whether they say where a Pod runs, or which one has to yield."""
-    return any(settings.get(field) for field in ("nodeSelector", "tolerations", "priorityClassName"))
+def changes_members(settings: Mapping[str, Any]) -> bool:
+    """Return whether a Cluster must carry some of these settings. The operator adds the pull Secrets by itself."""
+    return any(field != "imagePullSecrets" for field in settings)
+
+
+def check_pod_metadata(context: str, options: Mapping[str, Any]) -> list[Finding]:
+    """Check the labels and annotations in POD_OPTIONS.
+
+    A Cluster takes any text, and Kubernetes would only refuse the new Pod of a member when the old one is gone.
+    """
+    findings: list[Finding] = []
+    for option in ("pod_labels", "pod_annotations"):
+        for key, value in options[option].items():
+            if cure := _find_cure(str(key), value, is_label=option == "pod_labels"):
+                message = f"kubeblocks_{option} cannot have this entry for {key!r}"
+                findings.append(FatalFinding("pods.metadata", context, message, "Pods would not work with it", cure))
+    return findings
+
+
+def _find_cure(key: str, value: object, *, is_label: bool) -> str:
+    """Return what the user should do about one label or annotation, or an empty text if it is valid."""
+    if not _KEY.fullmatch(key):
+        return "Use a key such as team or example.com/team"
+    if _RESERVED_KEY.fullmatch(key):
+        return "Remove it, because KubeBlocks or this collection sets that key"
+    if not isinstance(value, (str, int)):  # YAML makes 1.1 of 1.10
+        return "Put its value in quotes"
+    if is_label and not _LABEL_VALUE.fullmatch(str(value)):
+        return "Use a value of at most 63 letters and digits, with dots, dashes and underscores only between them"
+    return ""

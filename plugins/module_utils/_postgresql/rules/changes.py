@@ -190,7 +190,7 @@ def _describe_restart(names: Sequence[str]) -> str:
 def find_reason(member: Member, members: Members, setup: Setup, definition: str) -> str:
     """Why it needs a new Pod. Empty if it does not."""
     if member.body and get_definition(member.body["spec"]) != definition:
-        return "other resources or programs" if member.image == setup.image else "another image"
+        return "other settings or programs" if member.image == setup.image else "another image"
     return _describe_restart(list_restart_parameters(member, members, setup))
 
 

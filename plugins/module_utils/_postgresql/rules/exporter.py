@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ..._kube.pod_template import make_template
 from ..._kubeblocks.rules.cluster_object import parse_database
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.tls import get_ca_name
@@ -43,10 +44,9 @@ def _make_deployment(database: Database, setup: Setup, member: str, image: str) 
         "automountServiceAccountToken": False,
         "containers": [container],
         "volumes": [{"name": TLS_MOUNT["name"], "configMap": authority}, make_passwords_volume(database, [EXPORTER])],
-        **setup.pod_settings,
     }
     metadata = make_metadata(database, f"{database.name}-exporter") | {"annotations": make_settings_annotation(setup)}
-    template = {"metadata": {"labels": labels}, "spec": pod}
+    template = make_template(pod, setup.pod_settings, {"labels": labels})
     spec = {"replicas": 1, "selector": {"matchLabels": labels}, "template": template}
     return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec}
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..._kube.ownership import OWN_LABELS
+from ..._kube.pod_template import METADATA, make_template
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster
@@ -68,10 +69,11 @@ def render(database: Database, setup: Setup, policy: str) -> Rendering:
         make_passwords_volume(database, OF_MEMBERS),
     ]
     spec = _make_definition_spec(setup.version, _make_container(database, setup), volumes)
-    spec["runtime"] |= setup.pod_settings
+    template = make_template(spec["runtime"], setup.pod_settings)
+    spec["runtime"] = template["spec"]
     if setup.backup_image:
         _add_backups(spec["runtime"], database, setup)
-    name = setup.definitions + make_id(json.dumps([spec, setup.resources], sort_keys=True))[:8]
+    name = setup.definitions + make_id(json.dumps([spec, setup.resources, template["metadata"]], sort_keys=True))[:8]
     spec["runtime"]["containers"][0]["env"] += make_variables({DEFINITION_VARIABLE: name})
     annotations = {"kubeblocks.io/crd-api-version": "apps.kubeblocks.io/v1"}
     metadata = {"name": name, "labels": dict(OWN_LABELS), "annotations": annotations}
@@ -213,6 +215,7 @@ def _make_cluster(database: Database, setup: Setup, definition: Mapping[str, Any
         "resources": format_resources(setup.resources),
         "services": [] if setup.has_balancers else [service],  # see links.py
         "volumeClaimTemplates": [make_claim(setup.storage, setup.storage_class)],
+        **setup.pod_settings.get(METADATA, {}),
     }
     cluster = make_placed_cluster(database.namespace, database.name, database.placement, policy, component)
     cluster["metadata"]["annotations"][ANNOTATION] = str(setup)

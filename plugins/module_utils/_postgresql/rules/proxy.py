@@ -10,6 +10,7 @@ from typing import Any
 
 from ..._kube.exposure import LOAD_BALANCER, NODE_PORT
 from ..._kube.networks import format_host_port
+from ..._kube.pod_template import make_template
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import RenderSettings
@@ -137,7 +138,6 @@ def _make_deployment(
         "topologySpreadConstraints": [{**apart, "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"}],
         "containers": [each | {"resources": format_resources(setup.proxy_resources)} for each in containers],
         "volumes": volumes,
-        **setup.pod_settings,
     }
     return {
         "apiVersion": "apps/v1",
@@ -148,7 +148,7 @@ def _make_deployment(
             "replicas": PROXIES,
             "strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}},
             "selector": {"matchLabels": labels},
-            "template": {"metadata": {"labels": labels}, "spec": pod},
+            "template": make_template(pod, setup.pod_settings, {"labels": labels}),
         },
     }
 

@@ -64,6 +64,8 @@ class Setup:
     tolerations: Sequence[Mapping[str, Any]] = field(default_factory=list)
     node_selector: Mapping[str, Any] = field(default_factory=dict)
     priority_class: str = ""
+    pod_labels: Mapping[str, Any] = field(default_factory=dict)
+    pod_annotations: Mapping[str, Any] = field(default_factory=dict)
     extensions: Sequence[str] = field(default_factory=list)
     locales: Sequence[str] = field(default_factory=list)  # of the databases in the inventory
     is_logical: bool = False

@@ -27,7 +27,7 @@ from ..._kubeblocks.rules.placement import (
     check_placement_names,
     check_replicas_change,
 )
-from ..._kubeblocks.rules.pod_settings import is_scheduled, make_pod_settings
+from ..._kubeblocks.rules.pod_settings import changes_members, check_pod_metadata, make_pod_settings
 from ..._kubeblocks.rules.tokens import check_operator_tokens, check_renewal_permission, check_token_renewal
 from ..._report import FAIL, INFO, WARN, Finding
 from . import versions
@@ -76,7 +76,7 @@ def run_all_checks(
 ) -> list[Finding]:
     """All findings, sorted by severity, then in the order of the inventory. ``engines``: by name."""
     contexts = {context["name"]: context for context in params["contexts"]}
-    findings = check_tools(tool_problems)
+    findings = check_tools(tool_problems) + check_pod_metadata("inventory", params)
     findings += _check_identities(contexts, facts)
     endpoints = get_operator_endpoints(contexts, facts)
     own_data_plane = find_control_plane_data_plane(contexts, facts)
@@ -140,7 +140,7 @@ def _check_line(facts: Mapping[str, ContextFacts], params: Mapping[str, Any]) ->
     requested = {
         lines.TLS: any(each["tls"] for each in params["databases"] if not each["etcd"]),
         lines.POSTGRESQL: any(each["etcd"] for each in params["databases"]),
-        lines.POD_SETTINGS: is_scheduled(make_pod_settings(params)),
+        lines.POD_SETTINGS: changes_members(make_pod_settings(params)),
         lines.METRICS: any(each.get("metrics") for each in params["databases"]),
         lines.TAKEOVER: params["take_over"],
     }

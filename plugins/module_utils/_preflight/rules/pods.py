@@ -5,6 +5,7 @@ Pure functions."""
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ..._kube.network_policies import has_port, select_isolating
@@ -13,7 +14,7 @@ from ..._report import WARN, Finding
 OPERATOR, PROXIES, TEMPORARY = "the operator", "proxies", "temporary Pods"
 # Ports that must be open: etcd's clients and peers, DNS and API servers.
 _CLIENT, _PEER, _DNS = 2379, 2380, 53
-_PORT_NAMES = {"client": _CLIENT, "peer": _PEER, "postgresql": 5432, "patroni": 8008}
+_PORT_NAMES = {"client": _CLIENT, "peer": _PEER}
 # The user's permissions, a ServiceAccount or quota that was just created, a namespace that is being deleted, and
 # what another check reports.
 _OTHER_REASONS = (
@@ -24,6 +25,22 @@ _OTHER_REASONS = (
     "no PriorityClass",
 )
 _PEERS_FIELD = {"ingress": "from", "egress": "to"}
+
+
+@dataclass(frozen=True)
+class _Traffic:
+    """Connections that some Pods need. ``pods`` names them in a message, and ``impact`` says what fails without them.
+
+    ``port_names`` are the names by which a rule can mean these ports. ``is_local``: the peers are in the same cluster.
+    """
+
+    pods: str
+    labels: Mapping[str, str]
+    direction: str
+    ports: Sequence[int]
+    impact: str
+    port_names: Mapping[str, int]
+    is_local: bool = False
 
 
 def is_refusal(status: int, reason: str) -> bool:
@@ -66,34 +83,42 @@ def list_needed_ports(owner: str, api_ports: Sequence[int], own: Collection[int]
 
 
 def check_network_policies(name: str, pods: Mapping[str, Any], api_ports: Sequence[int]) -> list[Finding]:
-    """``pods``: ``owner``, ``namespace``, ``labels``, and ``policies``, the namespace's NetworkPolicies."""
-    findings = []
-    for direction, ports in list_needed_ports(pods["owner"], api_ports, pods.get("ports", {}).values()).items():
-        isolating = select_isolating(pods["policies"], pods["labels"], direction)
-        rules = [rule for policy in isolating for rule in policy["spec"].get(direction) or []]
-        blocked = sorted({port for port in ports if not any(_is_allowed(rule, direction, port) for rule in rules)})
-        if not isolating or not blocked:
-            continue
-        listed = ", ".join(policy["metadata"]["name"] for policy in isolating)
-        ports_text = f"port{'s' if len(blocked) > 1 else ''} {', '.join(map(str, blocked))}"
-        findings.append(
-            Finding(
-                "network_policy.isolates",
-                name,
-                f"NetworkPolicy {listed} in namespace {pods['namespace']} blocks {direction} of {pods['owner']} on "
-                f"{ports_text}",
-                "the members and the operator may not reach each other",
-                f"Add a NetworkPolicy that allows {direction} on {ports_text} for all clusters",
-                severity=WARN,
-            )
-        )
+    """Check the traffic of the operator, or of the members of one database and of its proxies.
+
+    ``pods`` has ``owner``, ``namespace``, ``labels`` and ``policies``, the namespace's NetworkPolicies. A database
+    also has ``ports`` by name, ``others`` and ``proxy_ports`` by direction.
+    """
+    owner, labels, own, findings = pods["owner"], pods["labels"], pods.get("ports", {}), []
+    for direction, ports in list_needed_ports(owner, api_ports, own.values()).items():
+        impact = "the members and the operator may not reach each other"
+        findings += _check_traffic(name, pods, _Traffic(owner, labels, direction, ports, impact, _PORT_NAMES | own))
+    for proxies in (each for each in pods.get("others", []) if each["kind"] == PROXIES):
+        impact, needed = "applications would not reach the database", pods["proxy_ports"]
+        incoming = _Traffic(f"the proxies of {owner}", proxies["labels"], "ingress", needed["ingress"], impact, {})
+        outgoing = replace(incoming, direction="egress", ports=[_DNS, *needed["egress"]], port_names=own)
+        findings += _check_traffic(name, pods, replace(incoming, is_local=True)) + _check_traffic(name, pods, outgoing)
     return findings
 
 
-def _is_allowed(rule: Mapping[str, Any], direction: str, port: int) -> bool:
-    """Whether a rule allows a port for other clusters. Selectors of Pods only select those of the own cluster, where
-    DNS is."""
-    peers = rule.get(_PEERS_FIELD[direction]) or []
-    if peers and port != _DNS and not any("ipBlock" in peer for peer in peers):
+def _check_traffic(name: str, pods: Mapping[str, Any], traffic: _Traffic) -> list[Finding]:
+    direction = traffic.direction
+    isolating = select_isolating(pods["policies"], traffic.labels, direction)
+    rules = [rule for policy in isolating for rule in policy["spec"].get(direction) or []]
+    blocked = sorted({port for port in traffic.ports if not any(_is_allowed(rule, traffic, port) for rule in rules)})
+    if not isolating or not blocked:
+        return []
+    listed = ", ".join(policy["metadata"]["name"] for policy in isolating)
+    ports = f"port{'s' if len(blocked) > 1 else ''} {', '.join(map(str, blocked))}"
+    message = f"NetworkPolicy {listed} in namespace {pods['namespace']} blocks {direction} of {traffic.pods} on {ports}"
+    peers = "your applications" if traffic.is_local else "all clusters"
+    cure = f"Add a NetworkPolicy that allows {direction} on {ports} for {peers}"
+    return [Finding("network_policy.isolates", name, message, traffic.impact, cure, severity=WARN)]
+
+
+def _is_allowed(rule: Mapping[str, Any], traffic: _Traffic, port: int) -> bool:
+    """Return whether a rule allows a port. Selectors of Pods only select those of the own cluster, where DNS is."""
+    peers = rule.get(_PEERS_FIELD[traffic.direction]) or []
+    needs_other_clusters = port != _DNS and not traffic.is_local
+    if peers and needs_other_clusters and not any("ipBlock" in peer for peer in peers):
         return False
-    return has_port(rule, port, _PORT_NAMES)
+    return has_port(rule, port, traffic.port_names)

@@ -4,9 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.probe_pod import (
+    ProbePod,
+    make_probe_template,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import (
     POD_OPTIONS,
     adapt_pod_settings,
+    check_pod_metadata,
     copy_pod_settings,
     make_settings_from_values,
 )
@@ -50,7 +57,7 @@ def test_values_of_the_chart() -> None:
 
 
 NONE = {name: each["default"] for name, each in POD_OPTIONS.items()}
-OWN = {
+OWN = NONE | {
     "pull_secrets": ["mine"],
     "tolerations": [{"key": "own"}],
     "node_selector": {"db": True},
@@ -73,3 +80,36 @@ def test_settings_of_the_user() -> None:
     of_data_planes = {"nodeSelector": {"db": "true"}, "priorityClassName": "high"}
     assert adapt_pod_settings(SETTINGS, OWN, in_control_plane=True) == SETTINGS | everywhere
     assert adapt_pod_settings(SETTINGS, OWN, in_control_plane=False) == everywhere | of_data_planes
+
+
+@pytest.mark.parametrize("in_control_plane", [False, True])
+def test_temporary_pod_has_the_labels_and_no_sidecar(in_control_plane: bool) -> None:
+    options = NONE | {"pod_labels": {"cost": 7, "sidecar.istio.io/inject": True}, "pod_annotations": {"audit": True}}
+    settings = adapt_pod_settings({}, options, in_control_plane=in_control_plane)
+    template = make_probe_template(ProbePod("shop", "image", [], {}, settings))
+    assert template["metadata"]["labels"].items() >= {("cost", "7"), ("sidecar.istio.io/inject", "false")}
+    assert template["metadata"]["annotations"]["audit"] == "true"
+    assert "metadata" not in template["spec"]
+
+
+@pytest.mark.parametrize(
+    ("option", "key", "value", "cure"),
+    [
+        ("pod_labels", "example.com/team", "", ""),
+        ("pod_labels", "app.kubernetes.io/part-of", "shop_1.0", ""),
+        ("pod_annotations", "proxy.istio.io/config", '{"holdApplicationUntilProxyStarts": true}', ""),
+        ("pod_labels", "owner", "jo@example.com", "at most 63"),
+        ("pod_labels", "owner", 64 * "a", "at most 63"),
+        ("pod_labels", "version", 1.10, "quotes"),
+        ("pod_labels", "team", None, "quotes"),
+        ("pod_annotations", "proxy.istio.io/config", {"concurrency": 1}, "quotes"),
+        ("pod_labels", "cost center", "7", "such as team"),
+        ("pod_labels", "Example.com/team", "a", "such as team"),
+        ("pod_labels", "kubeblocks.multicluster/postgresql", "db", "Remove"),
+        ("pod_labels", "app.kubernetes.io/instance", "db", "Remove"),
+        ("pod_annotations", "apps.kubeblocks.io/multi-cluster-placement", "a", "Remove"),
+    ],
+)
+def test_entries_that_no_pod_can_have(option: str, key: str, value: object, cure: str) -> None:
+    findings = check_pod_metadata("inventory", NONE | {option: {key: value}})
+    assert [cure in each.remediation for each in findings] == ([True] if cure else [])

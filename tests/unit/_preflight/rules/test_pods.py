@@ -7,8 +7,11 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.network_policies import is_selected
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.engine import PostgreSQL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.pods import (
     OPERATOR,
+    PROXIES,
     check_network_policies,
     check_pod_refusal,
     is_refusal,
@@ -61,6 +64,18 @@ def check_policies(*policies: dict[str, Any], owner: str = "etcd/etcd") -> Any:
     return lambda: check_network_policies(A, make_pods("", owner, *policies), [6443])
 
 
+def check_proxies(**spec: Any) -> Any:
+    """The policy only selects the proxies."""
+    labels = {"kubeblocks.multicluster/postgresql": "db"}
+    pods = make_pods("", "postgresql/db", make_policy(podSelector={"matchLabels": labels}, **spec))
+    pods |= {"others": [{"kind": PROXIES, "labels": labels}], "proxy_ports": PostgreSQL.proxy_ports}
+    return lambda: check_network_policies(A, pods, [6443])
+
+
+def allow(*ports: int) -> list[dict[str, int]]:
+    return [{"port": port} for port in ports]
+
+
 REFUSED, ISOLATED = [("pods.refused", A, FAIL)], [("network_policy.isolates", A, WARN)]
 OTHERS = {"matchLabels": {"app.kubernetes.io/instance": "other"}}
 SAME_CLUSTER: list[dict[str, Any]] = [{"podSelector": {}}]
@@ -90,6 +105,10 @@ CASES: Cases = {
         ISOLATED,
     ),
     "ingress: of the operator": (check_policies(make_policy(), owner=OPERATOR), []),
+    "proxies: the ports of members": (check_proxies(ingress=[{"ports": allow(5432, 8008)}]), ISOLATED),
+    "proxies: from here": (check_proxies(ingress=[{"from": SAME_CLUSTER, "ports": allow(5432, 5433, 6432)}]), []),
+    "proxies: only to this cluster": (check_proxies(**EGRESS, egress=[{"to": SAME_CLUSTER}]), ISOLATED),
+    "proxies: to all members": (check_proxies(**EGRESS, egress=[{"ports": allow(53, 5432, GUARD_PORT)}]), []),
     "egress: of the operator": (check_policies(make_policy(**EGRESS), owner=OPERATOR), ISOLATED),
     "egress: DNS of this cluster, API servers and members": (
         check_policies(
@@ -105,6 +124,7 @@ test_message = make_message_test(
     {
         "restricted": "kubectl label namespace etcd --overwrite pod-security.kubernetes.io/enforce=baseline",
         "limit of a container": "namespace etcd refuses Pods of etcd/etcd: maximum cpu usage per Container is 500m",
+        "proxies: the ports of members": "blocks ingress of the proxies of postgresql/db on ports 5433, 6432",
         "quota": "exceeded quota: compute, requested: limits.cpu=1",
         "limit of the operator": "control_plane_values.resources",
         "ingress: nothing allowed": "NetworkPolicy deny in namespace etcd blocks ingress of etcd/etcd on ports 2379,",

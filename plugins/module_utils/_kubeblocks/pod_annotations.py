@@ -1,0 +1,50 @@
+# Private to this collection.
+"""Removes annotations from the template of the members' Pods, which KubeBlocks 1.0 only ever adds to."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.objects import collection_path
+from .._kube.wait import wait_until
+from .._module import Module
+from .clusters import cluster_path
+from .rules.database import Database
+
+
+def remove_pod_annotations(module: Module, database: Database, keys: Collection[str]) -> None:
+    """Remove these annotations from the Cluster and from its InstanceSet. No Pod is replaced for that.
+
+    Call this before the Cluster gets its new settings. A run that is killed meanwhile still finds the old settings,
+    and so it knows the same keys. Raises ApiError, and ModuleError if the operator does not react in time.
+    """
+    if not keys:
+        return
+    control = module.client()
+    _remove_from_cluster(control, database, keys)
+    component = f"{collection_path('apps.kubeblocks.io/v1', 'Component', database.namespace)}/{database.workload}"
+
+    def find_missing() -> list[str]:
+        body = control.get(component, missing_ok=False)
+        is_seen = body.get("status", {}).get("observedGeneration") == body["metadata"]["generation"]
+        is_current = is_seen and not {*body["spec"].get("annotations", {})} & {*keys}
+        return [] if is_current else [f"{control.context}: the operator has not read the change of {database.key}"]
+
+    # Until then, the operator would add them again.
+    if missing := wait_until(find_missing, module.params["wait_timeout"], module.display):
+        raise ModuleError(f"{missing[0]}, so its members keep the annotations {', '.join(sorted(keys))}. Run status.")
+    workloads = collection_path("workloads.kubeblocks.io/v1", "InstanceSet", database.namespace)
+    template = {"metadata": {"annotations": dict.fromkeys(keys)}}
+    control.patch(f"{workloads}/{database.workload}", {"spec": {"template": template}})
+
+
+def _remove_from_cluster(control: Client, database: Database, keys: Collection[str]) -> None:
+    path = cluster_path(database.namespace, database.name)
+    components = control.get(path, missing_ok=False)["spec"]["componentSpecs"]
+    for component in components:
+        if f"{database.name}-{component['name']}" == database.workload:
+            present = component.get("annotations", {})
+            component["annotations"] = {key: value for key, value in present.items() if key not in keys}
+    control.patch(path, {"spec": {"componentSpecs": components}})
