@@ -36,9 +36,9 @@ def try_parameters(database: LocalPostgreSQL, parameters: dict[str, Any], **fiel
     )
 
 
-def apply_parameters(database: LocalPostgreSQL, parameters: dict[str, Any]) -> list[str]:
-    """Returns the members that were restarted."""
-    setup, findings = try_parameters(database, parameters)
+def apply_parameters(database: LocalPostgreSQL, parameters: dict[str, Any], **fields: Any) -> list[str]:
+    """Return the members that were restarted. ``fields``: other changes to the setup."""
+    setup, findings = try_parameters(database, parameters, **fields)
     assert findings == []
     rendering = render(database.database, setup, "Delete")
     workload = {"spec": {"template": {"spec": rendering.definition["spec"]["runtime"]}}}

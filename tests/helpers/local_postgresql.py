@@ -52,6 +52,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
     get_folder,
     make_store_settings,
+    record_store,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import Report
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.proxy import make_proxy
@@ -222,6 +223,8 @@ class LocalPostgreSQL:
         self.options = params | {"namespace": NAMESPACE, "backup": None} | options
         self.setup = make_setup(self.options, self.control.cluster, self.database.placement)
         self.setup = replace(self.setup, restore=restore or {})
+        if self.options["backup"]:
+            self.setup = record_store(self.setup, self.options["backup"])
         self.rendering, self.passwords = objects.render(self.database, self.setup, "Delete"), make_passwords()
         self.cluster, self.secret = self.rendering.cluster, objects.make_secret(self.database, self.passwords)
         self.control.apply(object_path(self.secret), self.secret)

@@ -109,7 +109,7 @@ class Change:
         settings, findings = read_store_settings(module, database, setup)
         if findings and existing.backup_image:  # a new control plane lacks the Secret
             module.warn(f"{database.key} keeps its store as it is. {findings[0].context}: {findings[0].message}.")
-            return replace(setup, backup_place=existing.backup_place, backup_keep_days=existing.backup_keep_days), ""
+            return replace(setup, backup_place=existing.backup_place), ""
         if settings and not module.check_mode:
             findings = check_store(module, self.clients, database, setup, settings, is_empty=False)
         refuse(module, findings, "change")

@@ -237,8 +237,10 @@ def write_objects(
     trusted = (files or read_files(control, database))[TRUSTED]
     secret, user = make_secret(database, passwords), Credentials(setup.scope, passwords["etcd"])
     record = extend_record(control, namespace, database, setup)
-    steps = plan_objects(control, [record, secret, *list_missing(control, [rendering.definition])])
-    of_members = [secret, *([make_store_secret(database, settings)] if settings else []), *rendering.config_maps]
+    # The control plane has both Secrets too, so that failback can give them to a cluster that is marked now.
+    shared = [secret, *([make_store_secret(database, settings)] if settings else [])]
+    steps = plan_objects(control, [record, *shared, *list_missing(control, [rendering.definition])])
+    of_members = [*shared, *rendering.config_maps]
     steps += _plan_etcd_client(control, clients, rendering.cluster)
     for context, client in clients.items():
         steps += plan_objects(client, of_members) if database.members_in(context) else []

@@ -106,6 +106,7 @@ def _delete(
             client.delete(object_path(body))
         delete_copy(client, database.namespace, database.name)
     control.delete(object_path(make_secret(database, {})))
+    control.delete(object_path(make_store_secret(database, "")))
     control.delete(record_path)
     _delete_labelled(control, database, [("v1", "Secret")], make_labels(database))
     for path in _list_named(control, _DEFINITIONS, setup.definitions):
@@ -144,6 +145,9 @@ def delete_unused(
     files = [(each, path) for each in clients.values() for path in _list_other_files(each, database, setup, trusted)]
     definitions = _list_named(control, _DEFINITIONS, setup.definitions)
     unused = [*files, *((control, path) for path in definitions if path != f"{_DEFINITIONS}/{database.definition}")]
+    for client in () if setup.backup_image else (control, *clients.values()):
+        keys = client.get(object_path(make_store_secret(database, "")))
+        unused += [(client, object_path(keys))] if keys and is_own_object(keys) else []
     if not unused:
         return False
     lock()
@@ -158,6 +162,4 @@ def _list_other_files(client: Client, database: Database, setup: Setup, trusted:
     rendered = [*render(database, setup, "").config_maps, *make_proxy(database, setup, client.context, trusted)]
     path, labels = collection_path("v1", "ConfigMap", database.namespace), {**OWN_LABELS, LABEL: database.name}
     names = {each["metadata"]["name"] for each in client.list(path, metadata_only=True, labels=make_selector(labels))}
-    paths = [f"{path}/{name}" for name in sorted(names - {each["metadata"]["name"] for each in rendered})]
-    keys = None if setup.backup_image else client.get(object_path(make_store_secret(database, "")))
-    return [*paths, object_path(keys)] if keys and is_own_object(keys) else paths
+    return [f"{path}/{name}" for name in sorted(names - {each["metadata"]["name"] for each in rendered})]

@@ -29,7 +29,7 @@ from .remains import read_setups
 from .roll import MemberRoll
 from .rules.accounts import ACCOUNTS, OF_MEMBERS, OFFERED, ROLES, STEP, list_keys, make_next_passwords, offer_passwords
 from .rules.logins import Logins
-from .rules.objects import LABEL, get_secret_name, make_secret
+from .rules.objects import LABEL, get_secret_name, make_secret, make_store_secret
 from .rules.programs import make_command
 from .rules.settings import POSTGRESQL
 
@@ -104,13 +104,31 @@ def _change_servers(roll: MemberRoll, new: Mapping[str, str], open_store: OpenSt
 
 
 def update_returned(module: Module, returned: Sequence[Client]) -> bool:
-    """Give these clusters the passwords and logins that they have missed. Returns whether they had missed any. Raises
-    ApiError and ModuleError."""
+    """Give these clusters the passwords, logins and settings of backups that they have missed.
+
+    Returns whether they had missed any. Raises ApiError and ModuleError.
+    """
     control, clients, is_changed = module.client(), {each.context: each for each in returned}, False
     for key in read_setups(control, module.params["operator_namespace"]):
         if cluster := control.get(cluster_path(*key.split("/"))):
+            is_changed |= _update_store(module, clients, parse_database(cluster, POSTGRESQL))
             is_changed |= _update_database(module, clients, cluster)
     return is_changed
+
+
+def _update_store(module: Module, clients: Mapping[str, Client], database: Database) -> bool:
+    """Copy the settings, or a member would write the WAL to a bucket that was left, or be refused by the store."""
+    name = places.STORE_SETTINGS.name
+    files = decode_secret(module.client().get(object_path(make_store_secret(database, ""))))
+    if name not in files:
+        return False
+    secret = make_store_secret(database, files[name])
+    holders = [client for context, client in clients.items() if database.members_in(context)]
+    steps = [step for client in holders for step in plan_objects(client, [secret])]
+    module.display(*(f"{client.context}: gets the settings for the backups of {database.key}" for client, _ in steps))
+    if steps and not module.check_mode:
+        write_steps(steps)
+    return bool(steps)
 
 
 def _update_database(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> bool:

@@ -10,11 +10,14 @@ from typing import Any
 import pytest
 
 from helpers.etcd_repairs import refuse, run, succeed
+from helpers.failover import retry_until_unmarked, retry_while_uncertain, run_with_short_window
 from helpers.lab_backups import DB, ONLY_POSTGRESQL
+from helpers.labs import inject_faults
 from helpers.playbooks import kubectl
 from helpers.postgresql import MEMBERS, NAMESPACE, check_rows
 from helpers.s3_store import CREDENTIALS, KEY, S3Store
 from helpers.waiting import wait_for
+from lab.faults import Fault
 from lab.settings import Lab
 
 pytestmark = pytest.mark.usefixtures("backups")
@@ -29,12 +32,26 @@ def test_another_key_is_refused(lab: Lab, tmp_path: Path) -> None:
 
 
 def test_fewer_days_need_an_acceptance(lab: Lab) -> None:
-    before = kubectl(lab, "k8s-1", "get", "secret", "db-store", "-n", NAMESPACE, "-o", "jsonpath={.data}")
+    read_cluster = ("get", "cluster", "db", "-n", NAMESPACE, "-o", "jsonpath={.metadata.annotations}")
+    before = kubectl(lab, "control", *read_cluster)
     output = refuse(lab, "site", *ONLY_POSTGRESQL, backup_keep_days=1)
     (risk,) = {*re.findall(r"\[(postgresql\.fewer_days=\S+)\]", output)}
     output = succeed(lab, "site", *ONLY_POSTGRESQL, "--check", "--diff", backup_keep_days=1, kubeblocks_accept=[risk])
     assert "postgresql/db: keep its backups for 1 day instead of" in output
-    assert kubectl(lab, "k8s-1", "get", "secret", "db-store", "-n", NAMESPACE, "-o", "jsonpath={.data}") == before
+    assert kubectl(lab, "control", *read_cluster) == before
+
+
+def test_member_that_was_away_gets_the_new_settings(lab: Lab) -> None:
+    def read_settings(context: str) -> str:
+        return kubectl(lab, context, "get", "secret", "db-store", "-n", NAMESPACE, "-o", "jsonpath={.data}")
+
+    before = read_settings("k8s-3")
+    with inject_faults(lab, Fault("k8s-3", "partition")):
+        marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover"))
+        assert marked.code == 0, marked
+        succeed(lab, "site", *ONLY_POSTGRESQL, postgresql_backup_hour=23)
+    retry_until_unmarked(lambda: run_with_short_window(lab, "failback"))
+    assert read_settings("k8s-3") == read_settings("k8s-1") != before
 
 
 def test_other_credentials_and_another_key_need_no_restart(lab: Lab, tmp_path: Path) -> None:
@@ -62,6 +79,7 @@ def test_backups_only_end_with_an_acceptance(lab: Lab) -> None:
     output = refuse(lab, "site", *ONLY_POSTGRESQL, backup_s3={})
     assert "[postgresql.no_backups=postgresql/db]" in output, output
     succeed(lab, "site", *ONLY_POSTGRESQL, backup_s3={}, kubeblocks_accept=["postgresql.no_backups=postgresql/db"])
-    assert "db-store" not in kubectl(lab, "k8s-1", "get", "secrets", "-n", NAMESPACE)
+    for context in ("control", "k8s-1"):
+        assert "db-store" not in kubectl(lab, context, "get", "secrets", "-n", NAMESPACE)
     check_rows(lab)
     assert "it has no store" in run(lab, "playbooks/backup.yml", **DB).joined_output

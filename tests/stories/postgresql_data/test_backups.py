@@ -21,6 +21,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from helpers.containers import Pod
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_backups import Backups, check_rows_until, run_archived
+from helpers.local_changes import apply_parameters
 from helpers.local_faults import (
     cut_off,
     find_children,
@@ -271,6 +272,10 @@ def test_each_second_of_the_kept_days_stays(tmp_path: Path) -> None:
         target = began - kept + 3
         check_rows_until(target, backups.database.read_rows(), backups.restore(target))
         backups.check_end()
+        # No Secret changes, as in a cluster that is marked.
+        assert apply_parameters(backups.database, {}, backup_keep_days=7) == []
+        time.sleep(kept)
+        assert backups.take(replica)["expired"] == 0
 
 
 def test_restore_test_finds_a_damaged_index(backups: Backups) -> None:

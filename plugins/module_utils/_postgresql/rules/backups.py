@@ -84,7 +84,7 @@ def get_folder(backup: Mapping[str, Any], key: str) -> str:
 def make_store_settings(backup: Mapping[str, Any], archive: str, secret: Mapping[str, str], key: str, ca: str) -> str:
     """What pod/store.py reads. Never print it. ``archive``: its folder. ``secret``: that of the user."""
     settings = {name: backup["s3"][name] or "" for name in ("bucket", "endpoint_url", "region", "addressing_style")}
-    settings |= {name: backup[name] for name in ("keep_days", "hour")}
+    settings["hour"] = backup["hour"]
     settings |= {name: secret[each].strip() for each, name in CREDENTIALS.items()}
     return json.dumps({**settings, "archive": archive, "key": key, "ca": ca}, sort_keys=True)
 

@@ -285,7 +285,7 @@ def make_secret(database: Database, passwords: Mapping[str, str]) -> dict[str, A
 
 
 def make_store_secret(database: Database, settings: str) -> dict[str, Any]:
-    """For the data planes. ``settings``: see rules/backups.py."""
+    """Return the Secret for the members, and for the control plane. ``settings``: see rules/backups.py."""
     return make_named_secret(database, get_store_secret_name(database), {places.STORE_SETTINGS.name: settings})
 
 

@@ -12,6 +12,7 @@ from ..._kube.errors import ModuleError
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.pod_settings import POD_OPTIONS, PodSettings, make_pod_settings
+from ..pod.places import KEEP_DAYS
 from .parameters import get_memory, make_parameters
 from .settings import ARCHIVING, make_settings
 
@@ -54,7 +55,7 @@ class Setup:
     parameters: Mapping[str, Any]
     failover_seconds: int
     backup_image: str = ""
-    # These two stay when backups are turned off. The members get them with the credentials, in a Secret.
+    # These two stay when backups are turned off.
     backup_place: str = ""  # the address of the bucket, with the prefix
     backup_keep_days: float = 0
     primary: str = ""
@@ -97,6 +98,8 @@ class Setup:
     @property
     def all_parameters(self) -> dict[str, str]:
         own = (ARCHIVING if self.backup_image else {}) | ({"wal_level": "logical"} if self.is_logical else {})
+        if self.backup_image and self.backup_keep_days:
+            own[KEEP_DAYS] = str(self.backup_keep_days)
         if self.version >= 16:  # for those of our own accounts that are not superusers
             own["reserved_connections"] = "15"
         if self.version >= 17:  # by default, one listener that hangs lets notifications take 8 GB of the volume
