@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 import traceback
 from collections.abc import Callable
 from copy import deepcopy
@@ -42,15 +44,25 @@ def _run_once(run: RunFunction, module: Module, params: dict[str, Any]) -> dict[
 
 
 def _repeat_after_timeouts(run: RunFunction, module: Module) -> dict[str, Any]:
-    params = module.params
-    for _attempt in range(_REPETITIONS if module.is_patient else 0):
+    """Run a patient module again if a cluster has not answered in time.
+
+    If that lasts, this raises the first error, because only that says what the module was in the middle of.
+    """
+    if not module.is_patient:
+        return _run_once(run, module, module.params)
+    params, problems = module.params, list[ApiError | ModuleError]()
+    while len(problems) <= _REPETITIONS:
+        if problems:
+            module.display("A cluster has not answered in time, so this task is repeated")
+        began = time.monotonic()
         try:
             return _run_once(run, module, deepcopy(params))
-        except ApiError as problem:
-            if not problem.is_timeout:
+        except (ApiError, ModuleError) as problem:
+            has_waited = time.monotonic() - began >= params.get("wait_timeout", math.inf)
+            if not problem.is_timeout or (has_waited and isinstance(problem, ModuleError)):
                 raise
-            module.display(f"{problem.context} has not answered in time, so this task is repeated")
-    return _run_once(run, module, params)
+            problems.append(problem)
+    raise problems[0]
 
 
 def execute(run: RunFunction, module: Module) -> dict[str, Any]:

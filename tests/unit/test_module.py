@@ -196,3 +196,24 @@ def test_task_of_site_is_repeated_after_a_timeout(
     result = execute(run, Module({}, is_patient=is_patient))
     assert len(made) == calls and result.get("msg", "").endswith(message)
     assert result.get("failed", False) == bool(message)
+
+
+@pytest.mark.parametrize(
+    ("message", "wait_timeout", "calls"),
+    [
+        ("cannot try its store: k8s-3: cannot get pods: https://a does not respond: timeout. Check it", 300, 3),
+        ("cannot list the Services of k8s-3: timeout after 60 s", 300, 3),
+        ("it is not ready: k8s-3: timeout after 60 s", 0, 1),
+        ("postgresql_parameters has 'statement_timeout'. Raise kubeblocks_wait_timeout", 300, 1),
+    ],
+)
+def test_timeout_within_another_error(message: str, wait_timeout: int, calls: int) -> None:
+    """A task that has used up its time is not repeated, and the first error is the one that the user sees."""
+    made = list[Module]()
+
+    def run(module: Module) -> dict[str, Any]:
+        made.append(module)
+        raise ModuleError(f"{message} ({len(made)})")
+
+    result = execute(run, Module({"wait_timeout": wait_timeout}, is_patient=True))
+    assert (len(made), result["msg"]) == (calls, f"{message} (1)")

@@ -17,6 +17,8 @@ cmpdVersionPrefix:
   major3: etcd-3
 clusterDomain: cluster.local
 dataMountDir: /var/run/etcd
+# The public addon copies its programs onto each data volume. This chart can take as much room there.
+programsMiB: 0
 # Which connections of a Cluster with TLS use it.
 tls:
   client: true

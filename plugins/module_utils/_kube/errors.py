@@ -3,10 +3,13 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 # How OpenSSL names the extensions that it only requires in strict verification.
 _STRICT_CHECKS = ("Key Identifier", "Basic Constraints", "key usage", "path length")
+# How the client, a command in a Pod and ``query_all`` say that an answer has not come in time.
+_TIMEOUT = re.compile(r"(^|: )timeout\b|timeout after \d|timed out|no output for \d", re.IGNORECASE)
 
 CRD_FIX = "Set kubeblocks_crds to a file, a directory or a URL that can be read from here"
 
@@ -29,7 +32,7 @@ class ApiError(Exception):
     @property
     def is_timeout(self) -> bool:
         """Whether the answer has only not come in time. The request may well have had its effect."""
-        return any(words in self.reason.lower() for words in ("timeout", "timed out", "no output for"))
+        return bool(_TIMEOUT.search(self.reason))
 
     def format_message(self) -> str:
         code = f" (HTTP {self.status})" if self.status else ""
@@ -47,6 +50,11 @@ class ModuleError(Exception):
     def __init__(self, text: str, /, **result: Any) -> None:
         super().__init__(text)
         self.result = result
+
+    @property
+    def is_timeout(self) -> bool:
+        """Whether its message passes on such an error of a cluster."""
+        return bool(_TIMEOUT.search(str(self)))
 
 
 def make_other_cluster_error(context: str, action: str, expected_uid: str, uid: str) -> ModuleError:

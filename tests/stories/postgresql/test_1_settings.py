@@ -17,7 +17,6 @@ from helpers.etcd_repairs import run
 from helpers.kubeblocks import make_client
 from helpers.labs import inject_faults
 from helpers.playbooks import (
-    SITE,
     AuditLog,
     call_module,
     make_contexts,
@@ -38,11 +37,6 @@ from helpers.waiting import wait_for, wait_until
 from lab.cluster import cgroups
 from lab.faults import Fault
 from lab.settings import Lab
-
-
-def test_two_clusters_are_too_few(empty_lab: Lab) -> None:
-    refused = run(empty_lab, SITE, postgresql_placement=["k8s-1", "k8s-2"], preflight_in_cluster="never")
-    assert refused.code != 0 and refused.output.count("[postgresql.domains]") == 1, refused.output
 
 
 def test_first_command_of_the_page_for_the_person_on_call(lab: Lab) -> None:

@@ -77,6 +77,13 @@ spec:
         command: [/bin/sh, -c, "cp -af /bin/. /shell/"] # must also work after a restart of the node
         volumeMounts:
           - {name: shell, mountPath: /shell}
+      {{- with .Values.programsMiB }}
+      - name: fill-volume
+        imagePullPolicy: {{ $.Values.images.pullPolicy }}
+        command: [/bin/sh, -c, "mkdir -p $0 && dd if=/dev/zero of=$0/programs bs=1M count={{ . }}", {{ $.Values.dataMountDir }}/bin]
+        volumeMounts:
+          - {name: data, mountPath: {{ $.Values.dataMountDir }}}
+      {{- end }}
     containers:
       - name: etcd
         imagePullPolicy: {{ .Values.image.pullPolicy }}

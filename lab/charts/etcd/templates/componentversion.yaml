@@ -19,6 +19,7 @@ spec:
       images:
         etcd: {{ $image }}
         inject-shell: {{ include "etcd.shell" $ }}
+        fill-volume: {{ include "etcd.shell" $ }}
         roleProbe: {{ $image }}
         switchover: {{ $image }}
         memberJoin: {{ $image }}

@@ -1,0 +1,77 @@
+"""An etcd on volumes of the default size, of which the addon takes as much as the public one does."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from helpers.etcd_repairs import MESH, RISKS, run, run_in_member, succeed
+from helpers.failover import is_healthy, run_with_short_window
+from helpers.labs import inject_faults
+from helpers.load_balancers import ETCD
+from helpers.sized_volumes import FIXED, sized_volumes
+from helpers.waiting import retry, wait_until
+from lab.faults import Fault
+from lab.settings import Lab
+
+SURVIVOR, LOST = ("k8s-1", "etcd-etcd-0"), {"k8s-2": "etcd-etcd-1", "k8s-3": "etcd-etcd-2"}
+VOLUME = "/var/run/etcd"
+ADDON_MIB = 467  # the addon 1.0.2 copies 400 links to busybox as 400 files
+LOG_FILES = 5  # etcd keeps so many, of 64 MB each
+SETTINGS = {"etcd_storage_class": FIXED, "control_plane_etcd_values": {"programsMiB": ADDON_MIB}}
+OVERWRITE = "for _ in $(seq 20); do head -c 750000 /dev/urandom | base64 -w 0 | etcdctl put large >/dev/null; done"
+
+
+def read_mib(lab: Lab, *command: str) -> int:
+    return int(run_in_member(lab, *SURVIVOR, *command).split()[0])
+
+
+@pytest.fixture(scope="module")
+def lab(empty_lab: Lab) -> Iterator[Lab]:
+    """Its log has grown to the usual size, although the database is small."""
+    (empty_lab.inventory / "group_vars/all/volumes.yml").write_text(json.dumps(SETTINGS))
+    with sized_volumes(empty_lab):
+        succeed(empty_lab, "site")
+        run_in_member(empty_lab, *SURVIVOR, "etcdctl", "put", "before", "it")
+        while run_in_member(empty_lab, *SURVIVOR, "ls", f"{VOLUME}/default.etcd/member/wal").count(".wal") < LOG_FILES:
+            run_in_member(empty_lab, *SURVIVOR, "bash", "-c", OVERWRITE)
+            answer = json.loads(run_in_member(empty_lab, *SURVIVOR, "etcdctl", "get", "before", "-w", "json"))
+            run_in_member(empty_lab, *SURVIVOR, "etcdctl", "compact", "--physical", str(answer["header"]["revision"]))
+        yield empty_lab
+
+
+def test_status_is_content(lab: Lab) -> None:
+    size = int(run_in_member(lab, *SURVIVOR, "df", "-Pm", VOLUME).splitlines()[-1].split()[1])
+    assert size == 2048
+    assert read_mib(lab, "du", "-sm", f"{VOLUME}/bin") >= ADDON_MIB
+    assert read_mib(lab, "du", "-sm", f"{VOLUME}/default.etcd") > 300
+    assert "% full" not in succeed(lab, "status")
+
+
+def test_backup_is_restored_into_a_new_etcd(lab: Lab, tmp_path: Path) -> None:
+    succeed(lab, "backup", backup_folder=str(tmp_path), backup_restore_test=True)
+    (snapshot,) = tmp_path.glob("*.db")
+    succeed(lab, "site", etcd_name="restored")
+    succeed(
+        lab, "restore", kubeblocks_database="etcd/restored", restore_folder=str(tmp_path), restore_backup=snapshot.stem
+    )
+    assert run_in_member(lab, "k8s-2", "restored-etcd-1", "etcdctl", "get", "before") == "before\nit\n"
+
+
+def test_last_member_goes_on(lab: Lab) -> None:
+    wait_until(lambda: is_healthy(lab, ETCD))
+    with inject_faults(lab, *(Fault(context, "partition") for context in LOST)):
+        marked = run_with_short_window(lab, "failover", failover_names=list(LOST), failover_accept=RISKS, **MESH)
+        assert marked.code == 0, marked.output
+        restored = retry(
+            lambda: run(
+                lab, "playbooks/restore.yml", kubeblocks_database="etcd/etcd", restore_give_up=[*LOST.values()]
+            ),
+            lambda result: "no_survivor" not in result.output,
+        )
+        assert restored.code == 0, restored.output
+        run_in_member(lab, *SURVIVOR, "etcdctl", "put", "after", "it")
+        assert run_in_member(lab, *SURVIVOR, "etcdctl", "get", "before") == "before\nit\n"
