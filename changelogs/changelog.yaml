@@ -28,7 +28,8 @@ releases:
         - Usual mistakes lose no data. A misspelled variable stops the run. Fewer days of backups, another store and the drop of a database with
           tables must be accepted. A restore stops right after the last commit of its time, and never guesses its archive.
         - The owner of a database cannot become a superuser through ``site``, and cannot stop the work for other teams. The pools of PgBouncer
-          fit the server (``postgresql_pool_size``). ``status`` says when it does not know whether a database can write.
+          fit the server (``postgresql_pool_size``). ``status`` says when it does not know whether a database can write, and ``site`` repeats a
+          task after a timeout.
         - Prepared statements and cancelled queries work through PgBouncer, which must be 1.21 or newer. One failed connection ends no other.
         - With ``kubeblocks_version`` 0.9.0, the etcd of KubeBlocks' guide works, with ``status``, ``failover``, ``failback`` and ``uninstall``.
         - With ``postgresql_primary``, ``site`` and ``failback`` move the primary to its home.

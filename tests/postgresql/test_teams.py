@@ -84,6 +84,17 @@ def test_database_of_postgres_is_only_private_without_objects_and_rights_of_team
     assert needs_acceptance({"name": "copy", "owner": "bank", "template": "shop"})
 
 
+def test_database_postgres_may_lack_the_schema_public(teams: Teams) -> None:
+    """The statistics would go there, and nobody has asked for them."""
+    teams.declare([])
+    teams.run("postgres", "postgres", "DROP EXTENSION pg_stat_statements; ALTER SCHEMA public RENAME TO other")
+    try:
+        assert teams.declare([]) == []
+    finally:
+        teams.run("postgres", "postgres", "ALTER SCHEMA other RENAME TO public")
+    assert teams.declare([]) == ["create extension pg_stat_statements in postgres"]
+
+
 def test_database_with_tables_is_only_dropped_with_an_acceptance(teams: Teams) -> None:
     absent, used = [{"name": name, "state": "absent"} for name in ("shop", "bank")], list[str]()
     for data in ("CREATE TABLE orders AS SELECT 1 AS id", "SELECT lo_from_bytea(0, 'a picture')"):

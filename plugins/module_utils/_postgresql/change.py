@@ -79,7 +79,7 @@ class Change:
         setup = replace_options(existing, module.params)
         if setup.backup_image:
             setup = record_store(setup, module.params["backup"])
-        refuse(module, check_quantities(database.name, setup), "change")
+        refuse(module, check_quantities(database.name, setup), "change")  # all other checks calculate with them
         findings = check_request(module, setup) + check_store_changes(database.key, existing, setup)
         findings += check_change(database, existing, setup, module.params["placement"])
         findings += check_home(database.key, setup.primary, database.placement)
