@@ -26,7 +26,8 @@ MISSING_LIBRARY = (
 )
 OUTPUT = "output_lines"  # in the result of another process, for the action to display
 RunFunction = Callable[[Module], dict[str, Any]]
-_REPETITIONS = 2
+_PATIENCE_SECONDS = 60
+_MOST_REPETITIONS = 30  # a connection fails after 5 s, and one task can meet several outages
 _WITH_OWN_CHECK: set[RunFunction] = set()
 
 
@@ -44,25 +45,20 @@ def _run_once(run: RunFunction, module: Module, params: dict[str, Any]) -> dict[
 
 
 def _repeat_after_timeouts(run: RunFunction, module: Module) -> dict[str, Any]:
-    """Run a patient module again if a cluster has not answered in time.
-
-    If that lasts, this raises the first error, because only that says what the module was in the middle of.
-    """
-    if not module.is_patient:
-        return _run_once(run, module, module.params)
-    params, problems = module.params, list[ApiError | ModuleError]()
-    while len(problems) <= _REPETITIONS:
-        if problems:
-            module.display("A cluster has not answered in time, so this task is repeated")
+    """Run a patient module again if a cluster has not answered in time, until the same error has lasted too long."""
+    params, first_seen = module.params, dict[str, float]()
+    for _attempt in range(_MOST_REPETITIONS if module.is_patient else 0):
         began = time.monotonic()
         try:
             return _run_once(run, module, deepcopy(params))
         except (ApiError, ModuleError) as problem:
-            has_waited = time.monotonic() - began >= params.get("wait_timeout", math.inf)
-            if not problem.is_timeout or (has_waited and isinstance(problem, ModuleError)):
+            now = time.monotonic()
+            has_lasted = now - first_seen.setdefault(str(problem), now) >= _PATIENCE_SECONDS
+            has_waited = isinstance(problem, ModuleError) and now - began >= params.get("wait_timeout", math.inf)
+            if not problem.is_timeout or has_lasted or has_waited:
                 raise
-            problems.append(problem)
-    raise problems[0]
+            module.display(f"This task is repeated, because a cluster has not answered in time: {problem}")
+    return _run_once(run, module, params)
 
 
 def execute(run: RunFunction, module: Module) -> dict[str, Any]:

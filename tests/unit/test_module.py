@@ -5,10 +5,12 @@ from __future__ import annotations
 import base64
 from collections.abc import Callable
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils import _execute
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import (
@@ -173,20 +175,27 @@ def test_displayed_lines_have_no_secrets() -> None:
     assert lines[1] == "a plain row"
 
 
+@pytest.fixture
+def made(monkeypatch: pytest.MonkeyPatch) -> list[Module]:
+    """Return a list for the attempts of a module. Each of them takes 5 s, as a connection that gets no answer does."""
+    attempts = list[Module]()
+    monkeypatch.setattr(_execute, "time", SimpleNamespace(monotonic=lambda: 5 * len(attempts)))
+    return attempts
+
+
 @pytest.mark.parametrize(
     ("is_patient", "reasons", "calls", "message"),
     [
         (True, ["timeout", "no output for 16 s"], 3, ""),
-        (True, 3 * ["timeout"], 3, "raise kubeblocks_request_timeout."),
+        (True, 99 * ["timeout"], 13, "raise kubeblocks_request_timeout."),
+        (True, 12 * ["timeout"] + 12 * ["no output for 16 s"], 25, ""),
         (True, ["forbidden"], 1, "forbidden."),
         (False, ["timeout"], 1, "timeout."),
     ],
 )
 def test_task_of_site_is_repeated_after_a_timeout(
-    is_patient: bool, reasons: list[str], calls: int, message: str
+    made: list[Module], is_patient: bool, reasons: list[str], calls: int, message: str
 ) -> None:
-    made = list[Module]()
-
     def run(module: Module) -> dict[str, Any]:
         made.append(module)
         if len(made) <= len(reasons):
@@ -201,19 +210,18 @@ def test_task_of_site_is_repeated_after_a_timeout(
 @pytest.mark.parametrize(
     ("message", "wait_timeout", "calls"),
     [
-        ("cannot try its store: k8s-3: cannot get pods: https://a does not respond: timeout. Check it", 300, 3),
-        ("cannot list the Services of k8s-3: timeout after 60 s", 300, 3),
+        ("cannot try its store: k8s-3: cannot get pods: https://a does not respond: timeout. Check it", 300, 13),
+        ("cannot list the Services of k8s-3: timeout after 60 s", 300, 13),
         ("it is not ready: k8s-3: timeout after 60 s", 0, 1),
         ("postgresql_parameters has 'statement_timeout'. Raise kubeblocks_wait_timeout", 300, 1),
     ],
 )
-def test_timeout_within_another_error(message: str, wait_timeout: int, calls: int) -> None:
-    """A task that has used up its time is not repeated, and the first error is the one that the user sees."""
-    made = list[Module]()
+def test_timeout_within_another_error(made: list[Module], message: str, wait_timeout: int, calls: int) -> None:
+    """A task that has used up its time is not repeated."""
 
     def run(module: Module) -> dict[str, Any]:
         made.append(module)
-        raise ModuleError(f"{message} ({len(made)})")
+        raise ModuleError(message)
 
     result = execute(run, Module({"wait_timeout": wait_timeout}, is_patient=True))
-    assert (len(made), result["msg"]) == (calls, f"{message} (1)")
+    assert (len(made), result["msg"]) == (calls, message)

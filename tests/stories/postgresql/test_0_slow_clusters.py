@@ -44,7 +44,7 @@ def test_first_site_goes_on_after_timeouts(empty_lab: Lab) -> None:
             with inject_faults(empty_lab, Fault("k8s-2", "api")):
                 time.sleep(REQUEST_SECONDS + 5)
     result = site.result()
-    assert result.code == 0 and "so this task is repeated" in result.output, result
+    assert result.code == 0 and "This task is repeated" in result.output, result
 
 
 def test_status_does_not_know_whether_members_work(lab: Lab) -> None:
