@@ -14,7 +14,7 @@ from .._kube.exec_stream import ExecStream
 from .._kube.probe_pod import TIMEOUT_FUNCTION
 from .._kubeblocks.credentials import Credentials
 from .rules.configuration import LOCAL_CLIENT_PORT, LOCAL_PEER_PORT, TLS_FOLDER
-from .rules.etcdctl import find_reason, parse_output, suggest_cure
+from .rules.etcdctl import explain_exit, parse_output, suggest_cure
 from .rules.services import CLIENT_PORT, PEER_PORT
 
 ETCD_CONTAINER = "etcd"
@@ -23,7 +23,6 @@ MEMBER_FOLDER = "/var/run/etcd"  # of the addon: has etcd.conf, and the data in 
 # In addition to the time limit of a command, for the API server and the start of the process.
 _MARGIN = 10.0
 _TERMINATED = 128 + 15  # exit code of a command that reached its time limit
-_KILLED = 128 + 9
 
 # Sets the ports of the member in this Pod, and the options of etcdctl for it (own) and for other addresses (secure).
 ADDRESSES = f"""
@@ -157,11 +156,7 @@ class MemberPod:
     def _run(self, purpose: str, command: list[str], timeout: float, stdin: str = "") -> str:
         code, output = self.client.execute(self.namespace, self.name, self.container, command, timeout + _MARGIN, stdin)
         if code:
-            reasons = {
-                _TERMINATED: f"not finished within {timeout:g} s",
-                _KILLED: "it was killed, because the container ended or has too little memory",
-            }
-            reason = reasons.get(code) or find_reason(output)
+            reason = f"not finished within {timeout:g} s" if code == _TERMINATED else explain_exit(code, output)
             raise self.make_error(purpose, reason)
         return output
 

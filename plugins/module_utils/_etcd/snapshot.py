@@ -21,7 +21,7 @@ from .._module import Module
 from .etcdctl import MemberPod
 from .member_pods import find_member_pods, read_statuses
 from .rules import backup_source as source_rules
-from .rules.etcdctl import find_reason, suggest_cure
+from .rules.etcdctl import explain_exit, suggest_cure
 from .volume import read_sizes
 
 # The Pod writes a line every few seconds, so a longer pause means that the connection is lost.
@@ -104,12 +104,12 @@ def save_snapshot(
     try:
         header, rest = _read_header(stream)
         if header is None:
-            reason = find_reason(stream.log) if stream.exit_code else "the Pod reports no result"
+            reason = explain_exit(stream.exit_code, stream.log) if stream.exit_code else "the Pod reports no result"
             raise _make_error(pod, reason)
         display(f"{pod.client.context}: copying {header['size'] / 1e6:.1f} MB from {pod.name}")
         size, sha256 = _write(path, _read_parts(rest, stream, header["size"]))
         if stream.exit_code:
-            raise _make_error(pod, find_reason(stream.log))
+            raise _make_error(pod, explain_exit(stream.exit_code, stream.log))
         if (size, sha256) != (header["size"], header["sha256"]):
             raise _make_error(pod, f"{size} of {header['size']} bytes were received, or they were altered")
     finally:

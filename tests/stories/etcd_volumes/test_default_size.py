@@ -21,7 +21,12 @@ SURVIVOR, LOST = ("k8s-1", "etcd-etcd-0"), {"k8s-2": "etcd-etcd-1", "k8s-3": "et
 VOLUME = "/var/run/etcd"
 ADDON_MIB = 467  # the addon 1.0.2 copies 400 links to busybox as 400 files
 LOG_FILES = 5  # etcd keeps so many, of 64 MB each
-SETTINGS = {"etcd_storage_class": FIXED, "control_plane_etcd_values": {"programsMiB": ADDON_MIB}}
+SETTINGS = {
+    "etcd_storage_class": FIXED,
+    "control_plane_etcd_values": {"programsMiB": ADDON_MIB},
+    # These volumes are in memory, and count against the limit. So that is the default of 1Gi plus their size.
+    "etcd_resources": {"requests": {"cpu": "100m", "memory": "256Mi"}, "limits": {"cpu": "1", "memory": "3Gi"}},
+}
 OVERWRITE = "for _ in $(seq 20); do head -c 750000 /dev/urandom | base64 -w 0 | etcdctl put large >/dev/null; done"
 
 

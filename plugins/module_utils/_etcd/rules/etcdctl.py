@@ -18,6 +18,7 @@ _CURES = {
     "unhealthy cluster": "Wait until all members are connected, then run again.",
     "command not found": "Check that this container has the image of etcd.",
 }
+_KILLED = 137  # 128 + SIGKILL
 _PREFIX = "Error: "
 
 
@@ -27,6 +28,13 @@ def parse_output(text: str) -> Any:
         return json.JSONDecoder().raw_decode(text.lstrip())[0]
     except ValueError:
         return None
+
+
+def explain_exit(code: int, output: str) -> str:
+    """Return why a command has ended with this exit code."""
+    if code == _KILLED:
+        return "it was killed, because the container ended or has too little memory"
+    return find_reason(output)
 
 
 def find_reason(text: str) -> str:
