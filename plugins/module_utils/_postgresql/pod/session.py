@@ -14,6 +14,10 @@ from .places import GUARDED, PORT, REWINDER, TEMPORARY, get_host, get_name, make
 class ServerError(Exception):
     """PostgreSQL does not answer, or with an error."""
 
+    @property
+    def is_out_of_memory(self) -> bool:
+        return getattr(self.__cause__, "pgcode", "") == "53200"
+
 
 def _connect(**options: str) -> Any:
     import psycopg2  # the image has it, and the Ansible host does not
@@ -38,11 +42,15 @@ class Session:
         self._setup = setup
         self._connection: Any = None
 
+    @property
+    def is_connected(self) -> bool:
+        return self._connection is not None and not self._connection.closed
+
     def query(self, statement: str, *values: object) -> Sequence[Any]:
         import psycopg2
 
         try:
-            if self._connection is None or self._connection.closed:
+            if not self.is_connected:
                 connection = _connect(dbname="postgres")
                 if self._setup:
                     connection.cursor().execute(self._setup)

@@ -21,6 +21,7 @@ from ..pod import (
     health,
     keys,
     launcher,
+    locks,
     member,
     metrics,
     passwords,
@@ -47,7 +48,7 @@ from ..pod import (
 # Ansible only takes files along that a module imports.
 _MODULES = (
     *(candidacy, election, files, guard, keys, member, passwords, patroni_api, peers, places, server, tls),
-    *(health, session, wal_files),
+    *(health, locks, session, wal_files),
     *(commands, launcher, metrics, patches, start_patroni, start_patronictl, volume, wrappers),
     *(archive, backup_commands, backups, recovery, stop_point, store, wal),
 )

@@ -1,0 +1,39 @@
+# Private to this collection.
+"""Ends a session that has filled the lock table of PostgreSQL.
+
+All sessions share that table, and each user can fill it, for example with advisory locks that it never releases. Then
+nobody can log in, not even a superuser, and a standby stops at the next lock that it has to replay.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import signal
+
+from .session import ServerError, Session
+
+# Shared locks wait for nobody, and these end with the statement. A login needs far fewer.
+_TAKE_LOCKS = "SELECT count(pg_try_advisory_xact_lock_shared(-1, number)) FROM generate_series(1, 32) number"
+# The views and pg_terminate_backend read shared catalogs, for which they would need locks.
+_FIND_LARGEST_HOLDER = """
+SELECT pid, count(*) FROM pg_lock_status() JOIN pg_stat_get_activity(NULL) USING (pid)
+WHERE backend_type = 'client backend' GROUP BY pid
+HAVING count(*) > current_setting('max_locks_per_transaction')::int ORDER BY 2 DESC LIMIT 1
+"""
+_logger = logging.getLogger(__name__)
+
+
+def free_lock_table(session: Session) -> None:
+    """If the table is full, end the session with the most locks. Raises ServerError and OSError.
+
+    ``session`` must have been used before, because it could not connect now.
+    """
+    try:
+        session.query(_TAKE_LOCKS)
+    except ServerError as problem:
+        if not problem.is_out_of_memory:
+            raise
+        for pid, count in session.query(_FIND_LARGEST_HOLDER):
+            _logger.warning("ending the session %d: the lock table is full, and it has %d locks", pid, count)
+            os.kill(pid, signal.SIGTERM)
