@@ -4,9 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import patroni
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import replace_passwords
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from helpers.local_changes import declare
 from helpers.local_exporter import check_exporter
+from helpers.local_faults import frozen_child
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.written_rows import NAMESPACE
 
@@ -88,3 +94,13 @@ def test_primary_that_has_not_answered_is_asked_again(database: LocalPostgreSQL)
     roll = database.call(lambda module: MemberRoll(module, database.clients, database.cluster, bool))
     assert roll.members.primary is None
     assert roll.await_primary("test").pod == primary.member.name
+
+
+def test_new_passwords_need_a_replica(database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise the old ones would be forgotten, and the next primary would still have them."""
+    primary, *replicas = database.await_healthy()
+    client, passwords = database.clients[primary.context], {"postgres": database.passwords["postgres"]}
+    monkeypatch.setattr(patroni, "_WRITE_SECONDS", 5)
+    first, second = (frozen_child(each.member, "walreceiver") for each in replicas)
+    with first, second, pytest.raises(ApiError):
+        replace_passwords(client, database.database, primary.member.name, passwords)

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import hashlib
 import secrets
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 
 from .._kube.client import Client
 from .._kube.errors import ModuleError
@@ -76,15 +76,19 @@ def set_passwords(
 
     ``existing``: the roles that the primary has. ``passwords``: by role.
     """
-    replace_passwords(client, database, primary, passwords, make_role_statements(existing, version))
+    verifiers, first = _make_verifiers(database, passwords), make_role_statements(existing, version)
+    # No replica can confirm this while the password of replicator is wrong.
+    run_sql(client, database.namespace, primary, make_statements(verifiers, first, is_confirmed=False))
 
 
-def replace_passwords(
-    client: Client, database: Database, primary: str, passwords: Mapping[str, str], first: Sequence[str] = ()
-) -> None:
-    """Set these passwords after the statements ``first``. Without any, no team can hold that up. Raises ApiError."""
-    verifiers = {role: make_role_verifier(database, role, password) for role, password in passwords.items()}
-    run_sql(client, database.namespace, primary, make_statements(verifiers, first))
+def replace_passwords(client: Client, database: Database, primary: str, passwords: Mapping[str, str]) -> None:
+    """Set these passwords in two members at least, so that the old ones can be forgotten. Raises ApiError."""
+    statements = make_statements(_make_verifiers(database, passwords), is_confirmed=True)
+    run_sql(client, database.namespace, primary, statements)
+
+
+def _make_verifiers(database: Database, passwords: Mapping[str, str]) -> dict[str, str]:
+    return {role: make_role_verifier(database, role, password) for role, password in passwords.items()}
 
 
 def find_changed_passwords(client: Client, database: Database, verifiers: Mapping[str, str]) -> list[str]:

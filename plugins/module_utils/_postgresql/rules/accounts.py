@@ -128,10 +128,13 @@ def _list_limits(version: int) -> list[str]:
     ]
 
 
-def make_statements(verifiers: Mapping[str, str], first: Sequence[str] = ()) -> list[str]:
-    """Return a transaction that gives these roles their passwords, after the statements ``first``."""
-    # Replicas cannot confirm this while the password of replicator is wrong.
-    session = ["SET synchronous_commit = local", "SET default_transaction_read_only = off", *QUIET]
+def make_statements(verifiers: Mapping[str, str], first: Sequence[str] = (), *, is_confirmed: bool) -> list[str]:
+    """Return a transaction that gives these roles their passwords, after the statements ``first``.
+
+    ``is_confirmed``: it only ends when a replica has it, so that no failover can undo it.
+    """
+    level = "on" if is_confirmed else "local"
+    session = [f"SET synchronous_commit = {level}", "SET default_transaction_read_only = off", *QUIET]
     passwords = [
         f"ALTER ROLE {role} LOGIN CONNECTION LIMIT {_CONNECTIONS.get(role, -1)} PASSWORD '{each}' "
         "VALID UNTIL 'infinity'"
