@@ -70,7 +70,7 @@ options:
     default: []
     suboptions:
       name: {description: Name of the database., type: str, required: true}
-      owner: {description: By default C(postgres)., type: str, default: ""}
+      owner: {description: Without one the database must belong to a superuser. A new one then belongs to C(postgres)., type: str, default: ""}
       encoding: {description: By default UTF8. It cannot be changed., type: str, default: ""}
       lc_collate: {description: By default C.UTF-8. It cannot be changed., type: str, default: ""}
       lc_ctype: {description: By default C.UTF-8. It cannot be changed., type: str, default: ""}

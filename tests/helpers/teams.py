@@ -8,10 +8,11 @@ from typing import Any
 
 from helpers.local_changes import declare
 from helpers.local_postgresql import LocalPostgreSQL
-from helpers.waiting import TIMEOUT
+from helpers.waiting import TIMEOUT, wait_until
 from helpers.written_rows import NAMESPACE
 
 _PASSWORDS = {"shop": "of-shop", "bank": "of-bank"}
+IS_SLEEPING = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
 LIST_SUPERUSERS = "SELECT rolname FROM pg_catalog.pg_roles WHERE rolsuper"
 # From a database without an encoding, also one with any bytes in its name can be dropped.
 _DROP_ALL = r"""
@@ -47,6 +48,12 @@ class Teams:
         code, output = self.primary.execute(NAMESPACE, self.primary.member.name, "postgresql", words, TIMEOUT, script)
         assert code == 0, output
         return output.strip()
+
+    def start(self, user: str, name: str, script: str) -> None:
+        """Run this script as ``run`` does, and return while its session stays open."""
+        words = ["psql", "-U", user, name, "-c", f"{script} SELECT pg_sleep(900)"]
+        self.primary.run("sh", "-c", '"$@" >/dev/null 2>&1 &', "sh", *words)
+        wait_until(lambda: self.primary.query(IS_SLEEPING))
 
     def list_superusers(self) -> list[str]:
         return self.primary.query(LIST_SUPERUSERS).split()

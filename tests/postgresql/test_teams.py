@@ -9,9 +9,11 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import replace_passwords
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import contents
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import Step
 from helpers.local_changes import declare
 from helpers.local_postgresql import LocalPostgreSQL
-from helpers.teams import Teams, make_traps
+from helpers.teams import IS_SLEEPING, Teams, make_traps
 from helpers.waiting import wait_until
 
 SHOP, BANK = ({"name": name, "owner": name} for name in ("shop", "bank"))
@@ -24,6 +26,10 @@ DROP DATABASE swapped;
 CREATE DATABASE swapped TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
 \connect swapped
 SELECT format('CREATE DATABASE %I', E'\xff') \gexec
+"""
+FILL_LOCK_TABLE = """
+DO $$BEGIN FOR key IN 1..10000000 LOOP PERFORM pg_advisory_lock(key); END LOOP;
+EXCEPTION WHEN out_of_memory THEN NULL; END$$
 """
 
 
@@ -116,7 +122,7 @@ def test_new_owner_must_be_able_to_use_the_tables(teams: Teams) -> None:
     (cure,) = re.findall(r"first run as postgres: (.*)\. \[", teams.declare(entries)[-1])
     assert teams.run("shop", "shop", "TABLE orders") == "7"
     teams.run("postgres", "postgres", cure)
-    assert "give database shop to bank" in teams.declare(entries)
+    assert "give database shop to bank" in teams.declare(entries, *find_risks(teams.declare(entries)))
     assert teams.run("bank", "shop", "TABLE orders") == "7"
 
 
@@ -156,13 +162,10 @@ def test_open_transaction_keeps_no_password_and_no_right(teams: Teams) -> None:
     """A GRANT by somebody who is not the owner only warns, but it locks the row of the database."""
     database, primary = teams.database, teams.primary
     declare(database, {"shop": "leaked"}, users=[{"name": "shop", "databases": ["postgres"]}], databases=[SHOP])
-    locks = "-c 'GRANT CONNECT ON DATABASE postgres TO shop' -c \"ALTER ROLE shop PASSWORD 'mine'\""
-    primary.run("sh", "-c", f"psql -U shop shop -c BEGIN {locks} -c 'SELECT pg_sleep(300)' >/dev/null 2>&1 &")
-    is_held = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
-    wait_until(lambda: primary.query(is_held))
+    teams.start("shop", "shop", "BEGIN; GRANT CONNECT ON DATABASE postgres TO shop; ALTER ROLE shop PASSWORD 'mine';")
     own = {"postgres": database.passwords["postgres"]}
     replace_passwords(database.clients[primary.context], database.database, primary.member.name, own)
-    assert primary.query(is_held)
+    assert primary.query(IS_SLEEPING)
     lines = teams.declare([SHOP, BANK])
     assert {"give user shop a new password", "do not let shop connect to postgres"} <= {*lines}
     with pytest.raises(AssertionError, match="permission denied for database bank"):
@@ -176,6 +179,47 @@ def test_database_that_another_team_has_made_gets_no_user(teams: Teams) -> None:
     teams.run("shop", "bank", "CREATE TABLE accounts (); GRANT ALL ON accounts TO PUBLIC")
     assert "Its objects belong to shop" in teams.declare([SHOP, BANK])[-1]
     assert teams.primary.query("SELECT has_database_privilege('bank', 'bank', 'CONNECT')") == "f"
+
+
+def test_database_that_another_team_has_made_is_not_adopted(teams: Teams) -> None:
+    """Nothing in it belongs to that team, and yet its function would run for the next owner."""
+    teams.declare([SHOP])
+    teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")
+    teams.run("shop", "shop", "CREATE DATABASE bank; REVOKE ALL ON DATABASE bank FROM PUBLIC")
+    teams.run("shop", "bank", "CREATE FUNCTION lower(varchar) RETURNS text RETURN ''")
+    teams.run("shop", "bank", "ALTER FUNCTION public.lower OWNER TO pg_database_owner")
+    teams.start("shop", "bank", "")
+    users = [{"name": "shop"}, {"name": "bank", "databases": ["bank"]}]
+    assert "belongs to shop" in declare(teams.database, {}, users=users, databases=[SHOP, {"name": "bank"}])[-1]
+    (risk,) = find_risks(teams.declare([SHOP, BANK]))
+    assert teams.primary.query("SELECT has_database_privilege('bank', 'bank', 'CONNECT')") == "f"
+    assert "give database bank to bank" in teams.declare([SHOP, BANK], risk)
+    wait_until(lambda: not teams.primary.query("SELECT 1 FROM pg_stat_activity WHERE usename = 'shop'"))
+
+
+def test_table_is_committed_after_the_database_has_looked_empty(teams: Teams, monkeypatch: pytest.MonkeyPatch) -> None:
+    teams.declare([SHOP])
+    plan_drop, plans = contents.plan_database_drop, list[Step]()
+
+    def plan_and_commit(*arguments: Any) -> Step:
+        plans.append(plan_drop(*arguments))
+        if len(plans) == 1:
+            teams.run("shop", "shop", "CREATE TABLE orders AS SELECT 7 AS id")
+        else:
+            with pytest.raises(AssertionError, match="too many connections"):
+                teams.run("shop", "shop", "CREATE TABLE later ()")
+        return plans[-1]
+
+    monkeypatch.setattr(contents, "plan_database_drop", plan_and_commit)
+    assert len(find_risks(teams.declare([{"name": "shop", "state": "absent"}]))) == 1
+    assert teams.run("shop", "shop", "TABLE orders") == "7"
+
+
+def test_session_that_fills_the_lock_table_is_ended(teams: Teams) -> None:
+    teams.declare([SHOP, BANK])
+    with pytest.raises(AssertionError, match="terminating connection due to administrator command"):
+        teams.run("shop", "shop", f"{FILL_LOCK_TABLE}; SELECT pg_sleep(60)")
+    assert teams.run("bank", "bank", "CREATE TABLE accounts (); SELECT 1") == "1"
 
 
 def test_acceptance_does_not_return_with_a_new_database_of_the_same_id(teams: Teams) -> None:

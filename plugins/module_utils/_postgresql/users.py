@@ -175,9 +175,9 @@ class Users:
         """Create it, and give it to its owner. Return whether that has worked."""
         if not self._run(roles.plan_database(entry, catalog)):
             return False
-        handover = [*roles.plan_owner(entry, catalog)]
+        database = Declared(self.roll.database.key, entry, catalog)
+        handover = [*contents.plan_owner(database)]
         if entry["extensions"] and (handover or not catalog.is_open(entry["name"])):
-            database = Declared(self.roll.database.key, entry, catalog)
             found = self._read_contents(database)
             # Those that are not trusted can only be created without a risk before an owner or other users get it.
             if not found or (found.is_private and not self._run(contents.plan_untrusted_extensions(database, found))):
@@ -230,12 +230,31 @@ class Users:
         """Return the absent users that the server no longer has."""
         for name, entry in select(self.databases, ABSENT).items():
             if name in catalog.databases:
-                found = None
-                with suppress(ApiError):  # a person must then accept the drop
-                    found = Contents(**self._ask([contents.READ_CONTENTS], name))
-                self._run([contents.plan_database_drop(Declared(self.roll.database.key, entry, catalog), found)])
+                self._drop_database(Declared(self.roll.database.key, entry, catalog))
         absent = select(self.users, ABSENT)
         return {name for name in absent if name not in catalog.roles or self._run([roles.plan_user_drop(name)])}
+
+    def _drop_database(self, database: Declared) -> None:
+        """Drop it. If it looks empty, look again when no open transaction can still commit a table."""
+        step = self._plan_drop(database)
+        if step.risk or self.roll.module.check_mode or database.row["datconnlimit"] == INVALID_DATABASE:
+            self._run([step])
+            return
+        self.roll.lock()
+        is_dropped = False
+        try:
+            self._execute(contents.make_closing(database))
+            is_dropped = self._run([self._plan_drop(database)])
+        except ApiError as problem:
+            self.failures.append(self._describe_failure(step.line, problem))
+        if not is_dropped:
+            self._run([Step(f"open database {show(database.name)} again", contents.make_reopening(database))])
+
+    def _plan_drop(self, database: Declared) -> Step:
+        found = None
+        with suppress(ApiError):  # a person must then accept the drop
+            found = Contents(**self._ask([contents.READ_CONTENTS], database.name))
+        return contents.plan_database_drop(database, found)
 
     def _update_slots(self, failed: Collection[str]) -> None:
         """``failed``: the databases that may not exist. Patroni could not create a slot there."""
@@ -306,18 +325,21 @@ class Users:
 
     def _try(self, step: Step) -> str:
         """Run this step, and return why it has failed, or an empty string."""
-        module, namespace = self.roll.module, self.roll.database.namespace
+        module = self.roll.module
         if step.risk and select_blocking([step.risk], module.params["accept"]):
             return str(step.risk)
         self._announce([step.line])
         try:
             if not module.check_mode:
-                client = self.roll.get_client(self._primary)
-                run_sql(client, namespace, self._primary, [*_SESSION, *step.statements], step.database)
+                self._execute(step.statements, step.database)
         except ApiError as problem:
             self.lines.pop()
             return self._describe_failure(step.line, problem)
         return ""
+
+    def _execute(self, statements: Sequence[str], database: str = "postgres") -> None:
+        client, namespace = self.roll.get_client(self._primary), self.roll.database.namespace
+        run_sql(client, namespace, self._primary, [*_SESSION, *statements], database)
 
     def _describe_failure(self, action: str, problem: ApiError) -> str:
         return f"{self.roll.database.key}: cannot {action}: {problem.reason.rstrip('.')}. Correct that, and run again."

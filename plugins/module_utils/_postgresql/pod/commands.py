@@ -36,6 +36,15 @@ _END_BLOCKERS = """
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity JOIN pg_roles ON pg_roles.oid = usesysid
 WHERE pid = ANY (pg_blocking_pids(%s)) AND NOT rolsuper
 """
+# Our statements only wait for the end of a transaction that has changed the same row of a catalog.
+_LIST_PREPARED_BLOCKERS = """
+SELECT p.database, p.transaction::text FROM pg_prepared_xacts p JOIN pg_roles ON rolname = owner
+WHERE NOT rolsuper AND p.transaction IN (
+  SELECT own.transactionid FROM pg_locks waiting
+  JOIN pg_locks held ON held.transactionid = waiting.transactionid AND held.granted
+  JOIN pg_locks own ON own.virtualtransaction = held.virtualtransaction
+  WHERE waiting.pid = %s AND NOT waiting.granted)
+"""
 # Each user can take that lock, and all clients would wait for it.
 _END_STRANGERS = (
     "SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) "  # noqa: S608 - constants
@@ -230,7 +239,7 @@ def time_connections(*targets: str) -> None:
 
 
 def _end_blockers(pid: int) -> None:
-    """End the sessions of teams for which this session waits, every few seconds.
+    """End the sessions and prepared transactions of teams for which this session waits, every few seconds.
 
     A team can lock the row of its user or of a database in an open transaction, and so keep a right or a password.
     """
@@ -239,7 +248,20 @@ def _end_blockers(pid: int) -> None:
     while True:
         time.sleep(_BLOCKED_SECONDS)
         with suppress(psycopg2.Error), closing(_connect(5)) as connection:
-            connection.cursor().execute(_END_BLOCKERS, [pid])
+            cursor = connection.cursor()
+            cursor.execute(_END_BLOCKERS, [pid])
+            cursor.execute(_LIST_PREPARED_BLOCKERS, [pid])
+            for database, transaction in cursor.fetchall():
+                _roll_back_prepared(database, transaction)
+
+
+def _roll_back_prepared(database: str, transaction: str) -> None:
+    """PostgreSQL only does that in the database of the transaction."""
+    with closing(_connect(5, dbname=database)) as connection:
+        cursor = connection.cursor()
+        cursor.execute("SELECT gid FROM pg_prepared_xacts WHERE transaction::text = %s", [transaction])
+        for (name,) in cursor.fetchall():
+            cursor.execute("ROLLBACK PREPARED %s", [name])
 
 
 def run_sql(database: str = "postgres") -> None:

@@ -16,7 +16,7 @@ from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding
 from ..pod.places import INVALID_DATABASE
 from .parameters import STATISTICS
-from .roles import ABSENT, Catalog, Entry, Step, list_extensions, quote_name, select, show
+from .roles import ABSENT, END_SESSIONS, Catalog, Entry, Step, list_extensions, quote_name, select, show
 
 # Objects with a lower ID than 16384 are those of initdb.
 READ_CONTENTS = """
@@ -83,6 +83,23 @@ class Declared:
 
 def _make_word(name: str) -> str:
     return re.sub(r"[^\w-]", "_", name, flags=re.ASCII)
+
+
+def plan_owner(database: Declared) -> Iterator[Step]:
+    """Give it to the owner in its entry. To take it from a team is a risk, because any team may have created it."""
+    owner, earlier = database.entry["owner"], database.row.get("owner", "postgres")
+    if owner in ("", earlier):
+        return
+    risk = Finding(
+        f"postgresql.new_owner={database.id}:{_make_word(owner)}",
+        database.key,
+        f"the database {show(database.name)} belongs to {show(earlier)}, and the inventory gives it to {show(owner)}",
+        f"what {show(earlier)} has left in it could read the data of its new owner",
+        f"If you trust {show(earlier)}, add this id to kubeblocks_accept. Otherwise choose another name",
+    )
+    statements = [f"ALTER DATABASE {quote_name(database.name)} OWNER TO {quote_name(owner)}", END_SESSIONS]
+    is_safe = database.catalog.belongs_to_superuser(database.name)
+    yield Step(f"give database {show(database.name)} to {show(owner)}", statements, risk=None if is_safe else risk)
 
 
 def _is_trusted(extension: str, available: Mapping[str, Entry], installed: Mapping[str, Entry]) -> bool:
@@ -160,6 +177,21 @@ def plan_database_drop(database: Declared, contents: Contents | None) -> Step:
     line = f"drop {subject}, which has {data}" if data else f"drop {subject}"
     statement = f"DROP DATABASE {quote_name(database.name)} WITH (FORCE)"
     return Step(line, [statement], risk=_make_drop_risk(database, database.id, subject, data))
+
+
+def make_closing(database: Declared) -> list[str]:
+    """Return statements after which only superusers can be in this database, so that its contents stay as they are."""
+    sessions = f"FROM pg_stat_activity WHERE datid = {int(database.row['oid'])} AND backend_type = 'client backend'"
+    return [_make_limit(database, 0), f"SELECT pg_terminate_backend(pid, 10000) {sessions}"]
+
+
+def make_reopening(database: Declared) -> list[str]:
+    """Return statements that undo ``make_closing``."""
+    return [_make_limit(database, int(database.row["datconnlimit"]))]
+
+
+def _make_limit(database: Declared, limit: int) -> str:
+    return f"ALTER DATABASE {quote_name(database.name)} CONNECTION LIMIT {limit}"
 
 
 def _describe_data(contents: Contents | None) -> str:

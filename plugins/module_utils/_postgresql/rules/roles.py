@@ -59,7 +59,7 @@ _PINNED = {
     **dict.fromkeys(["lock_timeout", "transaction_timeout", "idle_session_timeout"], "0"),
 }
 # PgBouncer would let new clients use the connections that it has.
-_END_SESSIONS = """
+END_SESSIONS = """
 SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE backend_type = 'client backend'
   AND (usename IS NULL OR NOT has_database_privilege(usesysid, datid, 'CONNECT')) AND usesysid IS NOT NULL
 """
@@ -78,6 +78,10 @@ class Catalog:
     def is_open(self, name: str) -> bool:
         """Check whether this database exists, and takes connections."""
         return bool(self.databases.get(name, {}).get("datallowconn"))
+
+    def belongs_to_superuser(self, name: str) -> bool:
+        """Check the owner of this database. One that is about to be created belongs to postgres."""
+        return bool(self.roles.get(self.databases.get(name, {}).get("owner", "postgres"), {}).get("rolsuper"))
 
 
 @dataclass(frozen=True)
@@ -228,6 +232,9 @@ def find_owner_problem(database: Entry, users: Sequence[Entry], catalog: Catalog
     existing = catalog.databases.get(database["name"])
     if owner and owner not in {*catalog.roles, *select(users)}:
         return start, f"its owner {show(owner)} does not exist", "Add that to postgresql_users"
+    if existing and not owner and not catalog.belongs_to_superuser(database["name"]):
+        impact = f"it has no owner there, but belongs to {show(existing['owner'])}, who could read all its data"
+        return start, impact, f"If that is right, set owner to {show(existing['owner'])}"
     if not (owner and existing and existing["has_objects_of_owner"]) or owner in existing["heirs_of_owner"]:
         return None
     earlier = existing["owner"]
@@ -280,13 +287,6 @@ def _make_creation(database: Entry) -> str:
     return " ".join([start, *options])
 
 
-def plan_owner(database: Entry, catalog: Catalog) -> Iterator[Step]:
-    name, owner = database["name"], database["owner"]
-    if owner not in ("", catalog.databases.get(name, {}).get("owner", "postgres")):
-        statement = f"ALTER DATABASE {quote_name(name)} OWNER TO {quote_name(owner)}"
-        yield Step(f"give database {show(name)} to {show(owner)}", [statement])
-
-
 def _get_privileges(name: str) -> str:
     """Return what a user of this database gets. With any privilege on it, another user could lock its row."""
     return "CONNECT" if name in _OWN_DATABASES else "CONNECT, TEMPORARY"
@@ -312,7 +312,7 @@ def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], c
         yield Step(f"let {show(user)} connect to {show(name)}", [grant])
     if revoked:
         who = ", ".join("everybody" if user == "public" else show(user) for user in revoked)
-        yield Step(f"do not let {who} connect to {show(name)}", [*_revoke(name, existing, revoked), _END_SESSIONS])
+        yield Step(f"do not let {who} connect to {show(name)}", [*_revoke(name, existing, revoked), END_SESSIONS])
 
 
 def _revoke(name: str, database: Entry, users: Sequence[str]) -> Iterator[str]:
@@ -328,7 +328,7 @@ def plan_pins(name: str, catalog: Catalog) -> Iterator[Step]:
     """What is set for a user in a database outranks what is set for the database."""
     existing = catalog.databases[name]
     missing = [each for each in _PINNED if each in catalog.settings and each not in existing["pinned"]]
-    if missing and not catalog.roles.get(existing["owner"], {}).get("rolsuper"):
+    if missing and not catalog.belongs_to_superuser(name):
         # An empty list cannot be written in SET.
         statements = [f"SELECT set_config('{each}', '{_PINNED[each]}', false)" for each in missing]
         start = f"ALTER ROLE postgres IN DATABASE {quote_name(name)}"
@@ -338,4 +338,4 @@ def plan_pins(name: str, catalog: Catalog) -> Iterator[Step]:
 
 def plan_user_drop(name: str) -> Step:
     """PostgreSQL refuses to drop a user that still owns something, or has other rights than ``plan_rights`` takes."""
-    return Step(f"drop user {show(name)}", [f"DROP ROLE {quote_name(name)}", _END_SESSIONS])
+    return Step(f"drop user {show(name)}", [f"DROP ROLE {quote_name(name)}", END_SESSIONS])
