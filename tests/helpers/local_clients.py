@@ -25,7 +25,7 @@ from lab.system import JDBC_DRIVER
 PYTHON_DRIVERS = [sys.executable, str(Path(__file__).with_name("impatient_clients.py"))]
 JAVA_DRIVER = ["java", "-cp", JDBC_DRIVER, str(Path(__file__).with_name("ImpatientClients.java"))]
 # More than the 64 subtransactions that a snapshot can list. Each block with EXCEPTION is one.
-_SAVEPOINTS = Path(__file__).with_name("savepoints.sql").read_text()
+SAVEPOINTS = Path(__file__).with_name("savepoints.sql").read_text()
 
 
 @contextmanager
@@ -72,7 +72,7 @@ def start_query(cluster: LocalCluster, statement: str, name: str = "background")
 def begin_savepoints(primary: LocalCluster) -> None:
     """Open a transaction after which a standby that starts answers no queries. ``end_savepoints`` ends it."""
     primary.query("SET synchronous_commit = local; CREATE TABLE IF NOT EXISTS batch (step int)")
-    start_query(primary, _SAVEPOINTS, "savepoints")
+    start_query(primary, SAVEPOINTS, "savepoints")
     waits = "SELECT wait_event FROM pg_stat_activity WHERE application_name = 'savepoints'"
     wait_until(lambda: "PgSleep" in primary.query(waits), "the transaction")
 

@@ -59,6 +59,11 @@ from .trial import try_in_container, try_in_new_pod
 from .users import Users
 from .volumes import Growth, GrowthRoll, check_growth, plan_growth
 
+_LONG_TRANSACTION = (
+    "Passwords, users and databases have not waited for that. To find the transaction, see 'What teams share' in "
+    "docs/how-to/users.md."
+)
+
 
 @dataclass(frozen=True)
 class Change:
@@ -195,7 +200,27 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     roll.known = None if grown["changed"] or written["changed"] else members
     if setup.settings != get_setup(cluster).settings:
         roll.retried = {each.uid for each in members.by_pod.values() if each.is_down}
-    return join_results(connected, renewed, stored, grown, written, complete(roll, is_new=False), serve(roll, stores))
+    return join_results(connected, renewed, stored, grown, written, complete_and_serve(roll, stores))
+
+
+def complete_and_serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
+    """Run ``complete`` and ``serve`` for a PostgreSQL that exists. Raises ModuleError.
+
+    A team can keep a replica from answering for as long as it likes. That must not keep a leaked password alive, or
+    hold up the users of other teams.
+    """
+    try:
+        completed = complete(roll, is_new=False)
+    except ModuleError as problem:
+        if not roll.members.is_waiting_for_transaction:
+            raise
+        lines = [str(problem), _LONG_TRANSACTION]
+        try:
+            serve(roll, stores)
+        except ModuleError as later:
+            lines.append(str(later))
+        raise ModuleError("\n".join(lines), changed=True) from problem
+    return join_results(completed, serve(roll, stores))
 
 
 def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:

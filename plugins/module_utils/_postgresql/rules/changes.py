@@ -11,7 +11,7 @@ from typing import Any
 
 from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
 from ..._kubeblocks.rules.roll import RollMember, RollView
-from ..pod.election import EMPTY, MEMBERS, STOPPED
+from ..pod.election import EMPTY, MEMBERS, STOPPED, WARM
 from ..pod.places import DEFINITION_VARIABLE
 from .members import BAD_SOURCE, Report, find_dangers, find_member_problems, split_output
 from .parameters import LOADED, Differences, Setting, compare, get_memory, select_too_large
@@ -136,6 +136,13 @@ class Members:
     @property
     def is_paused(self) -> bool:
         return any(each.settings.get("pause") for each in self.reports.values())
+
+    @property
+    def is_waiting_for_transaction(self) -> bool:
+        """Whether all work, except for replicas that answer no queries until a long transaction ends."""
+        return self.primary is not None and {each.role for each in self.by_pod.values() if not each.is_healthy} == {
+            WARM
+        }
 
     def list_writable(self) -> list[str]:
         """The members that are read-only and need not be any more, the primary last."""

@@ -1,0 +1,48 @@
+"""A team's transaction keeps a replica from answering queries, and site still does the work for the other teams."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import change
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import WARM
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
+from helpers.local_changes import complete_entries
+from helpers.local_clients import SAVEPOINTS, make_checkpoints
+from helpers.local_faults import restart
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.playbooks import ROOT
+from helpers.teams import Teams, make_traps
+
+
+def test_users_do_not_wait_for_the_replica(unstarted: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
+    database = unstarted
+    database.start()
+    teams, clusters = Teams(database), database.await_healthy()
+    teams.declare([{"name": "shop", "owner": "shop"}])
+    teams.run("shop", "shop", f"CREATE TABLE batch (step int);\n{make_traps('traps')}")
+    teams.start("shop", "shop", f"{SAVEPOINTS};")
+    make_checkpoints(clusters)
+    restart(clusters[1].member)
+    clusters[1].await_role(WARM)
+    # These members have no API servers.
+    monkeypatch.setattr(change, "save_copies", lambda _module: {"changed": False})
+    monkeypatch.setattr(change, "create_missing_objects", lambda *_arguments: [])
+
+    def run(module: Module) -> None:
+        change.complete_and_serve(SetupRoll(module, database.clients, database.cluster, bool), lambda _etcd: None)
+
+    entries = complete_entries(users=[], databases=[{"name": "bank"}], slots=[], new_passwords=[])
+    with pytest.raises(ModuleError, match=r"(?s)answers no queries.*What teams share"):
+        database.call(run, wait_timeout=10, **entries)
+    assert teams.primary.query("SELECT datallowconn FROM pg_database WHERE datname = 'bank'") == "t"
+    section = (ROOT / "docs/how-to/users.md").read_text().partition("## What teams share")[2]
+    (query,) = re.findall(r"```sql\n(.*?)```", section, re.DOTALL)
+    (pid,) = re.findall(r"(?m)^(\d+)\|shop\|", teams.primary.query(query))
+    teams.primary.query(f"SELECT pg_terminate_backend({pid})")
+    database.await_healthy()
+    assert teams.list_superusers() == ["postgres"]
