@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -89,6 +89,16 @@ class Backups:
         aside = folder.rename(self.store.folder / "aside")
         yield
         aside.rename(folder)
+
+    @contextmanager
+    def out_of_reach(self, *clusters: LocalCluster) -> Iterator[None]:
+        """Drop the packets of these members to the store."""
+        rule = ["OUTPUT", "--destination", _ADDRESS, "--jump", "DROP"]
+        with ExitStack() as stack:
+            for each in clusters:
+                each.member.network.run("iptables", "--wait", "--append", *rule)
+                stack.callback(each.member.network.run, "iptables", "--wait", "--delete", *rule)
+            yield
 
     def read_status(self) -> tuple[list[str], list[str]]:
         """As status does."""

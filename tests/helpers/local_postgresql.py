@@ -178,6 +178,11 @@ class LocalCluster:
         state = self.read_guard()
         return state is not None and state.is_serving
 
+    def is_primary(self) -> bool:
+        """Ask its guard whether it runs as a primary that is not read-only."""
+        state = self.read_guard()
+        return state is not None and state.is_serving and state.role == PRIMARY
+
     def read_leader_key(self) -> str:
         """Or an error, if its etcd member does not answer."""
         return self.etcd.try_etcdctl("get", f"{self.prefix}leader", "--print-value-only").strip()

@@ -11,14 +11,16 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import restore
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import backup_commands
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
     describe_databases,
 )
 from helpers.local_backups import Backups, run_archived
-from helpers.local_faults import frozen_child
+from helpers.local_changes import declare
+from helpers.local_faults import cut_off, frozen_child
 from helpers.teams import Teams
-from helpers.waiting import wait_until
+from helpers.waiting import wait_for, wait_until
 from helpers.written_rows import NAMESPACE
 
 # On a new machine, the first of them compiles the store.
@@ -31,13 +33,14 @@ CREATE DATABASE ascii TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
 SELECT format('CREATE DATABASE %I TEMPLATE shop', E'shop\xff') \gexec
 BEGIN; CREATE TABLE locked (); PREPARE TRANSACTION E'open\xff';
 """
+BULK_LOAD = "BEGIN; CREATE TABLE bulk AS SELECT repeat('x', 1000) FROM generate_series(1, 50000); ROLLBACK"
 DELETE = "DELETE FROM orders WHERE id = 1"
 
 
 @pytest.fixture(scope="module")
 def backups(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Backups]:
     """Nothing commits there but the tests."""
-    parameters = {"autovacuum": False, "max_prepared_transactions": 1}
+    parameters = {"autovacuum": False, "max_prepared_transactions": 2}
     with run_archived(tmp_path_factory.mktemp("restores"), parameters=parameters) as archived:
         for each in archived.database.clusters:
             each.writer.stop()
@@ -75,6 +78,15 @@ def test_sequence_is_as_it_was_before_setval(backups: Backups, teams: Teams) -> 
     target = time.time()
     teams.run("shop", "shop", "SELECT setval('orders_id_seq', 1)")
     assert backups.restore(target, "SELECT nextval('orders_id_seq') > 1000", "shop") == "t"
+
+
+def test_prepared_transaction_keeps_no_password(teams: Teams) -> None:
+    """One that only has the rows of its team stays."""
+    teams.run("shop", "shop", "BEGIN; SAVEPOINT s; ALTER ROLE shop PASSWORD 'leaked'; PREPARE TRANSACTION 'it''s'")
+    teams.run("shop", "shop", f"BEGIN; {DELETE}; PREPARE TRANSACTION 'orders'")
+    assert declare(teams.database, {"shop": "new"}, users=[{"name": "shop"}])[0] == "give user shop a new password"
+    assert teams.primary.query("SELECT gid FROM pg_prepared_xacts") == "orders"
+    teams.run("shop", "shop", "COMMIT PREPARED 'orders'")
 
 
 def test_target_lies_within_the_drop(backups: Backups, teams: Teams) -> None:
@@ -121,3 +133,21 @@ def test_restore_test_calls_no_function_of_a_team(backups: Backups, teams: Teams
     backups.archive_segment(teams.primary)
     teams.run("postgres", "ascii", "SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts \\gexec")
     assert backups.commands.run(backup_commands.prove, 18)["last_commit"]
+
+
+def test_former_primary_has_archived_more_than_the_new_one(backups: Backups, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It is cut off during a bulk load, and still reaches the store. At first the others do not."""
+    database = backups.database
+    former, *others = database.await_healthy()
+    former.query("CREATE TABLE notes AS SELECT 'before' AS note")
+    with cut_off(database, former):
+        with backups.out_of_reach(*others), monkeypatch.context() as patch:
+            former.query(BULK_LOAD)
+            backups.archive_segment(former)
+            primary = wait_for(lambda: [each for each in others if each.is_primary()])[0]
+            primary.query("INSERT INTO notes VALUES ('after')")
+            patch.setattr(restore, "_ARCHIVE_SECONDS", 5)
+            with pytest.raises(ModuleError, match="its latest WAL is not in the store"):
+                backups.choose()
+        assert backups.restore(None, "TABLE notes").split() == ["before", "after"]
+    database.await_healthy()

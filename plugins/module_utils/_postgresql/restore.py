@@ -4,9 +4,11 @@
 from __future__ import annotations
 
 import json
+import re
 import secrets
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from .._kube.client import Client
@@ -20,7 +22,7 @@ from .._report import format_table, make_line
 from .backups import CommandError, Commands, describe_last_commit
 from .patroni import read_reports, run_sql
 from .pod import backup_commands
-from .pod.archive import Source, get_number
+from .pod.archive import Source
 from .pod.places import RESTORE_RESULT
 from .rules.backups import (
     describe_archives,
@@ -39,12 +41,15 @@ _LIVING_CURE = (
     "Its members still run, and may complete the archive: check it with the playbook status, and run this again. "
     "Or set restore_target_time to one of these times:"
 )
-# Only a later commit shows that the archive has all commits up to a time.
-_END_SEGMENT = [
+# Only a later commit shows that the archive has all commits up to a time. It writes WAL, so a replica must confirm it,
+# and none does that for a primary that has been replaced.
+_COMMIT = [
     "SET default_transaction_read_only = off",
-    "SELECT pg_current_xact_id()",
-    "SELECT pg_walfile_name(pg_switch_wal() - 1)",
+    "SET synchronous_commit = on",
+    "SELECT pg_logical_emit_message(true, 'kubeblocks', '')",
 ]
+_END_SEGMENT = ["SELECT pg_walfile_name(pg_switch_wal() - 1)"]
+_ATTEMPTS = 2  # the first one may meet a failover
 
 
 def get_request(module: Module) -> dict[str, Any]:
@@ -132,18 +137,28 @@ def _choose_cure(*, has_times: bool, has_archive: bool, is_living: bool) -> str:
     return "Set restore_target_time to one of these times, and restore_backup if that is in another archive:"
 
 
-def _end_segment(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> int | None:
-    """Let this origin archive all its commits, and return the number of its last segment. None if it cannot."""
+def _end_segment(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> str | None:
+    """Let this origin archive all its commits, and return the name of its last segment. None if it cannot."""
     if not get_setup(cluster).backup_image:
         return None
-    origin = parse_database(cluster, POSTGRESQL)
-    for pod, report in read_reports(clients, origin).items():
-        if report.is_primary and report.is_healthy:
-            with suppress(ApiError, ValueError, IndexError):
-                output = run_sql(clients[origin.get_context(pod)], origin.namespace, pod, _END_SEGMENT)
-                return get_number(output.split()[-1])
-    module.warn(f"{origin.key}: no primary responds, so its members may have commits that are not archived.")
+    origin, ask = parse_database(cluster, POSTGRESQL), None
+    for _attempt in range(_ATTEMPTS):
+        primaries = [each for each in read_reports(clients, origin).values() if each.is_primary and each.is_healthy]
+        if primaries:
+            pod = max(primaries, key=lambda each: each.timeline).pod
+            ask = partial(run_sql, clients[origin.get_context(pod)], origin.namespace, pod)
+            with suppress(ApiError):
+                if name := _parse_segment(ask([*_COMMIT, *_END_SEGMENT])):
+                    return name
+    module.warn(f"{origin.key}: no primary completes a commit, so its members may have commits that are not archived.")
+    with suppress(ApiError):  # a primary without replicas can still archive what it has
+        return _parse_segment(ask(_END_SEGMENT)) if ask else None
     return None
+
+
+def _parse_segment(output: str) -> str | None:
+    found = re.search(r"(?m)^[0-9A-F]{24}$", output)
+    return found[0] if found else None
 
 
 def read_result(client: Client, database: Database, attempt: str) -> dict[str, Any]:

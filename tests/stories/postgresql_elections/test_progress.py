@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 import time
 from contextlib import ExitStack
-from pathlib import Path
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
+from helpers.false_clocks import install_clock, set_clock
 from helpers.local_clients import (
     JAVA_DRIVER,
     check_cancelled_commits,
@@ -165,20 +164,14 @@ def test_cancelled_commits_of_jdbc(database: LocalPostgreSQL) -> None:
 
 
 def test_clock_of_a_replica_goes_back(unstarted: LocalPostgreSQL) -> None:
-    """Only for its PostgreSQL, because libfaketime breaks the sleep of Python."""
-    system.install_packages(system.FALSE_CLOCK)
     database = unstarted
     database.start()
     replica = database.await_healthy()[1]
-    programs = replica.member.volumes["programs"]
-    shutil.copy(next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1")), programs)
-    shutil.copy(Path(__file__).with_name("false_clock.sh"), programs / "postgres")
-    (programs / "postgres").chmod(0o755)
-    (programs / "offset").write_text("+0\n")
+    install_clock(replica.member)
     restart(replica.member)
     database.await_healthy()
     started = replica.query("SELECT pg_postmaster_start_time()")
-    (programs / "offset").write_text("-300\n")
+    set_clock(replica.member, -300)
     wait_until(lambda: replica.query("SELECT now() < pg_postmaster_start_time()") == "t", "the jump")
     time.sleep(PROMISED_SECONDS)
     assert replica.query("SELECT pg_postmaster_start_time()") == started

@@ -146,11 +146,11 @@ class Archive:
 
     def __init__(self, objects: Mapping[str, int], history: str) -> None:
         self.objects, self.copies = objects, list_copies([*objects])
-        self.timeline, self._forks = find_latest_history([*objects])[0], parse_forks(history)
+        self.timeline, self.forks = find_latest_history([*objects])[0], parse_forks(history)
         names = [name for name in self.copies if "." not in name]
-        self.segments = {get_number(name): name for name in names if is_replayed(name, self.timeline, self._forks)}
+        self.segments = {get_number(name): name for name in names if is_replayed(name, self.timeline, self.forks)}
         self._marked = list_bases([*objects])
-        latest = State("", None, PRIMARY, Position(self.timeline, 2**64), self._forks)
+        latest = State("", None, PRIMARY, Position(self.timeline, 2**64), self.forks)
         self.bases = [each for each in self._marked if each.tar in objects and is_on_history(each.end, latest)]
         timelines = [*(int(name[:8], 16) for name in names), *(each.end.timeline for each in self._marked)]
         self._lacks_history = max(timelines, default=1) > self.timeline
@@ -158,8 +158,8 @@ class Archive:
     def select_before_loss(self, target: float) -> dict[str, int]:
         """The objects of the members that were given up after this time, if they have archived WAL that the last
         member lacked when it went on alone. Otherwise none."""
-        successors = [*(each.timeline for each in self._forks[1:]), self.timeline]
-        for fork, timeline in zip(self._forks, successors, strict=False):
+        successors = [*(each.timeline for each in self.forks[1:]), self.timeline]
+        for fork, timeline in zip(self.forks, successors, strict=False):
             is_later = all(target < each.written for each in self.copies.get(f"{timeline:08X}.history", ()))
             if timeline - fork.timeline < UNKNOWN_NUMBERS or not is_later:
                 continue

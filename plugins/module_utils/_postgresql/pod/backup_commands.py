@@ -70,7 +70,8 @@ def list_archives(folder: str) -> dict[str, Any]:
 
 def _describe(whole: Archive, part: Archive) -> dict[str, Any]:
     is_whole = part is whole and whole.is_whole
-    return {"spans": part.list_spans(), "is_whole": is_whole, "last": max(whole.segments, default=-1)}
+    end = {"timeline": whole.timeline, "last": max(whole.segments, default=-1)}
+    return {"spans": part.list_spans(), "is_whole": is_whole, **end}
 
 
 def _list_used(folder: str) -> list[Store]:

@@ -10,24 +10,28 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from datetime import datetime, timezone
+from itertools import takewhile
 
 from . import wal_files
 from .archive import SEGMENT_BYTES, Archive, Base, Source, UnreachableError
 from .election import Position
+from .store import StoreError
 from .wal import download
-from .wal_files import Commit
+from .wal_files import Commit, WalError
 
 _DOWNLOADS = 3  # at the same time
+_AFTER_FORK = 3  # segments. A new primary ends its first one at once
 _LONGEST_RECORD = 2**30  # bytes
 
 
-def _fetch_segments(source: Source, archive: Archive, first: int) -> Iterator[int]:
+def _fetch_segments(source: Source, archive: Archive, first: int, last: int) -> Iterator[int]:
     """Put each segment into ``pg_wal`` under a name of the last timeline, in their order, and yield its number."""
     with ThreadPoolExecutor(_DOWNLOADS) as pool:
         started: deque[Future[bytes]] = deque()
-        for number in range(first, source.last + 1):
-            for later in range(number + len(started), min(number + _DOWNLOADS, source.last + 1)):
+        for number in range(first, last + 1):
+            for later in range(number + len(started), min(number + _DOWNLOADS, last + 1)):
                 name = archive.segments[later]
                 started.append(pool.submit(download, source.archive, name, sorted(archive.copies[name])))
             wal_files.get_segment(archive.timeline, number).write_bytes(started.popleft().result())
@@ -38,21 +42,50 @@ def _find_first_real(timeline: int, commits: Sequence[Commit]) -> Commit | None:
     return next((each for each in commits if wal_files.is_real(timeline, each)), None)
 
 
+def _find_first_commit(source: Source, archive: Archive, fork: Position) -> Commit | None:
+    """Return the first commit after this failover, if the archive has it near there."""
+    first = fork.lsn // SEGMENT_BYTES
+    numbers = [*takewhile(archive.segments.__contains__, range(first, first + _AFTER_FORK))]
+    with suppress(StoreError, WalError):  # the restore itself needs none of this WAL
+        for _number in _fetch_segments(source, archive, first, max(numbers, default=-1)):
+            commits, _reached = wal_files.list_commits(Position(archive.timeline, fork.lsn))
+            if commit := _find_first_real(archive.timeline, commits):
+                return commit
+    return None
+
+
+def _require_clocks_in_order(source: Source, archive: Archive, later: Commit, limit: str) -> None:
+    """Raise UnreachableError if the next primary has commits up to the limit, although they follow a later one.
+
+    Nobody can tell which of the two clocks was right.
+    """
+    for fork in (each for each in archive.forks if each.lsn > later.lsn):
+        first = _find_first_commit(source, archive, fork)
+        if first and first.time <= limit:
+            raise UnreachableError(
+                f"the clocks of the members differed, so that time is ambiguous: a commit of {later.time} UTC comes "
+                f"before a failover, and one of {first.time} UTC after it"
+            )
+        if first:
+            return
+
+
 def find_stop_point(source: Source, archive: Archive, base: Base, target: float) -> int:
     """Return the LSN before which all records are to be replayed. ``target``: seconds since the epoch.
 
     It uses the folder ``pg_wal``, which must be empty. Raises StoreError, WalError, and UnreachableError if no later
-    commit shows that the archive has all earlier ones.
+    commit shows that the archive has all earlier ones, or if the times of the commits go back at a failover.
     """
     limit = datetime.fromtimestamp(target, timezone.utc).strftime(wal_files.TIME_FORMAT)  # noqa: UP017 - Python 3.10
     timeline, start = archive.timeline, base.end.lsn
     last: Commit | None = None
-    for number in _fetch_segments(source, archive, base.next_segment):
+    for number in _fetch_segments(source, archive, base.next_segment, source.last):
         commits, reached = wal_files.list_commits(Position(timeline, start))
         later = _find_first_real(timeline, [each for each in commits if each.time > limit])
         earlier = [each for each in reversed(commits) if each.time <= limit and (not later or each < later)]
         last = _find_first_real(timeline, earlier) or last
         if later:
+            _require_clocks_in_order(source, archive, later, limit)
             return last.lsn + 1 if last else base.end.lsn
         for passed in range(start // SEGMENT_BYTES, reached // SEGMENT_BYTES):
             wal_files.get_segment(timeline, passed).unlink()

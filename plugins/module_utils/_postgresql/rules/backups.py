@@ -15,7 +15,7 @@ from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import DAY, FatalFinding, Finding, describe_duration, format_size, make_line
 from ..pod import places
-from ..pod.archive import describe_time
+from ..pod.archive import describe_time, get_number
 from ..pod.recovery import RestoredDatabase
 from .members import split_output
 from .parameters import Problem
@@ -194,12 +194,13 @@ def get_archive_name(folder: str) -> str:
     return make_line(folder.rpartition("/")[2])
 
 
-def find_missing_wal(plan: Mapping[str, Any], segment: int) -> list[str]:
-    """Return what the members of a living origin may still add to its archive, up to the segment with this number.
+def find_missing_wal(plan: Mapping[str, Any], segment: str) -> list[str]:
+    """Return what the members of a living origin may still add to its archive, up to the segment with this name.
 
     ``plan``: as the command of that name returns it for this archive.
     """
-    if plan["archive"]["last"] < segment:
+    # A former primary may have archived higher numbers, with work that was never committed.
+    if plan["archive"]["timeline"] < int(segment[:8], 16) or plan["archive"]["last"] < get_number(segment):
         return ["its latest WAL is not in the store"]
     # After a failover, the WAL of the new primary can reach the store before that of the old one.
     if "refusal" in plan and not plan["archive"]["is_whole"]:

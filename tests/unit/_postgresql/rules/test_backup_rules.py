@@ -154,8 +154,9 @@ def test_invalid_answer_of_a_member(answer: object) -> None:
     ],
 )
 def test_what_a_living_origin_may_still_archive(last: int, is_whole: bool, refusal: str, missing: list[str]) -> None:
-    plan = {"archive": {"last": last, "is_whole": is_whole}} | ({"refusal": refusal} if refusal else {})
-    assert find_missing_wal(plan, 7) == missing
+    plan = {"archive": {"timeline": 2, "last": last, "is_whole": is_whole}} | ({"refusal": refusal} if refusal else {})
+    assert find_missing_wal(plan, f"{2:08X}{7:016X}") == missing
+    assert find_missing_wal(plan, f"{3:08X}{1:016X}") == ["its latest WAL is not in the store"]
 
 
 @pytest.mark.parametrize("databases", [None, 1, [1], [[1, 2, 3, 4]], [["a"]]])
