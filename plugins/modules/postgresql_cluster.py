@@ -382,14 +382,17 @@ def _create(module: Module, lock: Callable[[], object], stores: OpenStore) -> di
 
 
 def _read_etcd(module: Module, control: Client) -> tuple[dict[str, Any] | None, QuorumState | None]:
-    """Its Cluster and its quorum. None if it does not exist."""
+    """Return its Cluster and its quorum, or None if it does not exist. Raises ModuleError if that is unknown."""
     namespace, _slash, name = module.params["etcd"].partition("/")
     cluster = control.get(cluster_path(namespace, name)) if name else None
     if cluster is None:
         return None, None
     etcd = parse_database(cluster, "etcd")
-    members = list_voters(etcd, read_members_state(module.params | asdict(etcd)).samples)
-    return cluster, calculate_quorum(members, (), Contexts(module.params).failure_domains)
+    state = read_members_state(module.params | asdict(etcd))
+    if state.unanswered:  # site repeats this task after a timeout
+        reasons = "; ".join(each.rstrip(".") for each in state.unanswered)
+        raise ModuleError(f"{etcd.key}: cannot tell whether all its members work: {reasons}. Run again.")
+    return cluster, calculate_quorum(list_voters(etcd, state.samples), (), Contexts(module.params).failure_domains)
 
 
 def main() -> None:

@@ -29,7 +29,7 @@ _EXEC_SECONDS = 8.0
 class MembersState:
     """The members at one time. ``problems``: why they do not form one healthy database yet. ``phase``: the
     Cluster's phase in KubeBlocks. ``unavailable``: members in marked contexts. ``others``: Pods with their labels that
-    are no members, a line each."""
+    are no members, a line each. ``unanswered``: the same for the clusters and members whose state is unknown."""
 
     samples: Sequence[MemberSample]
     problems: Sequence[str]
@@ -37,6 +37,7 @@ class MembersState:
     unavailable: Sequence[str]
     others: Sequence[str]
     engine: Engine
+    unanswered: Sequence[str] = ()
 
     @property
     def is_settled(self) -> bool:
@@ -70,7 +71,9 @@ def read_members_state(params: Mapping[str, Any]) -> MembersState:
     problems = control_plane_problems + [str(problem) for problem in failures.values()] + missing
     problems += engine.find_problems(samples, params["replicas"], len(unavailable))
     phase = "" if control_plane_problems else _get_current_phase(cluster)
-    return MembersState(samples, problems, phase, unavailable, others, engine)
+    unanswered = [*map(str, failures.values())]
+    unanswered += [f"{each['context']} {each['pod']}: {each['error']}" for each in samples if each.get("is_unknown")]
+    return MembersState(samples, problems, phase, unavailable, others, engine, unanswered)
 
 
 def _get_current_phase(cluster: Mapping[str, Any] | None) -> str:
