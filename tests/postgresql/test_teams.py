@@ -8,10 +8,16 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import users as users_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.logins import LoginSecrets
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import replace_passwords
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import contents
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import Step
-from helpers.local_changes import declare
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import Catalog, Step
+from helpers.local_changes import complete_entries, declare
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.teams import IS_SLEEPING, Teams, make_traps
 from helpers.waiting import wait_until
@@ -213,6 +219,53 @@ def test_table_is_committed_after_the_database_has_looked_empty(teams: Teams, mo
     monkeypatch.setattr(contents, "plan_database_drop", plan_and_commit)
     assert len(find_risks(teams.declare([{"name": "shop", "state": "absent"}]))) == 1
     assert teams.run("shop", "shop", "TABLE orders") == "7"
+
+
+def test_database_is_opened_after_a_killed_drop(teams: Teams) -> None:
+    teams.declare([SHOP | {"conn_limit": 7}])
+    oid = teams.primary.query("SELECT oid FROM pg_database WHERE datname = 'shop'")
+    catalog = Catalog({}, {"shop": {"oid": oid, "datconnlimit": 7}}, {}, {}, [])
+    teams.run("postgres", "postgres", ";".join(contents.make_closing(contents.Declared("", SHOP, catalog))))
+    assert (teams.declare([]), teams.declare([])) == (["open database shop again"], [])
+    assert teams.run("shop", "shop", "SELECT datconnlimit FROM pg_database WHERE datname = 'shop'") == "7"
+
+
+def test_secret_only_leads_to_a_database_that_can_be_used(teams: Teams, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The first one is another team's, and the second cannot be created. Then the edit is taken back."""
+    teams.declare([SHOP])
+    teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")
+    teams.run("shop", "shop", "CREATE DATABASE bank")
+    written = list[str]()
+
+    def write(_self: LoginSecrets, _user: str, login: Login, *, is_ready: bool = True) -> None:
+        written.extend([login.database] if login.database and is_ready else [])
+
+    # These members have no API servers.
+    monkeypatch.setattr(LoginSecrets, "write", write)
+    monkeypatch.setattr(LoginSecrets, "delete_obsolete", lambda *_arguments: None)
+    record = dict[str, Login]()
+    monkeypatch.setattr(users_module, "read_logins", lambda *_arguments: dict(record))
+    monkeypatch.setattr(users_module.Users, "_record", lambda _self, logins, _before: record.update(logins) or [])
+
+    def update(databases: list[dict[str, Any]], *accept: str, **user: str) -> str:
+        def run(module: Module) -> None:
+            users_module.Users(MemberRoll(module, teams.database.clients, teams.database.cluster, bool)).update()
+
+        bank = {"name": "bank", "secret_namespaces": ["bank"], **user}
+        entries = complete_entries(users=[bank], databases=databases, slots=[], new_passwords=[])
+        try:
+            teams.database.call(run, accept=accept, **entries)
+        except ModuleError as problem:
+            return str(problem)
+        return ""
+
+    (risk,) = find_risks([update([BANK])])
+    assert written == []
+    assert update([BANK], risk) == ""
+    second = {"name": "second", "owner": "bank", "template": "none"}
+    assert "cannot create database second" in update([BANK, second], secret_database=second["name"])
+    assert update([BANK]) == ""
+    assert {*written} == {"bank"} and (record["bank"].database, record["bank"].planned) == ("bank", "")
 
 
 def test_session_that_fills_the_lock_table_is_ended(teams: Teams) -> None:

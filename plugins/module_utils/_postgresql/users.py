@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
 
@@ -23,7 +23,7 @@ from .roll import MemberRoll
 from .rules import contents, roles, slots
 from .rules.accounts import ACCOUNTS, QUIET
 from .rules.contents import Contents, Declared
-from .rules.logins import Login, Logins, choose_database
+from .rules.logins import Login, Logins, choose_database, get_earlier_choice
 from .rules.parameters import Problem
 from .rules.roles import ABSENT, Catalog, Entry, Step, select, show
 from .rules.settings import get_slots
@@ -43,6 +43,7 @@ class Users:
     roll: MemberRoll
     lines: list[str] = field(default_factory=list)  # what was done in the server
     failures: list[str] = field(default_factory=list)
+    settled: dict[str, Login] = field(default_factory=dict)  # the logins whose planned database can be used now
 
     @property
     def users(self) -> list[Entry]:
@@ -60,7 +61,7 @@ class Users:
         """Change the server and the Secrets, and return the result of the module.
 
         A password is recorded before the server gets it, and is in the Secrets only afterwards. It stays in both until
-        its user has been dropped.
+        its user has been dropped. Another database is only recorded, and in the Secrets, when it can be used.
         """
         roll, catalog = self.roll, self.read_catalog()
         recorded = read_logins(roll.control, roll.clients, roll.database)
@@ -68,11 +69,13 @@ class Users:
         has_record = recorded is not None or bool(chosen)
         writes = self._record(chosen, recorded) if has_record else []
         dropped = self.change_server(catalog, chosen)
-        kept = {name: login for name, login in chosen.items() if name not in dropped}
+        kept = {name: login for name, login in (chosen | self.settled).items() if name not in dropped}
         if has_record:
             self.secrets.delete_obsolete(kept | dict.fromkeys(dropped, Login("")))
         if kept != chosen:
             writes += self._record(kept, chosen)
+        for name, login in self.settled.items():
+            self.secrets.write(name, login)
         writes += self.secrets.written
         if failures := self.failures + self.secrets.failures:
             raise ModuleError("\n".join(dict.fromkeys(failures)), changed=bool(self.lines or writes))
@@ -88,9 +91,10 @@ class Users:
 
         A Secret is written as soon as its login works, whatever fails afterwards.
         """
+        catalog = self._reopen_databases(catalog)
         declared = select(self.databases)
         accepted = [name for name, entry in declared.items() if self._check_database(entry, catalog)]
-        unready = [name for name in declared if name not in accepted or not catalog.is_open(name)]
+        unready = [name for name in declared if name not in accepted or not catalog.is_ready(declared[name])]
         working = self._update_users(catalog, logins, unready)
         usable = [name for name in accepted if self._prepare_database(declared[name], catalog)]
         if self.lines:
@@ -104,6 +108,8 @@ class Users:
         for name in working:
             if logins[name].database in unready and logins[name].database in usable:
                 self.secrets.write(name, logins[name])
+            if logins[name].planned and logins[name].planned not in failed:
+                self.settled[name] = replace(logins[name], database=logins[name].planned, planned="")
         self._update_slots(failed)
         return self._drop_absent(catalog)
 
@@ -123,12 +129,14 @@ class Users:
         chosen = dict(recorded)
         for name, user in select(self.users).items():
             before, is_renewed = recorded.get(name, Login("")), name in self.roll.module.params["new_passwords"]
-            database = choose_database(user, self.databases, before.database, is_new=name not in catalog.roles)
+            earlier = get_earlier_choice(user, self.databases, before)
+            database = choose_database(user, self.databases, earlier, is_new=name not in catalog.roles)
             self._report_database(user, database, before.database)
             known = user["password"] or ("" if is_renewed else before.password)
             has_secret = user["secret_namespaces"] and database
             if known or is_renewed or has_secret or not catalog.roles.get(name, {}).get("rolpassword"):
-                chosen[name] = Login(known or make_password(), database, user["secret_namespaces"])
+                planned = "" if database == before.database else database
+                chosen[name] = Login(known or make_password(), before.database, user["secret_namespaces"], planned)
         return chosen
 
     def _report_database(self, user: Entry, database: str, recorded: str) -> None:
@@ -248,7 +256,14 @@ class Users:
         except ApiError as problem:
             self.failures.append(self._describe_failure(step.line, problem))
         if not is_dropped:
-            self._run([Step(f"open database {show(database.name)} again", contents.make_reopening(database))])
+            self._reopen_databases(self.read_catalog())
+
+    def _reopen_databases(self, catalog: Catalog) -> Catalog:
+        """Open those that a run has closed and not dropped, and return the catalog as it is then."""
+        steps = [*contents.plan_reopening(catalog)]
+        for step in steps:
+            self._run([step])
+        return self.read_catalog() if steps else catalog
 
     def _plan_drop(self, database: Declared) -> Step:
         found = None

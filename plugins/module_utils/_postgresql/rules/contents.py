@@ -45,6 +45,7 @@ SELECT jsonb_build_object(
 # How the settings begin that count the accepted attempts to create an extension. They are settings of the user
 # postgres, so the owner of a database can neither change them, nor drop them with it.
 _ATTEMPTS = "kubeblocks.attempts_"
+_LIMIT_BEFORE = "kubeblocks.limit_before"  # a setting of postgres in one database. READ_CATALOG reads it
 
 
 @dataclass(frozen=True)
@@ -182,16 +183,19 @@ def plan_database_drop(database: Declared, contents: Contents | None) -> Step:
 def make_closing(database: Declared) -> list[str]:
     """Return statements after which only superusers can be in this database, so that its contents stay as they are."""
     sessions = f"FROM pg_stat_activity WHERE datid = {int(database.row['oid'])} AND backend_type = 'client backend'"
-    return [_make_limit(database, 0), f"SELECT pg_terminate_backend(pid, 10000) {sessions}"]
+    name = quote_name(database.name)
+    note = f"ALTER ROLE postgres IN DATABASE {name} SET {_LIMIT_BEFORE} = {int(database.row['datconnlimit'])}"
+    limit = f"ALTER DATABASE {name} CONNECTION LIMIT 0"
+    return ["BEGIN", note, limit, "COMMIT", f"SELECT pg_terminate_backend(pid, 10000) {sessions}"]
 
 
-def make_reopening(database: Declared) -> list[str]:
-    """Return statements that undo ``make_closing``."""
-    return [_make_limit(database, int(database.row["datconnlimit"]))]
-
-
-def _make_limit(database: Declared, limit: int) -> str:
-    return f"ALTER DATABASE {quote_name(database.name)} CONNECTION LIMIT {limit}"
+def plan_reopening(catalog: Catalog) -> Iterator[Step]:
+    """Undo ``make_closing`` in each database that has not been dropped, for example because a run was killed."""
+    for name, row in catalog.databases.items():
+        if row["limit_before"] is not None and row["datconnlimit"] != INVALID_DATABASE:
+            limit = f"ALTER DATABASE {quote_name(name)} CONNECTION LIMIT {int(row['limit_before'])}"
+            note = f"ALTER ROLE postgres IN DATABASE {quote_name(name)} RESET {_LIMIT_BEFORE}"
+            yield Step(f"open database {show(name)} again", ["BEGIN", limit, note, "COMMIT"])
 
 
 def _describe_data(contents: Contents | None) -> str:

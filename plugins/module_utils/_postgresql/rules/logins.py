@@ -27,6 +27,7 @@ class Login:
     password: str = field(repr=False)
     database: str = ""  # the one in its Secrets. It is empty if the user has never had any
     namespaces: Sequence[str] | None = ()  # those that have its Secret. None if a new control plane does not know them
+    planned: str = ""  # the database that takes the place of the present one as soon as it can be used
 
 
 Logins = Mapping[str, Login]  # by user
@@ -49,7 +50,7 @@ def parse_record(texts: Mapping[str, str]) -> dict[str, Login] | None:
 
 def _parse_login(entry: Mapping[str, Any]) -> Login:
     namespaces = None if entry["namespaces"] is None else [*entry["namespaces"]]
-    return Login(entry["password"] + "", entry["database"] + "", namespaces)
+    return Login(entry["password"] + "", entry["database"] + "", namespaces, entry["planned"] + "")
 
 
 def choose_database(user: Entry, databases: Sequence[Entry], recorded: str, *, is_new: bool) -> str:
@@ -61,6 +62,11 @@ def choose_database(user: Entry, databases: Sequence[Entry], recorded: str, *, i
     meant = list_databases_of(user, databases) if user["secret_namespaces"] else []
     is_clear = len(meant) == 1 or is_new
     return str(user["secret_database"] or recorded or (meant[0] if meant and is_clear else ""))
+
+
+def get_earlier_choice(user: Entry, databases: Sequence[Entry], login: Login) -> str:
+    """Return the database of its Secrets, or the one that an unfinished run has planned if the user still has that."""
+    return login.database or (login.planned if login.planned in list_databases_of(user, databases) else "")
 
 
 def get_secret_name(database: Database, user: str) -> str:

@@ -33,6 +33,8 @@ SELECT jsonb_build_object(
     'locale', coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale'),
     'pinned', ARRAY(SELECT split_part(unnest(setconfig), '=', 1) FROM pg_db_role_setting
       WHERE setdatabase = d.oid AND setrole = 'postgres'::regrole),
+    'limit_before', (SELECT split_part(line, '=', 2)::int FROM pg_db_role_setting, unnest(setconfig) line
+      WHERE setdatabase = d.oid AND setrole = 'postgres'::regrole AND line LIKE 'kubeblocks.limit_before=%'),
     'has_objects_of_owner', EXISTS (SELECT FROM pg_shdepend
       WHERE dbid = d.oid AND refobjid = datdba AND deptype = 'o' AND classid <> 'pg_extension'::regclass),
     'heirs_of_owner', ARRAY(SELECT rolname FROM pg_authid r WHERE pg_has_role(r.oid, datdba, 'USAGE')),
@@ -78,6 +80,10 @@ class Catalog:
     def is_open(self, name: str) -> bool:
         """Check whether this database exists, and takes connections."""
         return bool(self.databases.get(name, {}).get("datallowconn"))
+
+    def is_ready(self, entry: Entry) -> bool:
+        """Check whether the database of this entry is open, and already has its owner."""
+        return self.is_open(entry["name"]) and entry["owner"] in ("", self.databases[entry["name"]]["owner"])
 
     def belongs_to_superuser(self, name: str) -> bool:
         """Check the owner of this database. One that is about to be created belongs to postgres."""
