@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cache, partial
 from typing import Any
 
 from .._contexts import Contexts
@@ -112,9 +113,10 @@ class Change:
         """
         module, database, existing = self.module, self.database, get_setup(self.cluster)
         settings, findings = read_store_settings(module, database, setup)
-        if findings and existing.backup_image:  # a new control plane lacks the Secret
+        is_same_place = existing.backup_image and setup.backup_place == existing.backup_place
+        if findings and is_same_place:  # a new control plane lacks the Secret
             module.warn(f"{database.key} keeps its store as it is. {findings[0].context}: {findings[0].message}.")
-            return replace(setup, backup_place=existing.backup_place), ""
+            return setup, ""
         if settings and not module.check_mode:
             findings = check_store(module, self.clients, database, setup, settings, is_empty=False)
         refuse(module, findings, "change")
@@ -178,6 +180,8 @@ def lock_cluster(module: Module, cluster: dict[str, Any], lock: Callable[[], obj
 def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore) -> dict[str, Any]:
     """Raises ModuleError if it is refused, or does not work in time."""
     finish_deletion(module, cluster)
+    # Each write waits for this. A run with an older inventory must not undo what another has done since it began.
+    lock = cache(partial(lock_cluster, module, cluster, lock))
     work = Change(module, cluster, lock, connect_unmarked(module))
     refuse(module, check_tls(work.database.key, get_setup(cluster)), "change")
     # These first, because nothing else works with certificates that have expired, or with old addresses.
@@ -190,12 +194,11 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     setup, growth = work.plan(members)
     setup, settings = work.plan_store(setup)
     rendering = render(work.database, setup, module.params["termination_policy"])
-    is_changed = not contains(cluster, rendering.cluster)
-    if is_changed and not module.check_mode:
-        lock_cluster(module, cluster, lock)
+    if not (contains(cluster, rendering.cluster) or module.check_mode):
+        lock()
     stored = _describe(module, work.database, describe_store_changes(get_setup(cluster), setup))
     grown = work.grow(growth, setup.storage)
-    written = write_objects(module, cluster, rendering, renewal.files, settings, stores)
+    written = write_objects(module, cluster, rendering, renewal.files, settings, stores, lock=lock)
     roll = SetupRoll(module, work.clients, rendering.cluster, lock)
     roll.known = None if grown["changed"] or written["changed"] else members
     if setup.settings != get_setup(cluster).settings:

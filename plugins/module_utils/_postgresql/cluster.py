@@ -221,11 +221,13 @@ def write_objects(
     files: Files | None,
     settings: str,
     open_store: OpenStore,
+    *,
+    lock: Callable[[], object] = bool,
 ) -> dict[str, Any]:
     """Write the Cluster, and before it all that its members need. Of the proxies only what is missing: they are
     changed last. ``observed``: the existing Cluster. ``files``: its certificates, by default those
     in the control plane. ``settings``: of
-    its backups, empty to leave them as they are."""
+    its backups, empty to leave them as they are. ``lock``: is called before anything is written."""
     params, control, clients = module.params, module.client(), connect_unmarked(module)
     database, setup = parse_database(rendering.cluster, POSTGRESQL), get_setup(rendering.cluster)
     store, namespace = open_store(setup.etcd), params["operator_namespace"]
@@ -247,7 +249,8 @@ def write_objects(
         proxy = make_proxy(database, setup, context, trusted)
         steps += [step for step in plan_objects(client, proxy) if not step[1].observed]
     last, has_user = plan_changes([observed], [rendering.cluster]), store.has_user(user)
-    if not module.check_mode:
+    if (steps or last or not has_user) and not module.check_mode:
+        lock()
         write_steps(steps)
         if not has_user:
             store.add_user(read_credentials(params["credentials_secret"]), user, setup.prefix)

@@ -225,6 +225,7 @@ class SetupRoll(MemberRoll):
         report = next((each for each in self.members.reports.values() if each.settings), None)
         if report and (patch := make_patch(report.settings, self.setup.settings)):
             for body in () if self.module.check_mode else list_replacements(report.settings, self.setup.settings):
+                self.lock()
                 send(self.get_client(report.pod), self.database.namespace, report.pod, "PUT config", body)
             self.patches = self.patches or [{"before": restrict_to(report.settings, patch), "after": patch}]
             self._reloaded = self._patched = time.monotonic()

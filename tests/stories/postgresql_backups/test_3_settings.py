@@ -9,12 +9,14 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import change
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.changes import Members
 from helpers.etcd_repairs import refuse, run, succeed
 from helpers.failover import retry_until_unmarked, retry_while_uncertain, run_with_short_window
 from helpers.lab_backups import DB, ONLY_POSTGRESQL
 from helpers.labs import inject_faults
 from helpers.playbooks import kubectl
-from helpers.postgresql import MEMBERS, NAMESPACE, check_rows
+from helpers.postgresql import MEMBERS, NAMESPACE, apply_postgresql, check_rows
 from helpers.s3_store import CREDENTIALS, KEY, S3Store
 from helpers.waiting import wait_for
 from lab.faults import Fault
@@ -39,6 +41,24 @@ def test_fewer_days_need_an_acceptance(lab: Lab) -> None:
     output = succeed(lab, "site", *ONLY_POSTGRESQL, "--check", "--diff", backup_keep_days=1, kubeblocks_accept=[risk])
     assert "postgresql/db: keep its backups for 1 day instead of" in output
     assert kubectl(lab, "control", *read_cluster) == before
+
+
+def test_another_store_needs_its_secret(lab: Lab, store: S3Store) -> None:
+    moved: dict[str, Any] = {"backup_s3": {**store.options, "prefix": "next/", "secret": "default/missing"}}
+    risks = re.findall(r"\[(postgresql\.other_store=\S+)\]", refuse(lab, "site", *ONLY_POSTGRESQL, **moved))
+    assert "it has no Secret default/missing" in refuse(lab, "site", *ONLY_POSTGRESQL, **moved, kubeblocks_accept=risks)
+
+
+def test_run_does_not_undo_a_later_one(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The first one has nothing to change when it begins."""
+    plan = change.Change.plan
+
+    def plan_and_wait(work: change.Change, members: Members) -> Any:
+        succeed(lab, "site", *ONLY_POSTGRESQL, postgresql_failover_seconds=4)
+        return plan(work, members)
+
+    monkeypatch.setattr(change.Change, "plan", plan_and_wait)
+    assert "another run has just changed it" in apply_postgresql(lab)["msg"]
 
 
 def test_member_that_was_away_gets_the_new_settings(lab: Lab) -> None:

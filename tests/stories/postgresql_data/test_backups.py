@@ -276,6 +276,8 @@ def test_each_second_of_the_kept_days_stays(tmp_path: Path) -> None:
         assert apply_parameters(backups.database, {}, backup_keep_days=7) == []
         time.sleep(kept)
         assert backups.take(replica)["expired"] == 0
+        apply_parameters(backups.database, {}, backup_keep_days=1 / 86400, backup_place="another bucket")
+        assert backups.take(replica)["expired"] == 0
 
 
 def test_restore_test_finds_a_damaged_index(backups: Backups) -> None:

@@ -28,7 +28,7 @@ from .archive import SEGMENT_BYTES, TESTED, Archive, Base, get_number, make_tar_
 from .election import PRIMARY, STANDBY, Position, State
 from .files import write_file
 from .peers import ask_own_guard
-from .places import BACKUP_ERROR, DROPPED, FILES, KEEP_DAYS, SURVEY, TEMPORARY, VOLUME, get_name
+from .places import BACKUP_ERROR, DROPPED, FILES, KEEP_DAYS, KEEP_PLACE, SURVEY, TEMPORARY, VOLUME, get_name
 from .session import ServerError, Session, read_replayed_timeline
 from .store import CHUNK, Store, StoreError, read_settings
 from .wal_files import parse_lsn
@@ -88,11 +88,11 @@ def _upload_base(store: Store) -> Base:
     return Base(math.ceil(time.time()), began, get_name(), version, start // SEGMENT_BYTES, position)
 
 
-def _read_keep_days() -> float:
-    """Return for how many days backups are kept. That is 0, which keeps all, if the server lacks the parameter."""
+def _read_keep_days(store: Store) -> float:
+    """Return for how many days backups are kept. That is 0, which keeps all, unless it was set for this store."""
     with closing(Session()) as own:
-        ((days,),) = own.query(f"SELECT current_setting('{KEEP_DAYS}', true)")
-    return float(days or 0)
+        days, place = (own.query("SELECT current_setting(%s, true)", name)[0][0] for name in (KEEP_DAYS, KEEP_PLACE))
+    return float(days or 0) if place == store.settings["place"] else 0
 
 
 def take(store: Store) -> tuple[Base, int]:
@@ -110,7 +110,7 @@ def take(store: Store) -> tuple[Base, int]:
                 store.delete([_RUNNING + get_name()])
     BACKUP_ERROR.unlink(missing_ok=True)
     archive = survey(store)
-    marks, files = archive.select_expired(archive.limit_time(time.time(), base), _read_keep_days())
+    marks, files = archive.select_expired(archive.limit_time(time.time(), base), _read_keep_days(store))
     store.delete(marks)
     store.delete(files)
     return base, len(marks)

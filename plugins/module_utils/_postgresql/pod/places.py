@@ -67,8 +67,8 @@ CHECK_SECONDS = {WRITE: 1.5, READ: 5.0}  # for which a guard holds such a check 
 DEFINITION_VARIABLE = "DEFINITION"  # in a member: from which its Pod was made
 FAILOVER_SECONDS = "kubeblocks_failover_seconds"  # in Patroni's dynamic configuration
 DEFAULT_FAILOVER_SECONDS = 3
-# A parameter of the server, because a member that was away gets those from Patroni before anybody runs failback.
-KEEP_DAYS = "kubeblocks.backup_keep_days"
+# Parameters of the server, because a member that was away gets those from Patroni before anybody runs failback.
+KEEP_DAYS, KEEP_PLACE = "kubeblocks.backup_keep_days", "kubeblocks.backup_place"  # the days only hold for that place
 
 
 def list_siblings(pod: str) -> list[str]:

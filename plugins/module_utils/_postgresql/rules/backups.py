@@ -84,7 +84,7 @@ def get_folder(backup: Mapping[str, Any], key: str) -> str:
 def make_store_settings(backup: Mapping[str, Any], archive: str, secret: Mapping[str, str], key: str, ca: str) -> str:
     """What pod/store.py reads. Never print it. ``archive``: its folder. ``secret``: that of the user."""
     settings = {name: backup["s3"][name] or "" for name in ("bucket", "endpoint_url", "region", "addressing_style")}
-    settings["hour"] = backup["hour"]
+    settings |= {"hour": backup["hour"], "place": make_id(_get_place(backup))}
     settings |= {name: secret[each].strip() for each, name in CREDENTIALS.items()}
     return json.dumps({**settings, "archive": archive, "key": key, "ca": ca}, sort_keys=True)
 
@@ -105,12 +105,15 @@ def check_earlier_archives(key: str, archives: Sequence[str]) -> list[Finding]:
     ]
 
 
-def record_store(setup: Setup, backup: Mapping[str, Any]) -> Setup:
-    """Return this setup with the place and the retention of the option ``backup``."""
+def _get_place(backup: Mapping[str, Any]) -> str:
     s3 = backup["s3"]
     endpoint = re.sub(r"^\w+://([^/]*@)?", "", s3["endpoint_url"] or "").rstrip("/")
-    place = "/".join(filter(None, [endpoint, s3["bucket"], s3["prefix"]]))
-    return replace(setup, backup_place=place, backup_keep_days=backup["keep_days"])
+    return "/".join(filter(None, [endpoint, s3["bucket"], s3["prefix"]]))
+
+
+def record_store(setup: Setup, backup: Mapping[str, Any]) -> Setup:
+    """Return this setup with the place and the retention of the option ``backup``."""
+    return replace(setup, backup_place=_get_place(backup), backup_keep_days=backup["keep_days"])
 
 
 def _describe_days(days: float) -> str:

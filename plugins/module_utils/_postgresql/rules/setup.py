@@ -12,7 +12,7 @@ from ..._kube.errors import ModuleError
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.pod_settings import POD_OPTIONS, PodSettings, make_pod_settings
-from ..pod.places import KEEP_DAYS
+from ..pod.places import KEEP_DAYS, KEEP_PLACE
 from .parameters import get_memory, make_parameters
 from .settings import ARCHIVING, make_settings
 
@@ -99,7 +99,7 @@ class Setup:
     def all_parameters(self) -> dict[str, str]:
         own = (ARCHIVING if self.backup_image else {}) | ({"wal_level": "logical"} if self.is_logical else {})
         if self.backup_image and self.backup_keep_days:
-            own[KEEP_DAYS] = str(self.backup_keep_days)
+            own |= {KEEP_DAYS: str(self.backup_keep_days), KEEP_PLACE: make_id(self.backup_place)}
         if self.version >= 16:  # for those of our own accounts that are not superusers
             own["reserved_connections"] = "15"
         if self.version >= 17:  # by default, one listener that hangs lets notifications take 8 GB of the volume
