@@ -125,7 +125,8 @@ def _update_store(module: Module, clients: Mapping[str, Client], database: Datab
     secret = make_store_secret(database, files[name])
     holders = [client for context, client in clients.items() if database.members_in(context)]
     steps = [step for client in holders for step in plan_objects(client, [secret])]
-    module.display(*(f"{client.context}: gets the settings for the backups of {database.key}" for client, _ in steps))
+    for client, _step in steps:
+        module.display(f"{client.context}: gets the settings for the backups of {database.key}")
     if steps and not module.check_mode:
         write_steps(steps)
     return bool(steps)
