@@ -7,11 +7,11 @@ from collections.abc import Collection
 
 from .._kube.client import Client
 from .._kube.errors import ModuleError
-from .._kube.objects import collection_path
 from .._kube.wait import wait_until
 from .._module import Module
 from .clusters import cluster_path
 from .rules.database import Database
+from .volumes import get_owner_path
 
 
 def remove_pod_annotations(module: Module, database: Database, keys: Collection[str]) -> None:
@@ -24,7 +24,7 @@ def remove_pod_annotations(module: Module, database: Database, keys: Collection[
         return
     control = module.client()
     _remove_from_cluster(control, database, keys)
-    component = f"{collection_path('apps.kubeblocks.io/v1', 'Component', database.namespace)}/{database.workload}"
+    component = get_owner_path(database, "Component")
 
     def find_missing() -> list[str]:
         body = control.get(component, missing_ok=False)
@@ -35,16 +35,15 @@ def remove_pod_annotations(module: Module, database: Database, keys: Collection[
     # Until then, the operator would add them again.
     if missing := wait_until(find_missing, module.params["wait_timeout"], module.display):
         raise ModuleError(f"{missing[0]}, so its members keep the annotations {', '.join(sorted(keys))}. Run status.")
-    workloads = collection_path("workloads.kubeblocks.io/v1", "InstanceSet", database.namespace)
     template = {"metadata": {"annotations": dict.fromkeys(keys)}}
-    control.patch(f"{workloads}/{database.workload}", {"spec": {"template": template}})
+    control.patch(get_owner_path(database, "InstanceSet"), {"spec": {"template": template}})
 
 
 def _remove_from_cluster(control: Client, database: Database, keys: Collection[str]) -> None:
     path = cluster_path(database.namespace, database.name)
     components = control.get(path, missing_ok=False)["spec"]["componentSpecs"]
     for component in components:
-        if f"{database.name}-{component['name']}" == database.workload:
+        if component["name"] == database.component:
             present = component.get("annotations", {})
             component["annotations"] = {key: value for key, value in present.items() if key not in keys}
     control.patch(path, {"spec": {"componentSpecs": components}})

@@ -256,7 +256,7 @@ def _end_blockers(pid: int) -> None:
 
 
 def _roll_back_prepared(database: str, transaction: str) -> None:
-    """PostgreSQL only does that in the database of the transaction."""
+    """Roll back this prepared transaction. PostgreSQL only allows that in the database in which it was prepared."""
     with closing(_connect(5, dbname=database)) as connection:
         cursor = connection.cursor()
         cursor.execute("SELECT gid FROM pg_prepared_xacts WHERE transaction::text = %s", [transaction])

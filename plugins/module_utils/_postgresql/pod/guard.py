@@ -110,7 +110,7 @@ class Guard:
                 choose_password(account, partial(accepts, vote.member, account))
 
     def check_the_lock_table(self) -> None:
-        """This goes on while the server only seems to be away, because a full table makes it look so."""
+        """Free the lock table if it is full. A server with a full one seems to be away, so an open session goes on."""
         if self.member.server.seen.is_serving or self._lock_session.is_connected:
             locks.free_lock_table(self._lock_session)
 

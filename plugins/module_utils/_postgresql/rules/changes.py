@@ -139,10 +139,9 @@ class Members:
 
     @property
     def is_waiting_for_transaction(self) -> bool:
-        """Whether all work, except for replicas that answer no queries until a long transaction ends."""
-        return self.primary is not None and {each.role for each in self.by_pod.values() if not each.is_healthy} == {
-            WARM
-        }
+        """Whether all members work, except for replicas that answer no queries until a long transaction ends."""
+        roles_of_unhealthy = {each.role for each in self.by_pod.values() if not each.is_healthy}
+        return self.primary is not None and roles_of_unhealthy == {WARM}
 
     def list_writable(self) -> list[str]:
         """The members that are read-only and need not be any more, the primary last."""

@@ -87,7 +87,7 @@ def _make_word(name: str) -> str:
 
 
 def plan_owner(database: Declared) -> Iterator[Step]:
-    """Give it to the owner in its entry. To take it from a team is a risk, because any team may have created it."""
+    """Give the database to the owner in its entry. That is a risk if a team has it, and may have left code."""
     owner, earlier = database.entry["owner"], database.row.get("owner", "postgres")
     if owner in ("", earlier):
         return
