@@ -5,7 +5,7 @@ members vote."""
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import Any
 
 from .._contexts import Contexts
@@ -47,7 +47,8 @@ from .rules.orphans import Orphan, find_orphans
 from .rules.unmark import ADOPT, DELETE, check_unmark
 from .stand_in_services import StandInPlan, apply_stand_ins, plan_stand_ins
 
-_PAUSE = 2.0
+_PAUSE, _ANSWER_SECONDS = 2.0, 20.0
+_NO_ANSWER = " (unknown, because it has not answered)"
 _ADVICE = "Check the operator's log, and whether Pods of the control plane can reach the clusters that have returned."
 OrphansByContext = Mapping[str, Sequence[Orphan]]
 
@@ -172,32 +173,43 @@ def _handle_orphans(plan: FailoverPlan, orphans: OrphansByContext) -> None:
 def _require_voting_members(plan: FailoverPlan) -> None:
     """Wait until every member in the returned contexts votes. Raises ModuleError with those that do not."""
     timeout = plan.module.params["members_timeout"]
-    waiting = _wait_for_members(plan, timeout)
-    if waiting:
+    if waiting := _wait_for_members(plan, timeout):
+        is_known = not all(line.endswith(_NO_ANSWER) for line in waiting)
+        cure = "If one has lost its disk, run repair" if is_known else "Check the load of their nodes, and run status"
         raise ModuleError(
-            f"{', '.join(plan.to_unmark)}: unmarked, but after {timeout} s these members do not vote or have no "
-            f"quorum: {', '.join(waiting)}. Check the logs of their Pods. If one has lost its disk, run "
-            "repair."
+            f"{', '.join(plan.to_unmark)}: unmarked, but after {timeout} s these members are not seen to vote in a "
+            f"quorum: {', '.join(waiting)}. Check the logs of their Pods. {cure}."
         )
 
 
 def _wait_for_members(plan: FailoverPlan, timeout: float) -> list[str]:
-    sampler = HealthSampler.of(plan.module.params)
+    """Return a line for each member in the returned contexts that does not vote in the end.
+
+    These members are catching up, so their nodes are busy. Questions that were given up would go on running there, and
+    delay the next ones. So each round asks little, waits long for its answers, and is followed by a pause as long.
+    """
+    params = plan.module.params
+    patient = {**params, "request_timeout": max(params["request_timeout"], _ANSWER_SECONDS)}
+    sampler = replace(HealthSampler.of(patient), checks_api_servers=False)
     returned = [
         database for database in plan.health.databases.supported if any(map(database.members_in, plan.to_unmark))
     ]
 
     def list_waiting() -> list[str]:
-        views = sampler.sample(0.0, plan.health.databases, ControlPlaneProbe("not needed"))["members"]
+        sample = sampler.sample(0.0, plan.health.databases, ControlPlaneProbe("not needed"))
         waiting = []
         for database in returned:
-            members = merge_member_views(views.get(database.key, {}), database)
-            voting = {member["name"] for member in members if member["voter"] and member["healthy"]}
-            expected = [pod for pod in database.pods if database.get_context(pod) in plan.to_unmark]
-            waiting += [f"{database.key} {pod}" for pod in expected if pod not in voting]
+            views = sample["members"].get(database.key, {})
+            voting = {each["name"] for each in merge_member_views(views, database) if each["voter"] and each["healthy"]}
+            for pod in database.pods:
+                context = database.get_context(pod)
+                is_unknown = pod not in views and context in sample["problems"]
+                if context in plan.to_unmark and pod not in voting:
+                    waiting.append(f"{database.key} {pod}{_NO_ANSWER if is_unknown else ''}")
         return waiting
 
-    return wait_until(list_waiting, timeout, plan.module.display, subject="waiting for members", pause=_PAUSE)
+    subject = "waiting for members"
+    return wait_until(list_waiting, timeout, plan.module.display, subject=subject, pause=_PAUSE, back_off=True)
 
 
 def _report(plan: FailoverPlan, refusals: Sequence[Finding], orphans: OrphansByContext) -> dict[str, Any]:

@@ -74,11 +74,15 @@ def _get_command_timeout(contexts: Contexts) -> float:
 
 @dataclass(frozen=True)
 class HealthSampler:
-    """The contexts to query, with a client for each that exists in its kubeconfig."""
+    """The contexts to query, with a client for each that exists in its kubeconfig.
+
+    ``checks_api_servers``: whether the members also try to reach those, which only a verdict needs.
+    """
 
     contexts: Contexts
     params: Mapping[str, Any]
     clients: Mapping[str, Client]
+    checks_api_servers: bool = True
 
     @classmethod
     def of(cls, params: Mapping[str, Any]) -> HealthSampler:
@@ -184,7 +188,7 @@ class HealthSampler:
         can."""
         client = self.clients[context]
         others = {name: self.contexts[name].get("server") or each.server for name, each in self.clients.items()}
-        apis = {name: server for name, server in others.items() if name != context}
+        apis = {name: server for name, server in others.items() if name != context and self.checks_api_servers}
         timeout = _get_command_timeout(self.contexts)
         problems = list[ApiError]()
 
