@@ -235,9 +235,10 @@ def run(module: Module) -> dict[str, Any]:
     if engine.protocol:
         protocols = {format_host_port(each): engine.protocol for member in members for each in member["addresses"]}
     sorted_members = rules.sort_members(members, marked)
+    late = [name for name in data_planes if name not in marked and vantages.get(name, {}).get("method") == "no_answer"]
     problems = (
         _find_control_plane_problems(clusters, contexts.control)
-        + rules.find_endpoint_problems(sorted_members, marked, database)
+        + rules.find_endpoint_problems(sorted_members, marked, database, late)
         + rules.find_moved_addresses(data_planes)
     )
     result: dict[str, Any] = {
@@ -253,9 +254,10 @@ def run(module: Module) -> dict[str, Any]:
     module.display(
         *result["table"] + _describe_commits(result["commits"]) + _list_skipped_vantages(vantages) + problems
     )
-    # The control plane has no addresses of members, so it may be down.
-    unanswered = [context for context, entry in data_planes.items() if entry["error"] and context not in marked]
     endpoints = rules.select_endpoints(sorted_members, params["vantage"])
+    # The control plane has no addresses of members, so it may be down.
+    is_reached = any(each["reached"] for each in endpoints)
+    unanswered = [name for name in late if data_planes[name]["error"] or not is_reached]
     if engine.shown_format and endpoints:
         module.display(*engine.formats[engine.shown_format](endpoints, make_render_settings(params)).splitlines())
     return result | {"rendered": render_formats(engine, params, endpoints, result, unanswered)}

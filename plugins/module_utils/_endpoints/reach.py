@@ -92,7 +92,7 @@ def _probe_from_cluster(
     running = [sample["pod"] for sample in cluster.get("samples", []) if not sample["error"]]
     try:
         if running:
-            return "member", "", _probe_from_member(cluster["engine"], client, params["namespace"], running[0], targets)
+            return "member", "", _probe_from_member(module, cluster["engine"], client, running[0], targets)
         reason = _find_reason_for_no_pod(module, cluster, record.get(client.context, {}))
         if reason:
             return "not_checked", reason, {}
@@ -171,12 +171,13 @@ def _probe_from_pod(client: Client, probe: ProbePod, targets: Sequence[Target], 
     return _parse_times(run_probe(client, pod, timeout), targets)
 
 
-def _probe_from_member(engine: Engine, client: Client, namespace: str, pod: str, targets: Sequence[Target]) -> Times:
-    """Raises ApiError."""
-    if engine.parts.time_addresses and (times := engine.parts.time_addresses(client, namespace, pod, targets)):
+def _probe_from_member(module: Module, engine: Engine, client: Client, pod: str, targets: Sequence[Target]) -> Times:
+    """Return the times from the Pod of a member. Raises ApiError if that does not answer before the deadline."""
+    namespace, seconds = module.params["namespace"], module.params["deadline"] - _DEADLINE_MARGIN
+    if engine.parts.time_addresses and (times := engine.parts.time_addresses(client, namespace, pod, targets, seconds)):
         return times
     command = ["env", *map("=".join, _make_environment(targets).items()), "bash", "-c", CONNECT_SCRIPT]
-    return _parse_times(client.execute(namespace, pod, engine.name, command, 4.0)[1], targets)
+    return _parse_times(client.execute(namespace, pod, engine.name, command, seconds)[1], targets)
 
 
 def _make_environment(targets: Sequence[Target]) -> dict[str, str]:

@@ -17,13 +17,13 @@ _SCRIPT = ADDRESSES + 'exec etcdctl "${secure[@]}" "$@"'
 _UNITS = {"ns": 1e-6, "µs": 1e-3, "us": 1e-3, "ms": 1.0, "s": 1000.0}
 
 
-def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[Target]) -> Times:
+def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[Target], seconds: float) -> Times:
     """A linearizable read through each address with etcdctl in a member's Pod. Raises ApiError."""
     urls = [f"{target['scheme']}://{format_host_port(target)}" for target in targets]
     options = ["--dial-timeout=1s", "--command-timeout=1500ms", f"--endpoints={','.join(urls)}"]
     arguments = ["bash", "-c", _SCRIPT, "bash", *options, "endpoint", "health", "-w", "json"]
     # etcdctl fails if one address does not respond, but its output has the results of the others.
-    return parse_endpoint_health(client.execute(namespace, pod, ETCD_CONTAINER, arguments, 4.0)[1], targets)
+    return parse_endpoint_health(client.execute(namespace, pod, ETCD_CONTAINER, arguments, seconds)[1], targets)
 
 
 def parse_endpoint_health(output: str, targets: Sequence[Target]) -> Times:

@@ -113,6 +113,7 @@ class Parts:
     and gets the marked contexts. ``get_config_map_name``: of its configuration in the control plane.
     ``read_member_list``: for a database without a leader. ``read_space``: of a member that does not respond.
     ``time_addresses``: where a TCP connection does not show that an address works, or DNS would distort its time.
+    It gets the seconds in which the member must answer.
     ``inspect``: more checks of status
     for a database that can write, with the data planes that respond. ``inspect_member``: status calls it in place of
     ``read_member``, so that one command also finds out what ``inspect`` needs. ``list_tls_copies``: the Secrets with
@@ -134,7 +135,7 @@ class Parts:
     get_config_map_name: Callable[[str], str] | None = None
     read_member_list: Callable[[Client, str, str, float], Sequence[ListedMember]] | None = None
     read_space: Callable[[Client, str, str], Space] | None = None
-    time_addresses: Callable[[Client, str, str, Sequence[Target]], Times] | None = None
+    time_addresses: Callable[[Client, str, str, Sequence[Target], float], Times] | None = None
     list_tls_copies: Callable[[Body], list[Copy]] | None = None
     read_links: Callable[[Client, str], Mapping[str, Sequence[Link]]] | None = None
     update_returned: Callable[[Module, Sequence[Client]], bool] | None = None

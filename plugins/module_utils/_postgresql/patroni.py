@@ -76,12 +76,10 @@ def try_ports(client: Client, namespace: str, pod: str) -> str:
     return client.execute(namespace, pod, POSTGRESQL, command, 4 * _READ_SECONDS)[1]
 
 
-def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[Target]) -> Times:
+def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[Target], seconds: float) -> Times:
     """Empty if this Pod is too old for that. Raises ApiError."""
     names = [*map(format_host_port, targets)]
-    code, output = client.execute(
-        namespace, pod, POSTGRESQL, _make_command(commands.time_connections, *names), _READ_SECONDS
-    )
+    code, output = client.execute(namespace, pod, POSTGRESQL, _make_command(commands.time_connections, *names), seconds)
     times = {} if code else parse_connect_times(output, names)
     return {name: statistics.median(each) if each else None for name, each in times.items()}
 

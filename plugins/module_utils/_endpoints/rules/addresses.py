@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, TypedDict
 from urllib.parse import urlsplit
 
@@ -187,8 +187,10 @@ def _describe_moved_address(context: str, service: Mapping[str, Any], listed: Ma
     )
 
 
-def find_endpoint_problems(members: Sequence[Member], left_out: Iterable[str], database: Database) -> list[str]:
-    """Problems for clients, in words."""
+def find_endpoint_problems(
+    members: Sequence[Member], left_out: Iterable[str], database: Database, unanswered: Collection[str] = ()
+) -> list[str]:
+    """Return the problems for clients, in words. ``unanswered``: the vantages that have not answered in time."""
     problems = [f"{context}: skipped, because it is marked as unavailable" for context in left_out]
     for member in members:
         name = f"{member['context']} {member['member']}"
@@ -196,6 +198,8 @@ def find_endpoint_problems(members: Sequence[Member], left_out: Iterable[str], d
             problems.append(f"{name}: {member['error']}")
         elif not member["addresses"]:
             problems.append(f"{name}: it has no Service with a valid address")
+        elif not is_reached(member) and member["context"] in unanswered:
+            problems.append(f"{name}: it is unknown whether it is reachable, because its cluster has not answered")
         elif not is_reached(member):
             problems.append(f"{name}: it is not reachable at {', '.join(map(format_host_port, member['addresses']))}")
     if not members and not problems:

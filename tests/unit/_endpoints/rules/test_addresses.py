@@ -274,3 +274,9 @@ def test_services_that_no_honest_api_server_returns() -> None:
     named, with_port = make_service(0), make_service(0, "NodePort")
     named["metadata"]["name"] = with_port["spec"]["ports"][0]["nodePort"] = "1\n{ id; } #"
     assert collect(make_cluster(0, [named, with_port], [named]))[0] == (False, "", [])
+
+
+def test_member_whose_cluster_has_not_answered_is_not_called_unreachable() -> None:
+    database = Database("etcd", "etcd", "etcd")
+    (line,) = find_endpoint_problems([make_member("a", None, None)], [], database, ["k8s-1"])
+    assert line == "k8s-1 a: it is unknown whether it is reachable, because its cluster has not answered"
