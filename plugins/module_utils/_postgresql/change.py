@@ -14,6 +14,7 @@ from .._kube.compare import contains
 from .._kube.errors import ModuleError
 from .._kube.exposure import LOAD_BALANCER
 from .._kube.objects import object_path
+from .._kube.wait import wait_until
 from .._kubeblocks.client_services import apply_client_services, make_exposure
 from .._kubeblocks.cluster_copies import save_copies
 from .._kubeblocks.clusters import cluster_path
@@ -60,6 +61,7 @@ from .trial import try_in_container, try_in_new_pod
 from .users import Users
 from .volumes import Growth, GrowthRoll, check_growth, plan_growth
 
+_CONFIRM_SECONDS = 60
 _LONG_TRANSACTION = (
     "Passwords, users and databases have not waited for that. To find the transaction, see 'What teams share' in "
     "docs/how-to/users.md."
@@ -280,12 +282,22 @@ def _describe(module: Module, database: Database, lines: list[str]) -> dict[str,
     return {"changed": bool(lines), "diff": {"prepared": "\n".join(f"{database.key}: {line}" for line in lines)}}
 
 
+def _list_alarms(members: Members) -> list[str]:
+    return [alarm for each in members.samples if (alarm := each.get("alarm"))]
+
+
 def _require_writes(roll: SetupRoll) -> None:
+    """Raise ModuleError if the members work, and writes still wait, are refused or could be lost."""
+    # A replica that has just begun to stream has not yet confirmed the commits that have waited for it.
+    if _list_alarms(roll.members):
+        seconds = min(_CONFIRM_SECONDS, roll.module.params["wait_timeout"])
+        wait_until(
+            lambda: _list_alarms(roll.read()), seconds, roll.module.display, subject=roll.database.key, back_off=True
+        )
     for warning in find_member_warnings(roll.members.samples):
         if "needs a restart" not in warning:  # Patroni may still say so for a moment
             roll.module.warn(f"{warning}.")
-    alarms = [alarm for each in roll.members.samples if (alarm := each.get("alarm"))]
-    if alarms := alarms + find_read_only(roll.members.samples) + find_unsafe(roll.members.samples):
+    if alarms := _list_alarms(roll.members) + find_read_only(roll.members.samples) + find_unsafe(roll.members.samples):
         raise ModuleError(f"{roll.database.key} does not work: {alarms[0]}.")
 
 

@@ -8,7 +8,10 @@ from contextlib import ExitStack
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import change
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
 from helpers.false_clocks import install_clock, set_clock
 from helpers.local_clients import (
     JAVA_DRIVER,
@@ -20,7 +23,7 @@ from helpers.local_clients import (
 )
 from helpers.local_faults import cut, frozen, frozen_child, hanging_disk, restart, slow_link, without_writers
 from helpers.local_postgresql import LocalPostgreSQL
-from helpers.waiting import poll, wait_for, wait_until
+from helpers.waiting import TIMEOUT, poll, wait_for, wait_until
 from lab import system
 
 PROMISED_SECONDS = 20  # in which a primary with a disk that hangs is replaced
@@ -106,6 +109,19 @@ def test_bulk_load_over_a_slow_link(database: LocalPostgreSQL) -> None:
             client = primary.writer.containers["writer"]
             assert client.execute(["psql", "-XAth", "db", "-U", "postgres", "-c", "SELECT 1"], 60, "") == (0, "1\n")
     await_writable(database, 1)
+
+
+def test_site_does_not_fail_for_commits_that_have_only_waited_until_now(database: LocalPostgreSQL) -> None:
+    """As in a new database, whose first commits wait until a replica has its copy."""
+
+    def check(module: Module) -> None:
+        roll = SetupRoll(module, database.clients, database.cluster, bool)
+        _primary, one, other = database.await_healthy()
+        with frozen_child(one.member, "walreceiver"), frozen_child(other.member, "walreceiver"):
+            wait_until(lambda: change._list_alarms(roll.read()))
+        change._require_writes(roll)
+
+    database.call(check, wait_timeout=TIMEOUT)
 
 
 def test_replicas_do_not_replay(database: LocalPostgreSQL) -> None:
