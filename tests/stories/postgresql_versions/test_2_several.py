@@ -107,9 +107,10 @@ def test_refused_database_does_not_keep_from_choosing_another(lab: Lab) -> None:
 
 @pytest.mark.usefixtures("site")
 def test_etcd_without_addresses_does_not_stop_postgresql(lab: Lab) -> None:
-    """This lab has no load balancers."""
+    """This lab has no load balancers. Only the data planes wait for their addresses, so only they get a short time."""
     write_inventory(lab, ORDERS | {"parameters": {"work_mem": "6MB", **LIBRARIES}, "client_exposure": "none"})
-    options = {"endpoints_client_exposure": "load_balancer", "kubeblocks_wait_timeout": 15}
+    seconds = "{{ 15 if 'data_plane' in group_names else 420 }}"
+    options = {"endpoints_client_exposure": "load_balancer", "kubeblocks_wait_timeout": seconds}
     failed = run(lab, SITE, "--tags", "endpoints,postgresql", **options)
     assert failed.code != 0 and "site has not finished etcd/first, other/second." in failed.joined_output, failed.output
     assert show_work_mem(lab, NAMESPACE, "orders") == "6MB"
