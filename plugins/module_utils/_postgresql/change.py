@@ -288,16 +288,19 @@ def _list_alarms(members: Members) -> list[str]:
 
 def _require_writes(roll: SetupRoll) -> None:
     """Raise ModuleError if the members work, and writes still wait, are refused or could be lost."""
+
+    def find_obstacles() -> list[str]:
+        """Read the members again. A primary that does not answer has no alarm either, which must not count."""
+        return _list_alarms(roll.read()) or roll.members.find_problems()
+
     # A replica that has just begun to stream has not yet confirmed the commits that have waited for it.
-    if _list_alarms(roll.members):
+    if obstacles := _list_alarms(roll.members):
         seconds = min(_CONFIRM_SECONDS, roll.module.params["wait_timeout"])
-        wait_until(
-            lambda: _list_alarms(roll.read()), seconds, roll.module.display, subject=roll.database.key, back_off=True
-        )
+        obstacles = wait_until(find_obstacles, seconds, roll.module.display, subject=roll.database.key, back_off=True)
     for warning in find_member_warnings(roll.members.samples):
         if "needs a restart" not in warning:  # Patroni may still say so for a moment
             roll.module.warn(f"{warning}.")
-    if alarms := _list_alarms(roll.members) + find_read_only(roll.members.samples) + find_unsafe(roll.members.samples):
+    if alarms := obstacles + find_read_only(roll.members.samples) + find_unsafe(roll.members.samples):
         raise ModuleError(f"{roll.database.key} does not work: {alarms[0]}.")
 
 
