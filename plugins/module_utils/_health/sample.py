@@ -76,7 +76,7 @@ def _get_command_timeout(contexts: Contexts) -> float:
 class HealthSampler:
     """The contexts to query, with a client for each that exists in its kubeconfig.
 
-    ``checks_api_servers``: whether the members also try to reach those, which only a verdict needs.
+    ``checks_api_servers``: whether the members also try to reach the API servers, which only a verdict needs.
     """
 
     contexts: Contexts

@@ -52,7 +52,7 @@ from .rules.checks import (
     explain_older_image,
     get_etcd_version,
 )
-from .rules.members import find_member_warnings, find_read_only, find_unsafe
+from .rules.members import find_alarms, find_member_warnings, find_read_only, find_unsafe
 from .rules.objects import render
 from .rules.proxy import make_external_services
 from .rules.settings import POSTGRESQL
@@ -282,19 +282,15 @@ def _describe(module: Module, database: Database, lines: list[str]) -> dict[str,
     return {"changed": bool(lines), "diff": {"prepared": "\n".join(f"{database.key}: {line}" for line in lines)}}
 
 
-def _list_alarms(members: Members) -> list[str]:
-    return [alarm for each in members.samples if (alarm := each.get("alarm"))]
-
-
 def _require_writes(roll: SetupRoll) -> None:
     """Raise ModuleError if the members work, and writes still wait, are refused or could be lost."""
 
     def find_obstacles() -> list[str]:
         """Read the members again. A primary that does not answer has no alarm either, which must not count."""
-        return _list_alarms(roll.read()) or roll.members.find_problems()
+        return find_alarms(roll.read().samples) or roll.members.find_problems()
 
     # A replica that has just begun to stream has not yet confirmed the commits that have waited for it.
-    if obstacles := _list_alarms(roll.members):
+    if obstacles := find_alarms(roll.members.samples):
         seconds = min(_CONFIRM_SECONDS, roll.module.params["wait_timeout"])
         obstacles = wait_until(find_obstacles, seconds, roll.module.display, subject=roll.database.key, back_off=True)
     for warning in find_member_warnings(roll.members.samples):

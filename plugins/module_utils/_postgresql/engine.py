@@ -36,6 +36,7 @@ from .rules.backups import Archiving, check_backups, parse_archiving
 from .rules.checks import check_domains, check_etcd_version, check_tls
 from .rules.exporter import EXPORTER_LABEL, EXPORTER_PORT, list_exporters
 from .rules.members import (
+    find_alarms,
     find_dangers,
     find_foreign_settings,
     find_foreign_slots,
@@ -136,7 +137,7 @@ class PostgreSQL(Engine):
         return find_member_problems(samples, replicas, unavailable)
 
     def find_alarms(self, samples: Sequence[MemberSample]) -> list[str]:
-        return [alarm for sample in samples if (alarm := sample.get("alarm"))]
+        return find_alarms(samples)
 
     def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
         return find_member_warnings(samples)

@@ -118,7 +118,7 @@ def test_site_does_not_fail_for_commits_that_have_only_waited_until_now(database
         roll = SetupRoll(module, database.clients, database.cluster, bool)
         _primary, one, other = database.await_healthy()
         with frozen_child(one.member, "walreceiver"), frozen_child(other.member, "walreceiver"):
-            wait_until(lambda: change._list_alarms(roll.read()))
+            wait_until(lambda: any(each["alarm"] for each in roll.read().samples))
         change._require_writes(roll)
 
     database.call(check, wait_timeout=TIMEOUT)

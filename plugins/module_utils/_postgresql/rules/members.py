@@ -324,6 +324,11 @@ def _get_details(samples: Sequence[MemberSample]) -> dict[str, Mapping[str, Any]
     return {each["pod"]: each["details"] for each in samples if not each["error"]}
 
 
+def find_alarms(samples: Sequence[MemberSample]) -> list[str]:
+    """Return a line for each primary that completes no commit."""
+    return [alarm for sample in samples if (alarm := sample.get("alarm"))]
+
+
 def find_unsafe(samples: Sequence[MemberSample]) -> list[str]:
     """Why the members, as they run now, could lose commits."""
     return [
