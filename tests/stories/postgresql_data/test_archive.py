@@ -105,7 +105,7 @@ def test_hole(gone: Gone) -> None:
     check_fails(gone.backups, planned, "deleted since it was listed")
     with pytest.raises(ModuleError, match=r"(?s)a hole after its last base backup.*FROM.*a hole") as refusal:
         gone.backups.choose()
-    keys = gone.backups.restore(parse_target_time(re.findall(r"(\S+) +a hole$", str(refusal.value))[0]))
+    keys = gone.backups.restore(parse_target_time(re.findall(r"(?m)(\S+) +a hole$", str(refusal.value))[0]))
     assert {row.key for row in gone.rows if row.ended < gone.times[0]} < {*keys.split()}
     with pytest.raises(ModuleError, match="no backup reaches"):
         gone.backups.choose(gone.times[2] + 2)
