@@ -21,6 +21,7 @@ PACKAGES = {
     "conntrack": "/usr/sbin/conntrack",
     "containerd": "/usr/bin/containerd",
     "containernetworking-plugins": "/usr/lib/cni/ptp",
+    "e2fsprogs": "/sbin/mkfs.ext4",
     "haproxy": "/usr/sbin/haproxy",
     "iproute2": "/sbin/ip",
     "iptables": "/usr/sbin/iptables-restore",
@@ -36,7 +37,7 @@ _FONT = "/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf"
 _MORE_PACKAGES = {
     # Its agent compiles BPF programs and runs ipset, and its tests run Python.
     CILIUM: {"clang-19": "/usr/bin/clang-19", "ipset": "/usr/sbin/ipset", "python3": "/usr/bin/pydoc3"},
-    POSTGRESQL: {"curl": "/usr/bin/curl", "e2fsprogs": "/sbin/mkfs.ext4", "python3": "/usr/bin/pydoc3"},
+    POSTGRESQL: {"curl": "/usr/bin/curl", "python3": "/usr/bin/pydoc3"},
     JDBC: {"default-jdk-headless": "/usr/bin/javac", "libpostgresql-jdbc-java": JDBC_DRIVER},
     BROWSER: {"chromium": "/usr/bin/chromium", "chromium-driver": "/usr/bin/chromedriver", "fonts-dejavu-core": _FONT},
     FALSE_CLOCK: {"faketime": "/usr/bin/faketime"},

@@ -1,4 +1,4 @@
-"""A stand-in for a storage driver whose volumes have a size: each is a file system in memory."""
+"""A stand-in for a storage driver whose volumes have a size: each is a file system of its own."""
 
 from __future__ import annotations
 
@@ -17,8 +17,9 @@ from lab.cluster import machine
 from lab.settings import Lab, Node
 from lab.system import run
 
-GROWING, FIXED, RETAINED = "growing", "fixed", "retained"  # StorageClasses
-_POLICIES = {GROWING: "Delete", FIXED: "Delete", RETAINED: "Retain"}
+# StorageClasses. The files of the first three are in memory, and count against the memory limit of their writer.
+GROWING, FIXED, RETAINED, ON_DISK = "growing", "fixed", "retained", "on-disk"
+_POLICIES = {GROWING: "Delete", FIXED: "Delete", RETAINED: "Retain", ON_DISK: "Delete"}
 _DRIVER = "lab.invalid/sized"
 _VOLUMES = "/api/v1/persistentvolumes"
 
@@ -55,8 +56,19 @@ class _Driver:
                 self._client.delete(f"{_VOLUMES}/{name}")
                 self._run(name, "umount", "--lazy")
 
+    def _mount_disk(self, name: str, size: str) -> None:
+        """Mount a file with ext4. As with the drivers of clouds, no blocks are reserved for root."""
+        disk = self._node.volumes / f"{name}.ext4"
+        run(["mkfs.ext4", "-q", "-m0", str(disk), f"{parse_size(size) // 1024}k"], what=f"create {disk}")
+        self._run(name, "mount", "-o", "loop", str(disk))
+        disk.unlink()  # its room is freed with the last mount
+        self._run(name, "chmod", "0777")
+
     def _create(self, name: str, claim: dict[str, Any], size: str) -> None:
-        self._run(name, "mount", "-t", "tmpfs", "-o", f"size={parse_size(size)},mode=0777", "sized")
+        if claim["spec"]["storageClassName"] == ON_DISK:
+            self._mount_disk(name, size)
+        else:
+            self._run(name, "mount", "-t", "tmpfs", "-o", f"size={parse_size(size)},mode=0777", "sized")
         spec = {key: claim["spec"][key] for key in ("accessModes", "storageClassName")}
         spec |= {"capacity": {"storage": size}, "local": {"path": str(self._node.volumes / name)}}
         spec["claimRef"] = {key: claim["metadata"][key] for key in ("namespace", "name", "uid")}
@@ -76,7 +88,7 @@ class _Driver:
 
 @contextmanager
 def sized_volumes(lab: Lab) -> Iterator[None]:
-    """The data planes have both StorageClasses while the block runs."""
+    """The data planes have these StorageClasses while the block runs."""
     ended = threading.Event()
 
     def serve(driver: _Driver) -> None:

@@ -1,4 +1,4 @@
-"""An etcd on volumes of the default size, of which the addon takes as much as the public one does."""
+"""An etcd with the default memory and volumes, of which the addon takes as much as the public one does."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from helpers.etcd_repairs import MESH, RISKS, run, run_in_member, succeed
 from helpers.failover import is_healthy, run_with_short_window
 from helpers.labs import inject_faults
 from helpers.load_balancers import ETCD
-from helpers.sized_volumes import FIXED, sized_volumes
+from helpers.sized_volumes import ON_DISK, sized_volumes
 from helpers.waiting import retry, wait_until
 from lab.faults import Fault
 from lab.settings import Lab
@@ -21,12 +21,7 @@ SURVIVOR, LOST = ("k8s-1", "etcd-etcd-0"), {"k8s-2": "etcd-etcd-1", "k8s-3": "et
 VOLUME = "/var/run/etcd"
 ADDON_MIB = 467  # the addon 1.0.2 copies 400 links to busybox as 400 files
 LOG_FILES = 5  # etcd keeps so many, of 64 MB each
-SETTINGS = {
-    "etcd_storage_class": FIXED,
-    "control_plane_etcd_values": {"programsMiB": ADDON_MIB},
-    # These volumes are in memory, and count against the limit. So that is the default of 1Gi plus their size.
-    "etcd_resources": {"requests": {"cpu": "100m", "memory": "256Mi"}, "limits": {"cpu": "1", "memory": "3Gi"}},
-}
+SETTINGS = {"etcd_storage_class": ON_DISK, "control_plane_etcd_values": {"programsMiB": ADDON_MIB}}
 OVERWRITE = "for _ in $(seq 20); do head -c 750000 /dev/urandom | base64 -w 0 | etcdctl put large >/dev/null; done"
 
 
@@ -50,7 +45,7 @@ def lab(empty_lab: Lab) -> Iterator[Lab]:
 
 def test_status_is_content(lab: Lab) -> None:
     size = int(run_in_member(lab, *SURVIVOR, "df", "-Pm", VOLUME).splitlines()[-1].split()[1])
-    assert size == 2048
+    assert 1900 < size <= 2048  # ext4 needs the rest for itself
     assert read_mib(lab, "du", "-sm", f"{VOLUME}/bin") >= ADDON_MIB
     assert read_mib(lab, "du", "-sm", f"{VOLUME}/default.etcd") > 300
     assert "% full" not in succeed(lab, "status")
