@@ -130,11 +130,17 @@ def test_member_of_etcd_gets_another_address(lab: Lab) -> None:
         assert f"etcd-etcd-2 in k8s-3 has the address {address}" in " ".join(read_status(lab)["summary"])
         succeed(lab, "site")
     assert f"https://{address}:2380" in run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "member", "list")
-    # Connections to the old address work for as long as a neighbor cache has it, which can be after site. When they
-    # stop working, the member serves no reads until etcd has noticed that, and has connected to the new address.
-    files = ("--cacert", str(ETCD_CA), "--cert", str(ETCD_CLIENT))
-    curl = ("curl", "-s", *files, "https://etcd-etcd-2-link.etcd.svc:2379/health")
-    wait_until(lambda: '"health":"true"' in run_in_postgresql(lab, "k8s-1", *curl))
+    run_in_postgresql(
+        lab,
+        "k8s-1",
+        "curl",
+        "-sf",
+        "--cacert",
+        str(ETCD_CA),
+        "--cert",
+        str(ETCD_CLIENT),
+        "https://etcd-etcd-2-link.etcd.svc:2379/health",
+    )
     assert read_status(lab)["failures"] == []
 
 
