@@ -13,6 +13,7 @@ from .._kubeblocks.credentials import read_credentials
 from .._kubeblocks.marks import connect_unmarked
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.members import ListedMember
+from .._kubeblocks.rules.quorum import quorum
 from .._kubeblocks.rules.services import list_usable_addresses
 from .._kubeblocks.services import list_peer_services
 from .._module import Module
@@ -24,7 +25,10 @@ from .running import RunningEtcd
 
 
 def update_peer_urls(module: Module) -> dict[str, Any]:
-    """That needs a quorum. Raises ApiError and ModuleError."""
+    """Write the new address of each moved member into the member list, and restart that member.
+
+    Nothing happens while etcd has no quorum. Raises ApiError and ModuleError.
+    """
     params, control = module.params, module.client()
     cluster = control.get(cluster_path(params["namespace"], params["name"]))
     database = parse_database(cluster, ETCD) if cluster else None
@@ -32,13 +36,16 @@ def update_peer_urls(module: Module) -> dict[str, Any]:
         return {"changed": False}
     clients = {name: client for name, client in connect_unmarked(module).items() if database.members_in(name)}
     etcd = RunningEtcd(module, control, clients, database)
-    leader = next((sample for sample in etcd.read_samples()[0] if sample["members"]), None)
-    moved = [(each, url) for each in (leader["members"] if leader else ()) if (url := _find_new_url(etcd, each))]
-    for member, url in moved:
+    samples = etcd.read_samples()[0]
+    members = next((sample["members"] for sample in samples if sample["members"]), ())
+    moved = [(member, url) for member in members if (url := _find_new_url(etcd, member))]
+    # A member that works can only restart when the others work too, so it comes after those that do not.
+    working = {sample["pod"] for sample in samples if sample["linearizable"]}
+    for member, url in sorted(moved, key=lambda move: move[0]["name"] in working):
         module.display(f"{database.key}: {'would ' if module.check_mode else ''}give {member['name']} the URL {url}")
-        if leader and not module.check_mode:
+        if not module.check_mode:
             with hold_lock(module, control, params["operator_namespace"], []):
-                _update(etcd, leader["pod"], member, url)
+                _move_member(etcd, member, url)
     return {"changed": bool(moved)}
 
 
@@ -55,10 +62,36 @@ def _find_new_url(etcd: RunningEtcd, member: ListedMember) -> str:
     return f"{urls[0].scheme}://{format_host_port({'host': addresses[0], 'port': PEER_PORT})}"
 
 
-def _update(etcd: RunningEtcd, leader: str, member: ListedMember, url: str) -> None:
+def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
+    """Restart the member if the others have a quorum without it, and then change its URL.
+
+    A member sends its messages through connections that the others have opened to its old address. etcd keeps these
+    connections after a change of the URL. Once that address is unreachable, the member serves no request until TCP
+    gives up, which takes almost three minutes. The restart ends these connections. It comes first, so that a run that
+    was killed repeats it.
+    """
+    name, timeout = member["name"], etcd.module.params["wait_timeout"]
+    working = etcd.list_working_members()
+    others = [pod for pod in working if pod != name]
+    if not working:
+        raise ModuleError(f"{etcd.database.key}: cannot give {name} its new URL: no member works. Run again later.")
+    if len(others) >= quorum(etcd.database.replicas):
+        etcd.restart_member(name, timeout)
+        _update_url(etcd, others[0], member, url)
+        etcd.await_member(name, lambda: [] if name in etcd.list_working_members() else ["it serves no reads"], timeout)
+    else:
+        etcd.module.warn(
+            f"{etcd.database.key}: {name} is not restarted, because the others have no quorum without it. If its old "
+            "address stops working, etcd can refuse requests for three minutes, and then recovers by itself."
+        )
+        _update_url(etcd, working[0], member, url)
+
+
+def _update_url(etcd: RunningEtcd, asked: str, member: ListedMember, url: str) -> None:
+    """Change the member list through the Pod ``asked``."""
     found = find_member_pods(
         etcd.clients, etcd.database, (), read_credentials(etcd.module.params["credentials_secret"])
     )
-    if leader not in found.reachable:
-        raise ModuleError(f"{etcd.database.key}: cannot ask {leader}: {found.problems[leader]}. Run again later.")
-    found.reachable[leader].etcdctl("member", "update", f"{int(member['id']):x}", f"--peer-urls={url}")
+    if asked not in found.reachable:
+        raise ModuleError(f"{etcd.database.key}: cannot ask {asked}: {found.problems[asked]}. Run again later.")
+    found.reachable[asked].etcdctl("member", "update", f"{int(member['id']):x}", f"--peer-urls={url}")

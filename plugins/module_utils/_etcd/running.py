@@ -5,16 +5,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import TypeVar
 
 from .._contexts import Contexts
 from .._kube.client import Client
-from .._kube.errors import ModuleError, get_reason
+from .._kube.errors import ApiError, ModuleError, get_reason
 from .._kube.parallel import query_all
 from .._kube.wait import wait_until
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.marks import read_unavailable_contexts
 from .._kubeblocks.members import read_members
+from .._kubeblocks.roll import get_pod_path
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberSample, select_members
@@ -50,6 +52,10 @@ class RunningEtcd:
         samples = [sample for samples in answers.values() for sample in samples]
         return select_members(self.database, samples)[0], problems
 
+    def list_working_members(self) -> list[str]:
+        """List the Pods of the members that answer a linearizable read."""
+        return [sample["pod"] for sample in self.read_samples()[0] if sample["linearizable"]]
+
     def get_pod(self, name: str) -> MemberPod:
         client = self.clients[self.database.get_context(name)]
         return MemberPod(client, self.database.namespace, name, ETCD_CONTAINER)
@@ -75,6 +81,27 @@ class RunningEtcd:
                 f"{subject}: not ready after {timeout:g} s: {'; '.join(missing)}. The members after it were not "
                 "restarted. Check its log, then run again. The run continues from here."
             )
+
+    def restart_member(self, pod: str, timeout: float) -> None:
+        """Restart etcd in a Pod, and wait until Kubernetes has started the new process, which may not respond yet.
+
+        Raises ApiError, and ModuleError if the old process is still there after ``timeout`` seconds.
+        """
+        self.module.display(f"{self.database.key}: restart {pod} ({self.database.get_context(pod)})")
+        before = self._identify_process(pod)
+        self.get_pod(pod).restart_etcd()
+        self.await_member(pod, partial(self._find_old_process, pod, before), timeout)
+
+    def _identify_process(self, pod: str) -> tuple[str, int]:
+        body = self.get_pod(pod).client.get(get_pod_path(self.database, pod), missing_ok=False)
+        statuses = [each for each in body["status"].get("containerStatuses", []) if each["name"] == ETCD_CONTAINER]
+        return body["metadata"]["uid"], sum(each.get("restartCount", 0) for each in statuses)
+
+    def _find_old_process(self, pod: str, before: tuple[str, int]) -> list[str]:
+        try:
+            return ["it has not restarted yet"] if self._identify_process(pod) == before else []
+        except ApiError as problem:
+            return [problem.reason]
 
 
 Etcd = TypeVar("Etcd", bound=RunningEtcd)

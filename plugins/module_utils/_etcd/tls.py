@@ -9,11 +9,9 @@ from functools import partial
 from typing import Any
 
 from .._kube.client import Client
-from .._kube.errors import ApiError
 from .._kube.wait import wait_until
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.marks import connect_unmarked
-from .._kubeblocks.roll import get_pod_path
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.links import SUFFIX
@@ -98,27 +96,11 @@ def _await_peer_addresses(module: Module, database: Database) -> None:
 def restart_members(etcd: RunningEtcd, _files: Files, is_down: bool) -> None:
     """One after the other: first those that do not work, and the leader last. Raises ModuleError."""
     timeout = etcd.module.params["wait_timeout"]
-    working = {each["pod"] for each in etcd.read_samples()[0] if each["linearizable"]}
+    working = etcd.list_working_members()
     pods = etcd.sort_for_restart([pod for pod in etcd.database.pods if etcd.database.get_context(pod) in etcd.clients])
     for pod in sorted(pods, key=lambda each: each in working):
         if pod in working and not is_down:
             etcd.await_member(pod, etcd.find_problems, timeout)
-        etcd.module.display(f"{etcd.database.key}: restart {pod} ({etcd.database.get_context(pod)})")
-        before = _identify_process(etcd, pod)
-        etcd.get_pod(pod).restart_etcd()
-        etcd.await_member(pod, partial(_find_old_process, etcd, pod, before), timeout)
+        etcd.restart_member(pod, timeout)
     if pods and not is_down:
         etcd.await_member(pods[-1], etcd.find_problems, timeout)
-
-
-def _identify_process(etcd: RunningEtcd, pod: str) -> tuple[str, int]:
-    body = etcd.get_pod(pod).client.get(get_pod_path(etcd.database, pod), missing_ok=False)
-    statuses = [each for each in body["status"].get("containerStatuses", []) if each["name"] == ETCD_CONTAINER]
-    return body["metadata"]["uid"], sum(each.get("restartCount", 0) for each in statuses)
-
-
-def _find_old_process(etcd: RunningEtcd, pod: str, before: tuple[str, int]) -> list[str]:
-    try:
-        return ["it has not restarted yet"] if _identify_process(etcd, pod) == before else []
-    except ApiError as problem:
-        return [problem.reason]

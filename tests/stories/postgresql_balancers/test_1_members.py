@@ -36,6 +36,7 @@ from helpers.waiting import wait_for, wait_until
 from helpers.written_rows import find_longest_gap
 from lab import faults
 from lab.settings import Lab
+from lab.system import run as run_command
 
 HOME, OTHERS = "k8s-2", ["k8s-1", "k8s-3"]
 
@@ -124,23 +125,20 @@ def test_address_changes_and_then_the_primary_is_lost(lab: Lab) -> None:
     check_rows(lab)
 
 
-def test_member_of_etcd_gets_another_address(lab: Lab) -> None:
+@pytest.mark.parametrize(("context", "member"), [("k8s-3", "etcd-etcd-2"), ("k8s-1", "etcd-etcd-0")])
+def test_member_of_etcd_gets_another_address(lab: Lab, context: str, member: str) -> None:
+    """Open connections to the old address work until the nodes forget who had it, which can be after site has ended."""
     with watching(lab):
-        address = move_address(lab, "k8s-3", 1, ("etcd", "etcd-etcd-2"))
-        assert f"etcd-etcd-2 in k8s-3 has the address {address}" in " ".join(read_status(lab)["summary"])
-        succeed(lab, "site")
-    assert f"https://{address}:2380" in run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "member", "list")
-    run_in_postgresql(
-        lab,
-        "k8s-1",
-        "curl",
-        "-sf",
-        "--cacert",
-        str(ETCD_CA),
-        "--cert",
-        str(ETCD_CLIENT),
-        "https://etcd-etcd-2-link.etcd.svc:2379/health",
-    )
+        address = move_address(lab, context, 1, ("etcd", member))
+        assert f"{member} in {context} has the address {address}" in " ".join(read_status(lab)["summary"])
+        assert f"restart {member} ({context})" in succeed(lab, "site")
+    assert f"https://{address}:2380" in run_in_member(lab, HOME, "etcd-etcd-1", "etcdctl", "member", "list")
+    for node in lab.nodes:
+        run_command(["ip", "-n", node.namespace, "neigh", "flush", "dev", "uplink"], what="forget the neighbors")
+    curl = ("curl", "-sf", "--cacert", str(ETCD_CA), "--cert", str(ETCD_CLIENT))
+    for _second in range(10):
+        run_in_postgresql(lab, HOME, *curl, f"https://{member}-link.etcd.svc:2379/health")
+        time.sleep(1)
     assert read_status(lab)["failures"] == []
 
 
