@@ -8,13 +8,16 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import peers
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import commands, peers
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import EMPTY
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
     COPY_PASSWORD,
     GUARD_SOCKET,
     PORT,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import parse_report
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import make_command
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_faults import (
     MEMBER_PROGRAMS,
@@ -35,6 +38,7 @@ from helpers.local_faults import (
 )
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_for, wait_until
+from helpers.written_rows import NAMESPACE
 
 COPIED = "replica has been created using basebackup"
 
@@ -70,6 +74,17 @@ def test_killed_processes_return(database: LocalPostgreSQL) -> None:
     database.await_writes()
     assert [each.restarts for each in replica.proxy.containers.values()] == [1, 1]
     database.check_rows()
+
+
+def test_member_reports_while_a_query_hangs(database: LocalPostgreSQL) -> None:
+    """The last query stands for one that waits for a disk: it does not end at its timeout either."""
+    primary = database.await_healthy()[0]
+    queries = ["SELECT 'answer', 42", "SET statement_timeout = 0", "SELECT 'late', pg_sleep(40)"]
+    command = make_command(commands, "report", "4", *queries)
+    client = database.clients[primary.context]
+    code, output = client.execute(NAMESPACE, primary.member.name, POSTGRESQL, command, 30)
+    assert code == 0 and output.endswith("\nanswer 42\n") and parse_report(primary.member.name, output), output
+    primary.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
 
 
 def test_voter_loses_its_disk_and_meets_only_the_old_primary(database: LocalPostgreSQL) -> None:

@@ -17,7 +17,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, suppress
 from functools import partial
 from http import HTTPStatus
@@ -32,6 +32,7 @@ from .patroni_api import make_authorization, reload
 from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, STOP, VOLUME
 
 _REACH_SECONDS, _BLOCKED_SECONDS = 2.0, 5.0
+_REPORT_TIMEOUTS = 2.5  # how often a report may use up the timeout of a single answer
 _END_BLOCKERS = """
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity JOIN pg_roles ON pg_roles.oid = usesysid
 WHERE pid = ANY (pg_blocking_pids(%s)) AND NOT rolsuper
@@ -69,15 +70,18 @@ def _connect(seconds: int, **address: str) -> Any:
     return connection
 
 
-def _say_rows(connection: Any, statement: str) -> None:
-    """Print the rows of this statement. A name that a team has chosen can have bytes that are not UTF-8."""
+def _read_rows(connection: Any, statement: str) -> list[str]:
+    """Return a line for each row of this statement. A name that a team has chosen can have bytes that are not UTF-8."""
     from psycopg2.extensions import BYTES, register_type
 
     cursor = connection.cursor()
     register_type(BYTES, cursor)
     cursor.execute(statement)
-    for row in cursor.fetchall() if cursor.description else ():
-        _say(*(each.decode(errors="replace") if isinstance(each, bytes) else each for each in row))
+    rows = cursor.fetchall() if cursor.description else ()
+    return [
+        " ".join(each.decode(errors="replace") if isinstance(each, bytes) else str(each) for each in row)
+        for row in rows
+    ]
 
 
 def _connect_to_patroni(seconds: float) -> HTTPConnection:
@@ -150,16 +154,36 @@ def _say_state(seconds: float, targets: Mapping[str, str]) -> None:
     _say_container()
 
 
-def report(seconds: str, *queries: str) -> None:
-    """Print a line for each fact, with its name first, and the rows of those queries that work."""
-    _say_state(float(seconds), {})
-    if queries:
-        import psycopg2
+def _query_until(end: float, queries: Sequence[str]) -> list[str]:
+    """Return the rows of the queries that have succeeded before ``end``, a time of the monotonic clock.
 
+    A server process that waits for its disk ignores ``statement_timeout``, so the limit has to be on this side.
+    """
+    import psycopg2
+
+    lines = list[str]()
+
+    def run_queries() -> None:
         with suppress(psycopg2.Error), closing(_connect(2)) as connection:
             for query in queries:
                 with suppress(psycopg2.Error):
-                    _say_rows(connection, query)
+                    lines.extend(_read_rows(connection, query))
+
+    thread = threading.Thread(target=run_queries, daemon=True)
+    thread.start()
+    thread.join(max(0, end - time.monotonic()))
+    return lines.copy()
+
+
+def report(seconds: str, *queries: str) -> None:
+    """Print a line for each fact, with its name first, and the rows of those queries that work.
+
+    Patroni and the guard get ``seconds`` for their answers. The caller waits three times as long for the whole report.
+    """
+    end = time.monotonic() + _REPORT_TIMEOUTS * float(seconds)
+    _say_state(float(seconds), {})
+    for line in _query_until(end, queries) if queries else ():
+        _say(line)
 
 
 def _log_in(user: str, **address: Any) -> Any:
@@ -279,7 +303,8 @@ def run_sql(database: str = "postgres") -> None:
             if database == "postgres":
                 threading.Thread(target=_end_blockers, args=[connection.get_backend_pid()], daemon=True).start()
             for statement in statements:
-                _say_rows(connection, statement)
+                for line in _read_rows(connection, statement):
+                    _say(line)
     except psycopg2.Error as problem:
         _say(": ".join(filter(None, [problem.diag.message_primary or str(problem), problem.diag.message_detail])))
         raise SystemExit(1) from None
