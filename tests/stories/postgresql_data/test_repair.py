@@ -120,7 +120,8 @@ def test_shutdown_that_hangs(database: LocalPostgreSQL) -> None:
     with frozen_child(hung.member, "checkpointer"):
         hold(database.clients[hung.context], NAMESPACE, hung.member.name)
         wait_until(lambda: not hung.member.network.list_processes("postgres"), "the end of PostgreSQL")
-    assert "have not stopped within" in hung.read_log()
+    log = hung.read_log()
+    assert "have not stopped within" in log and re.search(r'patroni/ha.py", line \d+ in shutdown', log)
     hung.await_role("stopped")
     assert repair(database) == [f"start {hung.member.name}, which an earlier run has stopped"]
     database.check_rows()

@@ -4,7 +4,8 @@
 when Patroni does.
 
 SIGUSR1 stops Patroni and PostgreSQL. The container then stays while the file ``STOP`` exists. If they do not stop in
-time, the container ends, and they with it: PostgreSQL can hang in a shutdown that follows a crash.
+time, the container ends, and they with it: PostgreSQL can hang in a shutdown that follows a crash. Before that,
+Patroni gets SIGQUIT, on which it logs where each of its threads waits.
 
 SIGUSR2 kills Patroni and the tools that it runs, and starts it again. That also works while Patroni waits for the
 answer to a query, when it handles no signal.
@@ -21,7 +22,7 @@ from contextlib import suppress
 from .places import COPY_PASSWORD, MEMBER_VARIABLE, VERIFIED
 from .volume import make_reserve
 
-_PAUSE = 0.5  # seconds until one of those is started again
+_PAUSE = 0.5  # seconds until an ended program is started again, and for Patroni to log its threads
 _STOP_SECONDS = 60
 _RESTARTS = {signal.SIGUSR1, signal.SIGUSR2}
 
@@ -34,10 +35,6 @@ def _start(module: str) -> int:
     unverified = {name: value for name, value in os.environ.items() if name not in VERIFIED}
     variables = dict(os.environ) if module == "guard" else {**unverified, "PGPASSFILE": str(COPY_PASSWORD)}
     return os.posix_spawn(sys.executable, [sys.executable, "-m", f"{__package__}.{module}"], variables, setpgroup=0)
-
-
-def _give_up(_number: int, _frame: object) -> None:
-    raise SystemExit(f"Patroni and PostgreSQL have not stopped within {_STOP_SECONDS} s, and are killed")
 
 
 def main() -> int:
@@ -56,7 +53,13 @@ def main() -> int:
             else:
                 os.kill(patroni, signal.SIGTERM if number == signal.SIGUSR1 else number)
 
-    signal.signal(signal.SIGALRM, _give_up)
+    def give_up(_number: int, _frame: object) -> None:
+        with suppress(ProcessLookupError):
+            os.kill(patroni, signal.SIGQUIT)
+        time.sleep(_PAUSE)
+        raise SystemExit(f"Patroni and PostgreSQL have not stopped within {_STOP_SECONDS} s, and are killed")
+
+    signal.signal(signal.SIGALRM, give_up)
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, *_RESTARTS):
         signal.signal(number, pass_on)
     while True:

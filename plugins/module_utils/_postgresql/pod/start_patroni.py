@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import faulthandler
 import json
 import os
 import signal
@@ -135,6 +136,7 @@ def _run_patroni() -> None:
 
 
 def main() -> None:
+    faulthandler.register(signal.SIGQUIT)  # see launcher.py
     while STOP.exists():
         _NAME.write_text(HELD)
         time.sleep(_PAUSE)
