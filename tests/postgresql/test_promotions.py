@@ -90,8 +90,9 @@ def test_all_lose_power_just_after_a_promotion(on_disks: LocalPostgreSQL) -> Non
     database = on_disks
     old, *others = database.await_healthy()
     unsynced = old.member.find_volume("data") / "unsynced"
+    promotions = [each.watch_log("selected new timeline") for each in others]
     with cut_off(database, old):
-        wait_until(lambda: any("selected new timeline" in each.read_log() for each in others), pause=0.01)
+        wait_until(lambda: any(count() for count in promotions), pause=0.01)
         unsynced.write_text("this must get lost")
         with without_power(*(each.member for each in database.clusters)):
             assert not unsynced.exists() or not unsynced.read_text()

@@ -86,6 +86,7 @@ def test_parameters_without_a_restart(tuned: LocalPostgreSQL) -> None:
 
 
 def test_limit_is_raised_on_the_replicas_first_and_lowered_on_the_primary(tuned: LocalPostgreSQL) -> None:
+    refusals = [each.watch_log("insufficient parameter settings") for each in tuned.clusters]
     apply_parameters(tuned, {})
     primary, *replicas = (each.member.name for each in tuned.await_healthy())
     assert apply_parameters(tuned, {"max_connections": 250}) == replicas  # the primary restarts in the switchover
@@ -93,13 +94,14 @@ def test_limit_is_raised_on_the_replicas_first_and_lowered_on_the_primary(tuned:
     primary, *replicas = (each.member.name for each in tuned.await_healthy())
     assert apply_parameters(tuned, {}) == [primary, *replicas]
     assert show(tuned, "max_connections") == {"200"}
-    assert not any("insufficient parameter settings" in each.read_log() for each in tuned.clusters)
+    assert not any(count() for count in refusals)
 
 
 def test_one_limit_is_raised_and_another_lowered(tuned: LocalPostgreSQL) -> None:
+    refusals = [each.watch_log("insufficient parameter settings") for each in tuned.clusters]
     apply_parameters(tuned, {"max_connections": 50, "max_locks_per_transaction": 128})
     assert (show(tuned, "max_connections"), show(tuned, "max_locks_per_transaction")) == ({"50"}, {"128"})
-    assert not any("insufficient parameter settings" in each.read_log() for each in tuned.clusters)
+    assert not any(count() for count in refusals)
 
 
 def test_limits_are_too_low_for_what_exists(tuned: LocalPostgreSQL) -> None:

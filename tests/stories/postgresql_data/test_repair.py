@@ -52,11 +52,12 @@ def test_nothing_to_do(database: LocalPostgreSQL) -> None:
 def test_replica_was_away_too_long(database: LocalPostgreSQL) -> None:
     """Its guard asks for a new copy, so nothing is left for repair."""
     primary, away, _other = database.await_healthy()
+    count_requests = away.watch_log("the primary no longer has the WAL that it needs")
     with stopped(away.member):
         write_wal(primary, 20)
         assert "lost" in primary.query("SELECT wal_status FROM pg_replication_slots")
     database.check_rows()
-    assert "the primary no longer has the WAL that it needs" in away.read_log()
+    assert count_requests()
     assert repair(database) == []
 
 
@@ -129,6 +130,7 @@ def test_shutdown_that_hangs(database: LocalPostgreSQL) -> None:
 
 def test_former_primary_lacks_the_wal_after_its_rewind(database: LocalPostgreSQL) -> None:
     old = database.await_healthy()[0]
+    count_rewinds = old.watch_log("pg_rewind exit code=0")
     old.query("CHECKPOINT")  # pg_rewind needs the WAL from there on
     database.await_healthy()
     with cut_off(database, old):
@@ -136,7 +138,7 @@ def test_former_primary_lacks_the_wal_after_its_rewind(database: LocalPostgreSQL
         others = [each for each in database.clusters if each is not old]
         database.await_writes(*others)
         write_wal(next(each for each in others if each.await_role("primary", "standby").role == "primary"), 20)
-    wait_until(lambda: "pg_rewind exit code=0" in old.read_log(), "its rewind")
+    wait_until(count_rewinds, "its rewind")
     database.check_rows()
     assert old.read_log().rfind("asking for a new copy") > old.read_log().rfind("pg_rewind exit code=0")
 

@@ -92,8 +92,9 @@ def read_pooler_log(cluster: LocalCluster, since: float) -> list[str]:
 
 def test_superuser_stays_able_to_log_in(database: LocalPostgreSQL) -> None:
     primary = database.await_healthy()[0]
+    count_repairs = primary.watch_log("letting postgres log in again")
     primary.query("ALTER ROLE postgres NOLOGIN")
-    wait_until(lambda: "letting postgres log in again" in primary.read_log(), "the guard")
+    wait_until(count_repairs, "the guard")
     restart(primary.member)
     database.check_rows()
 

@@ -87,6 +87,7 @@ def test_voter_restarts_while_it_fetches_the_first_segment(database: LocalPostgr
 def test_winner_restarts_before_its_voter_has_followed(database: LocalPostgreSQL) -> None:
     """Two timelines begin in one segment, and the voter needs the end of the one before them."""
     old, behind, winner = database.await_healthy()
+    count_copies = behind.watch_log("asking for a new copy")
     old.query("SELECT pg_switch_wal()")
     with ExitStack() as lost:
         with dropped([behind.member], [old.member, winner.member], PORT):
@@ -96,7 +97,7 @@ def test_winner_restarts_before_its_voter_has_followed(database: LocalPostgreSQL
             restart_with_key(winner, [behind], "primary")
             assert winner.await_role("primary").number > first
         database.await_writes(behind, winner, timeout=RETURN_SECONDS)
-    assert "asking for a new copy" not in behind.read_log()
+    assert count_copies() == 0
     database.check_rows()
 
 

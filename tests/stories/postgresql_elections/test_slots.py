@@ -75,8 +75,9 @@ def test_position_of_a_former_primary_moves_no_slot(logical: LocalPostgreSQL) ->
     """A primary without etcd tells the replicas how far its reader is, which is in WAL that they never get."""
     declare(logical, {}, slots=SLOTS)
     since, (old, *others) = time.time(), logical.await_healthy()
+    count_failsafe_rounds = old.watch_log("continue to run as a leader because failsafe")
     with cut([old.member], logical.etcd.pods):
-        wait_until(lambda: "continue to run as a leader because failsafe" in old.read_log())
+        wait_until(count_failsafe_rounds)
         with dropped([each.member for each in others], [old.member], 5432):
             write_alone(old, 2)
             seen, new = read(old), await_primary(*others)
