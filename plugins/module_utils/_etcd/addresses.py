@@ -39,7 +39,7 @@ def update_peer_urls(module: Module) -> dict[str, Any]:
     samples = etcd.read_samples()[0]
     members = next((sample["members"] for sample in samples if sample["members"]), ())
     moved = [(member, url) for member in members if (url := _find_new_url(etcd, member))]
-    # A member that works can only restart when the others work too, so it comes after those that do not.
+    # A member only restarts if the others have a quorum without it, so the members that do not work come first.
     working = {sample["pod"] for sample in samples if sample["linearizable"]}
     for member, url in sorted(moved, key=lambda move: move[0]["name"] in working):
         module.display(f"{database.key}: {'would ' if module.check_mode else ''}give {member['name']} the URL {url}")

@@ -32,7 +32,7 @@ from .patroni_api import make_authorization, reload
 from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, STOP, VOLUME
 
 _REACH_SECONDS, _BLOCKED_SECONDS = 2.0, 5.0
-_REPORT_TIMEOUTS = 2.5  # how often a report may use up the timeout of a single answer
+_REPORT_TIMEOUTS = 2.5  # a whole report may take this many times the timeout of a single answer
 _END_BLOCKERS = """
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity JOIN pg_roles ON pg_roles.oid = usesysid
 WHERE pid = ANY (pg_blocking_pids(%s)) AND NOT rolsuper
@@ -157,7 +157,7 @@ def _say_state(seconds: float, targets: Mapping[str, str]) -> None:
 def _query_until(end: float, queries: Sequence[str]) -> list[str]:
     """Return the rows of the queries that have succeeded before ``end``, a time of the monotonic clock.
 
-    A server process that waits for its disk ignores ``statement_timeout``, so the limit has to be on this side.
+    A server process that waits for its disk ignores ``statement_timeout``, so the client has to set the limit.
     """
     import psycopg2
 
@@ -178,7 +178,7 @@ def _query_until(end: float, queries: Sequence[str]) -> list[str]:
 def report(seconds: str, *queries: str) -> None:
     """Print a line for each fact, with its name first, and the rows of those queries that work.
 
-    Patroni and the guard get ``seconds`` for their answers. The caller waits three times as long for the whole report.
+    Patroni and the guard get ``seconds`` for their answers. The caller must wait at least three times as long.
     """
     end = time.monotonic() + _REPORT_TIMEOUTS * float(seconds)
     _say_state(float(seconds), {})
