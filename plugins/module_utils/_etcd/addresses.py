@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 from .._kube.errors import ModuleError
 from .._kube.networks import format_host_port
 from .._kubeblocks.clusters import cluster_path
-from .._kubeblocks.credentials import read_credentials
+from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.marks import connect_unmarked
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.members import ListedMember
@@ -71,27 +71,26 @@ def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
     was killed repeats it.
     """
     name, timeout = member["name"], etcd.module.params["wait_timeout"]
+    credentials = read_credentials(etcd.module.params["credentials_secret"])
     working = etcd.list_working_members()
     others = [pod for pod in working if pod != name]
     if not working:
         raise ModuleError(f"{etcd.database.key}: cannot give {name} its new URL: no member works. Run again later.")
     if len(others) >= quorum(etcd.database.replicas):
         etcd.restart_member(name, timeout)
-        _update_url(etcd, others[0], member, url)
+        _update_url(etcd, others[0], member, url, credentials)
         etcd.await_member(name, lambda: [] if name in etcd.list_working_members() else ["it serves no reads"], timeout)
     else:
         etcd.module.warn(
             f"{etcd.database.key}: {name} is not restarted, because the others have no quorum without it. If its old "
             "address stops working, etcd can refuse requests for three minutes, and then recovers by itself."
         )
-        _update_url(etcd, working[0], member, url)
+        _update_url(etcd, working[0], member, url, credentials)
 
 
-def _update_url(etcd: RunningEtcd, asked: str, member: ListedMember, url: str) -> None:
+def _update_url(etcd: RunningEtcd, asked: str, member: ListedMember, url: str, credentials: Credentials | None) -> None:
     """Change the member list through the Pod ``asked``."""
-    found = find_member_pods(
-        etcd.clients, etcd.database, (), read_credentials(etcd.module.params["credentials_secret"])
-    )
+    found = find_member_pods(etcd.clients, etcd.database, (), credentials)
     if asked not in found.reachable:
         raise ModuleError(f"{etcd.database.key}: cannot ask {asked}: {found.problems[asked]}. Run again later.")
     found.reachable[asked].etcdctl("member", "update", f"{int(member['id']):x}", f"--peer-urls={url}")
