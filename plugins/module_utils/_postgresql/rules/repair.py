@@ -134,5 +134,11 @@ def _find_standstill(states: Sequence[Member], roles: set[str]) -> str:
     segments = {each.segment for each in states if each.role}
     if roles - {""} == {STARTING} and len(segments) == 1 and "" not in segments:
         return "it waits in vain for the WAL that it needs to start"
-    positions = {each.report.lsn for each in states if each.report and each.role == STANDBY} - {0}
-    return "it cannot follow the primary" if len(positions) == 1 else ""
+    return "it cannot follow the primary" if _keeps_its_position(states) else ""
+
+
+def _keeps_its_position(states: Sequence[Member]) -> bool:
+    """Check whether a standby has replayed nothing. A single answer among timeouts does not show that."""
+    readings = [each.report.lsn for each in states if each.report and each.role == STANDBY]
+    answers = [lsn for lsn in readings if lsn]
+    return len(set(answers)) == 1 and (len(answers) > 1 or answers == readings)

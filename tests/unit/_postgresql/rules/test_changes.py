@@ -225,6 +225,17 @@ def test_slow_start_is_not_broken_data(scopes: list[str], is_refused: bool, cure
     assert choose_cure("s", history, is_named=False)[0] == cure
 
 
+@pytest.mark.parametrize(
+    ("positions", "cure"),
+    [([7, 7, 7], NEW_COPY), ([7, 0, 7], NEW_COPY), ([7, 0, 8], ""), ([0, 7, 0], ""), ([7, 0, 0], ""), ([0, 0, 0], "")],
+)
+def test_standby_that_is_too_busy_to_answer_keeps_its_data(positions: list[int], cure: str) -> None:
+    """The position is 0 if its server has not answered in time."""
+    reports = [Report("s", lsn=lsn, guard=GuardReport("standby", 5, heard={"p": True})) for lsn in positions]
+    history = [Members({"p": Member("p", report=PRIMARY), "s": Member("s", report=each)}) for each in reports]
+    assert choose_cure("s", history, is_named=False)[0] == cure
+
+
 def test_member_with_bad_pages_only_loses_its_volume_if_it_is_named() -> None:
     history = [make_members((PRIMARY, 900), (replace(REPLICA, has_bad_pages=True), 900))]
     assert [choose_cure("r", history, is_named=each)[0] for each in (False, True)] == ["", NEW_VOLUME]
