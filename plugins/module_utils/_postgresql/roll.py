@@ -66,10 +66,12 @@ class MemberRoll(Roll):
         return self.members
 
     def await_primary(self, purpose: str) -> Member:
-        """With its roles, as it was last read, or as soon as it answers: a busy one does not always in time.
-        ``purpose``: for the error. Raises ModuleError."""
+        """Return the primary with its roles and slots, and read it again if it was too busy to name them.
+
+        ``purpose`` completes the words "cannot ..." in the ModuleError that is raised after a minute.
+        """
         end = time.monotonic() + _PRIMARY_SECONDS
-        while not ((primary := self.members.primary) and primary.roles):
+        while not ((primary := self.members.primary) and primary.roles and primary.pod not in self.members.unanswered):
             if time.monotonic() > end:
                 raise ModuleError(f"{self.database.key}: cannot {purpose}: no primary answers. Check its log.")
             time.sleep(1)

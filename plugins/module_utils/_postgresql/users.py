@@ -24,6 +24,7 @@ from .rules import contents, roles, slots
 from .rules.accounts import ACCOUNTS, QUIET
 from .rules.contents import Contents, Declared
 from .rules.logins import Login, Logins, choose_database, get_earlier_choice
+from .rules.members import Report
 from .rules.parameters import Problem
 from .rules.roles import ABSENT, Catalog, Entry, Step, select, show
 from .rules.settings import get_slots
@@ -274,7 +275,7 @@ class Users:
     def _update_slots(self, failed: Collection[str]) -> None:
         """``failed``: the databases that may not exist. Patroni could not create a slot there."""
         roll, requested = self.roll, []
-        primary = roll.members.reports[self._primary]
+        primary = self._await_primary_report()
         for slot in roll.module.params["slots"]:
             if problem := next(slots.find_changed_slots([slot], primary.slots), None):
                 self._refuse(problem)
@@ -295,7 +296,10 @@ class Users:
 
         def find_missing() -> list[str]:
             lines = roll.members.find_problems()
+            lines += [f"{pod} does not say which slots it has" for pod in roll.members.unanswered]
             for pod, report in roll.members.reports.items():
+                if not report.has_server_answered:
+                    continue
                 lines += [f"{pod} lacks slot {name}" for name in present if name not in report.slots]
                 for name in absent.keys() & report.slots.keys():
                     lines.append(f"{pod} still has slot {name}, which a reader may be using")
@@ -304,7 +308,7 @@ class Users:
                 roll.read()
             return lines
 
-        self._announce(f"drop slot {name}" for name in absent if name in roll.members.reports[self._primary].slots)
+        self._announce(f"drop slot {name}" for name in absent if name in self._await_primary_report().slots)
         timeout = roll.module.params["wait_timeout"]
         if missing := wait_until(find_missing, timeout, roll.module.display, subject=roll.database.key, pause=2):
             reasons = "; ".join(missing)
@@ -313,6 +317,10 @@ class Users:
     @property
     def _primary(self) -> str:
         return self.roll.await_primary("check its users").pod
+
+    def _await_primary_report(self) -> Report:
+        pod = self._primary  # this can read the members again, so it comes first
+        return self.roll.members.reports[pod]
 
     def read_catalog(self) -> Catalog:
         return Catalog(**self._ask([roles.READ_CATALOG]))

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 import pytest
 
 from helpers.local_changes import complete_entries, declare
-from helpers.local_faults import cut, cut_off, dropped, request_switchover, restart, slow_link
+from helpers.local_faults import cut, cut_off, dropped, frozen_child, request_switchover, restart, slow_link
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL, make_postgresql
 from helpers.waiting import wait_for, wait_until
 from helpers.written_rows import NAMESPACE, find_missing_rows
@@ -113,3 +113,22 @@ def test_replica_that_lags_gets_a_new_slot_when_it_has_caught_up(logical: LocalP
             assert behind.query(HAS_SLOT) == "0"
         declared.result()
     assert behind.query(HAS_SLOT) == "1"
+
+
+def test_slot_is_not_taken_for_dropped_while_a_replica_answers_no_query(logical: LocalPostgreSQL) -> None:
+    """The replica stops its replay while it has a lock, for which the query about its slots then waits."""
+    declare(logical, {}, slots=SLOTS)
+    primary, replica, _other = logical.await_healthy()
+    has_physical_slot = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'barman'"
+    is_locked = "SELECT count(*) FROM pg_locks WHERE relation = 'pg_file_settings'::regclass AND granted"
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(primary.query, "BEGIN; LOCK pg_file_settings; SELECT pg_sleep(60)")
+        wait_until(lambda: answers(replica, is_locked, "1"))
+        with frozen_child(replica.member, "startup"):
+            primary.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
+            declared = pool.submit(declare, logical, {}, slots=[{"name": "barman", "state": "absent"}])
+            wait_until(lambda: answers(primary, has_physical_slot, "0"))
+            has_ended_early = bool(wait([declared], timeout=20).done)
+    assert not has_ended_early
+    assert declared.result() == ["give up slot barman on all members", "drop slot barman"]
+    assert [each.query(has_physical_slot) for each in logical.clusters] == ["0", "0", "0"]

@@ -127,7 +127,7 @@ class Members:
     def unanswered(self) -> list[str]:
         """The members whose servers may run, and have not answered."""
         running = [each for each in self.by_pod.values() if each.has_container and not each.is_down]
-        return [each.pod for each in running if not (each.report and each.report.in_use)]
+        return [each.pod for each in running if not (each.report and each.report.has_server_answered)]
 
     @property
     def primary(self) -> Member | None:

@@ -90,6 +90,11 @@ class Report:
         """Whether it is the primary, or could take its place at once."""
         return self.is_working and (self.is_primary or (self.guard is not None and self.lag <= MAX_LAG))
 
+    @property
+    def has_server_answered(self) -> bool:
+        """Whether PostgreSQL itself has answered. If not, an empty ``slots`` or ``in_use`` proves nothing."""
+        return self.unsafe is not None
+
     def is_behind(self, lsn: int) -> bool:
         """False if its server has not answered."""
         return 0 < self.lsn < lsn
@@ -250,8 +255,8 @@ def _list_foreign_slots(report: Report) -> list[str]:
 
 
 def _list_missing_slots(report: Report) -> list[str]:
-    has_answered = report.unsafe is not None
-    return [_clean(name) for name in list_declared_slots(report.settings) if has_answered and name not in report.slots]
+    declared = list_declared_slots(report.settings) if report.has_server_answered else []
+    return [_clean(name) for name in declared if name not in report.slots]
 
 
 def _describe_role(report: Report) -> str:
