@@ -18,6 +18,7 @@ releases:
         - etcd 3.5 and 3.6 across clusters, with updates, larger volumes, ``repair``, ``backup`` and ``restore``.
         - "``site`` installs the operator, connects the clusters with Cilium Cluster Mesh or load balancers, and creates the databases.
           ``preflight`` checks the clusters first, and ``uninstall`` removes it all again."
+        - "``site`` lets the operator finish the deletion of a Cluster, which KubeBlocks can leave half done."
         - PostgreSQL and etcd also work without a mesh, with a load balancer for each member (``kubeblocks_network``, ``kubeblocks_clouds``).
         - All Pods follow ``kubeblocks_tolerations``, ``kubeblocks_node_selector``, ``kubeblocks_priority_class`` and ``kubeblocks_pull_secrets``,
           and each cluster can have its own StorageClass. The playbook ``images`` lists all images and charts.

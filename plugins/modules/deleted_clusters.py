@@ -13,6 +13,7 @@ author:
 description:
   - When a Cluster is deleted, KubeBlocks keeps its Services, ConfigMaps and Secrets in the data planes, also load
     balancers. A new Cluster with the same name would use them.
+  - First waits up to five minutes for Clusters that are being deleted, and reminds the operator of them.
   - Of a PostgreSQL it also deletes the proxies, the passwords, and its keys and user in etcd.
   - Deletes nothing of a Cluster that still has a Pod or a PersistentVolumeClaim in any data plane, and nothing at all if
     a data plane is marked as unavailable.
@@ -78,6 +79,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
     CREDENTIALS_SECRET_OPTION,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.deletions import await_deletions
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import DATABASE_LABEL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.stubs import delete_stubs
@@ -102,6 +104,7 @@ def run(module: Module) -> dict[str, Any]:
     if control.get(CLUSTERS) is None or read_unavailable_contexts(control, module.params["operator_namespace"]):
         return {"changed": False, "deleted": {}}
     verb = "would delete" if module.check_mode else "delete"
+    has_waited = await_deletions(module)
     remains = _read_remains(module, contexts)
     for name, orphans in remains.items():
         module.display(f"{name}: {verb} what deleted Clusters have left: {', '.join(map(str, orphans))}")
@@ -112,7 +115,7 @@ def run(module: Module) -> dict[str, Any]:
     others = delete_remains(module, control, lambda name: name not in module.params["kept"])
     module.display(*(f"{key}: {verb} what else it has left" for key in others))
     deleted = {name: list(map(str, orphans)) for name, orphans in remains.items()}
-    return {"changed": bool(remains or stubs or others), "deleted": deleted}
+    return {"changed": bool(has_waited or remains or stubs or others), "deleted": deleted}
 
 
 def _delete_stubs(module: Module, contexts: Contexts) -> list[tuple[str, str]]:

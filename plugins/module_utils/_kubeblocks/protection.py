@@ -14,9 +14,14 @@ from .clusters import cluster_path
 _PROTECTED = "DoNotTerminate"
 
 
+def is_protected(cluster: Mapping[str, Any]) -> bool:
+    """Check whether the operator keeps this database running even if its Cluster is deleted."""
+    return bool(cluster["spec"].get("terminationPolicy") == _PROTECTED)
+
+
 def check_protection(cluster: Mapping[str, Any], policy: str) -> list[Finding]:
     """Somebody may have set it with kubectl, and an inventory that does not know that must not take it away."""
-    if cluster["spec"].get("terminationPolicy") != _PROTECTED or policy == _PROTECTED:
+    if not is_protected(cluster) or policy == _PROTECTED:
         return []
     key = "{namespace}/{name}".format(**cluster["metadata"])
     is_deleted = cluster["metadata"].get("deletionTimestamp")
@@ -37,7 +42,7 @@ def finish_deletion(module: Module, cluster: Mapping[str, Any]) -> None:
     if not metadata.get("deletionTimestamp"):
         return
     key = f"{metadata['namespace']}/{metadata['name']}"
-    if cluster["spec"].get("terminationPolicy") == _PROTECTED:
+    if is_protected(cluster):
         if policy == _PROTECTED or select_blocking(check_protection(cluster, policy), module.params["accept"]):
             raise ModuleError(
                 f"{key}: cannot change it: somebody has deleted its Cluster, and only {_PROTECTED} keeps it running. "
@@ -47,4 +52,7 @@ def finish_deletion(module: Module, cluster: Mapping[str, Any]) -> None:
         if not module.check_mode:
             path = cluster_path(metadata["namespace"], metadata["name"])
             module.client().patch(path, {"spec": {"terminationPolicy": policy}})
-    raise ModuleError(f"{key}: it is being deleted. Remove it from the inventory, or wait until it is gone.")
+    raise ModuleError(
+        f"{key}: it is being deleted. Remove it from the inventory, unless site is to create it again. Then run site "
+        "without --tags, which waits until it is gone."
+    )

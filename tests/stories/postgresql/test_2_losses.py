@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import re
+import time
 
 from helpers.etcd_repairs import run, succeed
 from helpers.playbooks import SITE, kubectl
@@ -15,13 +17,23 @@ from helpers.postgresql import (
     delete_volume,
     move_leader,
 )
+from helpers.waiting import wait_until
 from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 
 def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
-    kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "etcd")
-    accept = re.findall(r"cluster\.name_taken=\w+", run(lab, SITE, "--tags", "etcd").output)
+    """As docs/how-to/recover.md says. One Service outlasts the last claim, after which the operator does not go on."""
+    service = ("-n", "etcd", "service", "etcd-etcd-headless")
+    finalizer = [{"op": "add", "path": "/metadata/finalizers/-", "value": "example.com/slow"}]
+    kubectl(lab, "k8s-1", "patch", *service, "--type=json", "-p", json.dumps(finalizer))
+    kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "etcd", "--wait=false")
+    wait_until(lambda: not any(kubectl(lab, each, "get", "-n", "etcd", "pods,pvc", "-o", "name") for each in MEMBERS))
+    time.sleep(20)  # for the operator to handle the last event, so that none is left to make it go on
+    kubectl(lab, "k8s-1", "patch", *service, "-p", '{"metadata": {"finalizers": null}}')
+    stopped = run(lab, SITE, "--tags", "etcd").output
+    accept = re.findall(r"cluster\.name_taken=\w+", stopped)
+    assert accept, stopped
     succeed(lab, "site", kubeblocks_accept=[*ACCEPTED, *accept])
     await_writes(lab, MEMBERS)
     check_rows(lab)

@@ -86,8 +86,8 @@ def services(lab: Lab) -> Iterator[dict[str, dict[str, Any]]]:
     wait_for(lambda: expected - set(get_services(lab, "k8s-1")), lambda missing: not missing)
     yield get_services(lab, "k8s-1")
     clusters = [make_name(*case) for case in CASES]
-    kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", *clusters)
-    succeed(lab, "site")  # deletes what they have left in the data plane
+    kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", *clusters, "--wait=false")
+    succeed(lab, "site")  # waits for them, and deletes what they have left in the data plane
 
 
 @pytest.mark.parametrize(("clouds", "scope"), CASES, ids=lambda part: part if isinstance(part, str) else "-".join(part))

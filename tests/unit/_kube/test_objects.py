@@ -248,7 +248,6 @@ def make_existing_cluster(**changed: Any) -> dict[str, Any]:
 
 
 REFUSED: dict[str, tuple[dict[str, Any], str]] = {
-    "being deleted": ({"metadata": {"deletionTimestamp": "now"}}, r"it is being deleted\. Wait until it is gone"),
     "other contexts": (
         {"metadata": {"annotations": {PLACEMENT_ANNOTATION: "k8s-1,k8s-2"}}},
         r"placed on k8s-1,k8s-2, but k8s-2,k8s-1,k8s-3 was requested\..* Set etcd_placement to the current value\.$",

@@ -17,8 +17,6 @@ def require_safe_change(context: str, observed: Mapping[str, Any] | None, desire
         return
     metadata = observed["metadata"]
     prefix = f"{context}: cannot change Cluster {metadata['namespace']}/{metadata['name']}"
-    if metadata.get("deletionTimestamp"):
-        raise ModuleError(f"{prefix}: it is being deleted. Wait until it is gone, or check its finalizers.")
     old, new = (
         metadata.get("annotations", {}).get(PLACEMENT_ANNOTATION, ""),
         desired["metadata"]["annotations"][PLACEMENT_ANNOTATION],

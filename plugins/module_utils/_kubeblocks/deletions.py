@@ -1,0 +1,77 @@
+# Private to this collection.
+"""Lets the operator finish the deletion of Clusters, which it can otherwise forget halfway.
+
+Each data plane has a headless Service of the same name. KubeBlocks 1.0.2 deletes one of them each time that it looks at
+the InstanceSet, and it only looks again when a Pod, a claim or the InstanceSet changes. If the last claim disappears
+before the last Service, as with slow API servers, the Cluster stays until the operator restarts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from datetime import UTC, datetime
+
+from .._kube.client import Client
+from .._kube.errors import ApiError
+from .._kube.objects import collection_path
+from .._kube.wait import wait_until
+from .._module import Module
+from .._report import shorten_list
+from .clusters import list_clusters
+from .protection import is_protected
+from .rules.cluster_object import get_placement
+from .rules.database import OWNER_KINDS
+
+_INSTANCE_SETS = (OWNER_KINDS["InstanceSet"], "InstanceSet")
+_CLUSTER_LABEL = "app.kubernetes.io/instance"
+_RECONCILE_ANNOTATION = "kubeblocks.io/reconcile"  # KubeBlocks reserves it for this purpose
+_TIMEOUT_SECONDS, _PAUSE_SECONDS = 300.0, 3.0
+
+
+def await_deletions(module: Module) -> bool:
+    """Wait until the Clusters that somebody has deleted are gone, and return whether there were any.
+
+    This deletes nothing itself. A Cluster that is still there after five minutes causes a warning and no error, so that
+    it does not hold up other databases. In check mode, nothing is awaited. Raises ApiError.
+    """
+    control = module.client()
+    deleted = _list_deleted(control)
+    if not deleted:
+        return False
+    verb = "would wait" if module.check_mode else "wait"
+    module.display(f"{shorten_list(deleted)}: {verb} until the operator has finished its deletion")
+
+    def find_left() -> list[str]:
+        left = _list_deleted(control)
+        _request_reconciliation(control, left)
+        return left
+
+    if not module.check_mode and (left := wait_until(find_left, _TIMEOUT_SECONDS, pause=_PAUSE_SECONDS)):
+        module.warn(
+            f"{shorten_list(left)}: its Cluster is still being deleted after {_TIMEOUT_SECONDS:g} s. Check that all "
+            "data planes respond, and the finalizers of its Pods and claims there. Then run site again."
+        )
+    return True
+
+
+def _list_deleted(control: Client) -> list[str]:
+    """Return namespace/name of each Cluster with members in data planes that the operator is to delete."""
+    return [
+        key
+        for key, cluster in list_clusters(control).items()
+        if cluster["metadata"].get("deletionTimestamp") and get_placement(cluster) and not is_protected(cluster)
+    ]
+
+
+def _request_reconciliation(control: Client, clusters: Collection[str]) -> None:
+    """Change an annotation of the InstanceSets of these Clusters, so that the operator looks at them again."""
+    patch = {"metadata": {"annotations": {_RECONCILE_ANNOTATION: datetime.now(UTC).isoformat()}}}
+    for body in control.list(collection_path(*_INSTANCE_SETS), metadata_only=True):
+        metadata = body["metadata"]
+        namespace, cluster = metadata["namespace"], (metadata.get("labels") or {}).get(_CLUSTER_LABEL)
+        if metadata.get("deletionTimestamp") and f"{namespace}/{cluster}" in clusters:
+            try:
+                control.patch(f"{collection_path(*_INSTANCE_SETS, namespace)}/{metadata['name']}", patch)
+            except ApiError as problem:
+                if problem.status != 404:  # it may have gone since it was listed
+                    raise
