@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -39,8 +39,7 @@ class Switchover(LeaderMove):
 
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
         """Patroni chooses if that does not matter. With a named one, the other members follow two seconds later."""
-        primary = self._read_report(leader)
-        lsn = primary.lsn if primary else 0
+        lsn = self._await_position(leader)
         self._await_candidate(leader, target, lsn)
         body = {"leader": leader.pod} | ({} if self._are_replicas_equal(leader, lsn) else {"candidate": target.pod})
         try:
@@ -71,7 +70,7 @@ class Switchover(LeaderMove):
         if self.requested or {*self.avoided, *self.marked} & {*self.database.placement} - {leader.context}:
             return False
         reports = read_reports(self.clients, self.database, asks_server=True)
-        ready = {pod for pod, report in reports.items() if report.is_healthy and not report.is_behind(lsn)}
+        ready = {pod for pod, report in reports.items() if report.is_healthy and report.lsn >= lsn}
         return ready == {*self.database.pods}
 
     def _await_candidate(self, leader: Candidate, target: Candidate, lsn: int) -> None:
@@ -83,9 +82,27 @@ class Switchover(LeaderMove):
             if report and report.is_streaming and report.guard and leader.pod in report.guard.heard:
                 if not report.is_healthy:
                     return [f"{target} lags by {format_size(report.lag)}"]
-                return [f"{target} does not replay its WAL"] if report.is_behind(lsn) else []
+                if not report.has_server_answered:
+                    return [f"{target} does not say how much of its WAL it has replayed"]
+                return [f"{target} does not replay its WAL"] if report.lsn < lsn else []
             return [f"{target} does not stream, or its guard does not reach the primary"]
 
+        self._await_or_refuse(leader, find_missing)
+
+    def _await_position(self, leader: Candidate) -> int:
+        """Return how far the primary has written its WAL, in bytes. Raises ApiError if it does not say that in time."""
+        lsn = 0
+
+        def find_missing() -> list[str]:
+            nonlocal lsn
+            report = self._read_report(leader)
+            lsn = report.lsn if report else 0
+            return [] if lsn else [f"{leader} does not say how much WAL it has written"]
+
+        self._await_or_refuse(leader, find_missing)
+        return lsn
+
+    def _await_or_refuse(self, leader: Candidate, find_missing: Callable[[], list[str]]) -> None:
         if missing := wait_until(find_missing, _CATCH_UP_SECONDS):
             reason, hint = f"after {_CATCH_UP_SECONDS:g} s, {missing[0]}", "Nothing was stopped. Run again later."
             raise ApiError(leader.context, "move the primary of", self.database.key, reason, hint=hint)

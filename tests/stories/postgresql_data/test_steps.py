@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
-from contextlib import ExitStack
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from typing import Any
 
 import pytest
@@ -14,7 +15,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import leader
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.addresses import find_closed_addresses
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.leader import Switchover
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    FILES,
+    GUARD_PORT,
+    PORT,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
     find_dangers,
     find_member_problems,
@@ -22,7 +27,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers.last_member import go_on_alone, read_offer
-from helpers.local_faults import dropped, empty_volume, frozen, lagging, restart, stopped, wipe_disk
+from helpers.local_faults import dropped, empty_volume, frozen, frozen_child, lagging, restart, stopped, wipe_disk
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_for, wait_until
 
@@ -128,6 +133,32 @@ def test_switchover_that_fails_is_taken_back(database: LocalPostgreSQL, monkeypa
             move.hand_over(choice.leader, choice.target)
         assert target.etcd.etcdctl("get", key) == ""
     database.await_writes()
+
+
+@contextmanager
+def hanging_report(cluster: LocalCluster) -> Iterator[None]:
+    """Let the query for the state of this server wait as for a disk. It reads a file, which becomes a named pipe."""
+    options = FILES / "postmaster.opts"
+    cluster.run("sh", "-c", f"mv {options} {options}.old && mkfifo {options}")
+    try:
+        yield
+    finally:
+        cluster.run("sh", "-c", f"exec 3<>{options} && mv {options}.old {options}")
+
+
+@pytest.mark.parametrize("is_primary_busy", [False, True], ids=["target", "primary"])
+def test_switchover_takes_no_timeout_for_a_position(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch, is_primary_busy: bool
+) -> None:
+    """The target replays nothing, so it could not be promoted. Only the two positions would show that."""
+    monkeypatch.setattr(leader, "_CATCH_UP_SECONDS", 15.0)
+    primary, target, _other = database.await_healthy()
+    busy = primary if is_primary_busy else target
+    with hanging_report(busy), frozen_child(target.member, "startup"):
+        with pytest.raises(ApiError, match=f"{busy.member.name}.* does not say how much"):
+            switch_over(database, target)
+        assert primary.query("SELECT pg_is_in_recovery()") == "f"
+    database.check_rows()
 
 
 def test_last_member_goes_on_alone(unstarted: LocalPostgreSQL) -> None:

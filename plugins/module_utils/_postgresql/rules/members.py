@@ -95,10 +95,6 @@ class Report:
         """Whether PostgreSQL itself has answered. If not, an empty ``slots`` or ``in_use`` proves nothing."""
         return self.unsafe is not None
 
-    def is_behind(self, lsn: int) -> bool:
-        """False if its server has not answered."""
-        return 0 < self.lsn < lsn
-
 
 def split_output(text: str) -> dict[str, str]:
     """The first word of each line → the rest."""
