@@ -293,6 +293,8 @@ def _require_writes(roll: SetupRoll) -> None:
     if obstacles := find_alarms(roll.members.samples):
         seconds = min(_CONFIRM_SECONDS, roll.module.params["wait_timeout"])
         obstacles = wait_until(find_obstacles, seconds, roll.module.display, subject=roll.database.key, back_off=True)
+    if not obstacles:
+        roll.await_primary("check whether it is read-only or can lose commits")
     for warning in find_member_warnings(roll.members.samples):
         if "needs a restart" not in warning:  # Patroni may still say so for a moment
             roll.module.warn(f"{warning}.")

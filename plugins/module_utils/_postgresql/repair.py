@@ -178,6 +178,7 @@ class Repair(MemberRoll):
                     self.replace(member)
         self.run()
         self.await_primary("finish the repair")
+        self.reset_passwords()  # the primary may have been too busy to name its roles until now
 
 
 def repair(module: Module, database: Database) -> dict[str, Any]:

@@ -255,6 +255,8 @@ def find_data_obstacle(
     before = earlier.get(primary.pod)
     if max(votes) > primary.timeline or not (before and before.is_primary and before.timeline == primary.timeline):
         return "the primary has just changed"
+    if not primary.has_server_answered:
+        return "the primary does not say whether its pages are intact"
     if primary.has_bad_pages:
         return BAD_SOURCE
     if primary.guard.is_alone or offer_one_copy(pod, now) in {*accepted} - {""}:
@@ -282,6 +284,8 @@ def offer_one_copy(pod: str, reports: Mapping[str, Report]) -> str:
     third = next((each for name, each in reports.items() if name != pod and each is not primary), None)
     votes = [each.guard.number for each in reports.values() if each.guard and each is not primary]
     if not primary or primary.timeline not in votes or primary.confirming or primary.has_bad_pages:
+        return ""
+    if not primary.has_server_answered:
         return ""
     may_return = third is not None and (third.is_held or (third.guard is not None and third.guard.role == EMPTY))
     return "" if may_return else f"postgresql.one_copy={pod}.{primary.timeline}"

@@ -57,6 +57,7 @@ PRIMARY = Report(
     lsn=100,
     confirming=["r"],
     guard=GuardReport("primary", 5),
+    unsafe=[],
 )
 REPLICA = Report("r", "scope", "1", is_streaming=True, timeline=5, lsn=100, guard=GuardReport("standby", 5))
 STOPPED = Report("s", guard=GuardReport("stopped", 5))
@@ -69,6 +70,7 @@ DOUBTS: list[tuple[str, dict[str, Any]]] = [
     ("p", {"guard": GuardReport("primary", 4)}),
     ("p", {"confirming": ["s"]}),
     ("p", {"has_bad_pages": True}),
+    ("p", {"unsafe": None}),
     ("r", {"is_streaming": False}),
     ("r", {"guard": None}),
     ("r", {"guard": GuardReport("standby", 4)}),
@@ -110,6 +112,7 @@ def test_first_position_of_the_primary_is_kept(now: dict[str, Report]) -> None:
 def test_one_copy_can_only_be_accepted_beside_a_broken_member_and_with_a_second_vote() -> None:
     broken, risk = SAFE | {"p": replace(PRIMARY, confirming=[])}, "postgresql.one_copy=s.5"
     assert (offer_one_copy("s", SAFE), offer_one_copy("s", broken)) == ("", risk)
+    assert offer_one_copy("s", broken | {"p": replace(broken["p"], unsafe=None)}) == ""
     assert find_data_obstacle("s", broken, broken, [risk]) == ""
     assert find_data_obstacle("s", broken, broken, ["", "postgresql.one_copy=s.4", "postgresql.one_copy=r.5"])
     assert find_data_obstacle("s", broken, {"p": broken["p"]}, ["", risk])
