@@ -305,16 +305,28 @@ def run(module: Module) -> dict[str, Any]:
         require_usable_version(module.client(), key, params["version"])
     applied = join_results(update_version(module), apply_cluster(module, sign))
     applied = join_results(update_certificates(module, list_tls_copies), applied)
-    applied = join_results(update_peer_urls(module), applied)
-    members = check_members(module, params | _WAIT)
+    applied = _await_members(module, key, applied)
+    return join_results(applied, apply_settings(module), save_copies(module), require_closed_ports(module))
+
+
+def _await_members(module: Module, key: str, applied: dict[str, Any]) -> dict[str, Any]:
+    """Correct the member list, wait until all members work, and add the changes to the result ``applied``."""
+    moved = update_peer_urls(module)
+    members = check_members(module, module.params | _WAIT)
+    if moved is None:  # etcd had no quorum, and may have got one during that wait
+        moved = update_peer_urls(module)
+        if moved and moved["changed"]:
+            members = check_members(module, module.params | _WAIT)
+    applied = join_results(moved or {"changed": False}, applied)
     if not (members["healthy"] or module.check_mode):
+        for_addresses = " If most of its load balancers have new addresses, give them the old ones back."
         raise ModuleError(
             f"The etcd {key} does not work after {members['waited']} s: {'; '.join(members['problems'])}. Check the "
             "logs and events of the Pods in these contexts, then run again. The run continues from here. If a member "
-            "has lost its disk, run repair.",
+            f"has lost its disk, run repair.{'' if moved else for_addresses}",
             changed=applied["changed"],
         )
-    return join_results(applied, apply_settings(module), save_copies(module), require_closed_ports(module))
+    return applied
 
 
 def main() -> None:

@@ -24,10 +24,10 @@ from .rules.services import PEER_PORT
 from .running import RunningEtcd
 
 
-def update_peer_urls(module: Module) -> dict[str, Any]:
+def update_peer_urls(module: Module) -> dict[str, Any] | None:
     """Write the new address of each moved member into the member list, and restart that member.
 
-    Nothing happens while etcd has no quorum. Raises ApiError and ModuleError.
+    Returns None if no member shows its list, as while etcd has no quorum. Raises ApiError and ModuleError.
     """
     params, control = module.params, module.client()
     cluster = control.get(cluster_path(params["namespace"], params["name"]))
@@ -38,6 +38,8 @@ def update_peer_urls(module: Module) -> dict[str, Any]:
     etcd = RunningEtcd(module, control, clients, database)
     samples = etcd.read_samples()[0]
     members = next((sample["members"] for sample in samples if sample["members"]), ())
+    if not members:
+        return None
     moved = [(member, url) for member in members if (url := _find_new_url(etcd, member))]
     # A member only restarts if the others have a quorum without it, so the members that do not work come first.
     working = {sample["pod"] for sample in samples if sample["linearizable"]}
@@ -67,7 +69,7 @@ def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
 
     A member sends its messages through connections that the others have opened to its old address. etcd keeps these
     connections after a change of the URL. Once that address is unreachable, the member serves no request until TCP
-    gives up, which takes almost three minutes. The restart ends these connections. It comes first, so that a run that
+    gives up, which has taken three to five minutes. The restart ends these connections. It comes first, so that a run that
     was killed repeats it.
     """
     name, timeout = member["name"], etcd.module.params["wait_timeout"]
@@ -83,7 +85,7 @@ def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
     else:
         etcd.module.warn(
             f"{etcd.database.key}: {name} is not restarted, because the others have no quorum without it. If its old "
-            "address stops working, etcd can refuse requests for three minutes, and then recovers by itself."
+            "address stops working, etcd can refuse requests for five minutes or more, until TCP gives up."
         )
         _update_url(etcd, working[0], member, url, credentials)
 

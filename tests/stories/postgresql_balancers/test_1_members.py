@@ -11,7 +11,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import ETCD_CA, ETCD_CLIENT
 from helpers.etcd_repairs import run, run_in_member, succeed
-from helpers.failover import get_object, retry_until_unmarked, retry_while_uncertain, run_with_short_window
+from helpers.failover import get_leader, get_object, retry_until_unmarked, retry_while_uncertain, run_with_short_window
 from helpers.labs import inject_faults
 from helpers.playbooks import PATIENT, SITE, kubectl
 from helpers.postgresql import (
@@ -62,6 +62,11 @@ def move_address(lab: Lab, context: str, offset: int, service: tuple[str, str] |
     kubectl(lab, context, "annotate", *words, f"metallb.io/loadBalancerIPs={address}")
     wait_until(lambda: address in str(get_object(lab, "services", name, namespace, context)["status"]))
     return address
+
+
+def forget_old_addresses(lab: Lab) -> None:
+    for node in lab.nodes:
+        run_command(["ip", "-n", node.namespace, "neigh", "flush", "dev", "uplink"], what="forget the neighbors")
 
 
 @contextmanager
@@ -133,13 +138,25 @@ def test_member_of_etcd_gets_another_address(lab: Lab, context: str, member: str
         assert f"{member} in {context} has the address {address}" in " ".join(read_status(lab)["summary"])
         assert f"restart {member} ({context})" in succeed(lab, "site")
     assert f"https://{address}:2380" in run_in_member(lab, HOME, "etcd-etcd-1", "etcdctl", "member", "list")
-    for node in lab.nodes:
-        run_command(["ip", "-n", node.namespace, "neigh", "flush", "dev", "uplink"], what="forget the neighbors")
+    forget_old_addresses(lab)
     curl = ("curl", "-sf", "--cacert", str(ETCD_CA), "--cert", str(ETCD_CLIENT))
     for _second in range(10):
         run_in_postgresql(lab, HOME, *curl, f"https://{member}-link.etcd.svc:2379/health")
         time.sleep(1)
     assert read_status(lab)["failures"] == []
+
+
+def test_both_followers_of_etcd_get_other_addresses(lab: Lab) -> None:
+    """etcd has no quorum when site begins. It gets one some minutes later, when TCP gives up the old connections."""
+    followers = {f"k8s-{number + 1}": f"etcd-etcd-{number}" for number in range(3)}
+    del followers[get_leader(lab)["context"]]
+    addresses = [move_address(lab, context, 3, ("etcd", member)) for context, member in followers.items()]
+    forget_old_addresses(lab)
+    succeed(lab, "site")
+    listed = run_in_member(lab, HOME, "etcd-etcd-1", "etcdctl", "member", "list")
+    assert all(f"https://{address}:2380" in listed for address in addresses), listed
+    assert read_status(lab)["failures"] == []
+    check_rows(lab)
 
 
 def test_primary_stays_where_a_person_has_moved_it(lab: Lab) -> None:
