@@ -69,8 +69,8 @@ def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
 
     A member sends its messages through connections that the others have opened to its old address. etcd keeps these
     connections after a change of the URL. Once that address is unreachable, the member serves no request until TCP
-    gives up, which has taken three to five minutes. The restart ends these connections. It comes first, so that a run that
-    was killed repeats it.
+    gives up, which has taken three to five minutes. The restart ends these connections. It comes first, so that a run
+    that was killed repeats it.
     """
     name, timeout = member["name"], etcd.module.params["wait_timeout"]
     credentials = read_credentials(etcd.module.params["credentials_secret"])
