@@ -35,6 +35,13 @@ BEGIN; CREATE TABLE locked (); PREPARE TRANSACTION E'open\xff';
 """
 BULK_LOAD = "BEGIN; CREATE TABLE bulk AS SELECT repeat('x', 1000) FROM generate_series(1, 50000); ROLLBACK"
 DELETE = "DELETE FROM orders WHERE id = 1"
+LATER_COMMIT = "prev 0/0, desc: COMMIT 2999-01-01 00:00:00.000000 UTC"
+# The name of this transaction looks like the end of a commit's line, and has the position of its own record.
+FORGED_NAME = rf"""
+BEGIN; SELECT pg_current_xact_id();
+SELECT format('lsn: %s, {LATER_COMMIT}', pg_current_wal_insert_lsn()) AS name \gset
+PREPARE TRANSACTION :'name'; ROLLBACK PREPARED :'name';
+"""
 
 
 @pytest.fixture(scope="module")
@@ -58,9 +65,10 @@ def teams(backups: Backups) -> Iterator[Teams]:
 
 
 def test_nothing_commits_between_the_target_and_a_dropped_database(backups: Backups, teams: Teams) -> None:
-    """Whole segments lie between them, and a line in the dump of the WAL that only looks like a later commit."""
+    """Whole segments lie between them, and two lines in the dump of the WAL only look like later commits."""
+    teams.run("shop", "shop", FORGED_NAME)
     lsn = teams.run("shop", "shop", "SELECT pg_current_wal_insert_lsn()")
-    forged = f"rmgr: Transaction x, lsn: {lsn}, prev 0/0, desc: COMMIT 2999-01-01 00:00:00.000000 UTC"
+    forged = f"rmgr: Transaction len (rec/tot): 34/34, tx: 1, lsn: {lsn}, {LATER_COMMIT}"
     name = f"E'\\n{forged}\\n'"
     teams.run("shop", "shop", f"BEGIN; {DELETE}; PREPARE TRANSACTION {name}")
     teams.run("shop", "shop", f"COMMIT PREPARED {name}")

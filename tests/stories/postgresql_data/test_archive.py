@@ -193,19 +193,41 @@ def test_restore_test_adds_nothing_to_the_archive(gone: Gone) -> None:
         backups.commands.run(backup_commands.prove, 17)
 
 
-def test_steps_of_the_page_restore_it_by_hand(gone: Gone) -> None:
-    backups, s3 = gone.backups, gone.backups.store.options
+def restore_by_hand(backups: Backups, target: float) -> str:
+    """Run the steps of the page, and return their output, which ends with the keys of the restored rows."""
+    s3 = backups.store.options
     page = (ROOT / "docs/how-to/backup.md").read_text().partition("## Restore without this collection")[2]
     (_variables, *steps) = re.findall(r"(?s)```shell\n(.*?)```", page)
     ca, folder = places.TEMPORARY / "ca.crt", places.VOLUME / "by-hand"
     backups.run("sh", "-c", f"cat >{ca}; rm -rf {folder}; mkdir {folder}", stdin=Path(s3["ca_cert"]).read_text())
     variables = {"ENDPOINT": s3["endpoint_url"], "FOLDER": f"{s3['bucket']}/prod/postgresql/postgresql/db", "KEY": KEY}
     variables |= {**CREDENTIALS, "RCLONE_CA_CERT": str(ca), "HOME": str(folder), "REGION": s3["region"]}
-    variables |= {"TARGET": datetime.fromtimestamp(gone.times[1], UTC).strftime("%Y-%m-%d %H:%M:%S.%f")}
+    variables |= {"TARGET": datetime.fromtimestamp(target, UTC).strftime("%Y-%m-%d %H:%M:%S.%f")}
     superusers = f'test "$(psql -h "$PWD" -XAtc "{LIST_SUPERUSERS}" shop)" = postgres'
     end = [superusers, f'psql -h "$PWD" -XAtc "{LIST_KEYS}"', "pg_ctl stop -sD data"]
     script = "\n".join([f"cd {folder}; PATH=$PATH:{places.RCLONE.parent}", *steps, *end])
-    before = backups.store.list_files()
-    keys = backups.run("env", *(f"{name}={value}" for name, value in variables.items()), "bash", "-ec", script)
-    check_rows_until(gone.times[1], gone.rows, keys)
-    assert backups.store.list_files() == before
+    return backups.run("env", *(f"{name}={value}" for name, value in variables.items()), "bash", "-ec", script)
+
+
+def test_steps_of_the_page_restore_it_by_hand(gone: Gone) -> None:
+    before = gone.backups.store.list_files()
+    check_rows_until(gone.times[1], gone.rows, restore_by_hand(gone.backups, gone.times[1]))
+    assert gone.backups.store.list_files() == before
+
+
+def test_steps_of_the_page_believe_no_forged_commit(tmp_path: Path) -> None:
+    """An owner names a prepared transaction like a later commit, first within its line and then on a new one."""
+    forged = "rmgr: Transaction, tx: 1, lsn: 0/1, prev 0/0, desc: COMMIT 2999-01-01 00:00:00.000000 UTC"
+    with run_archived(tmp_path, parameters={"max_prepared_transactions": 1}) as backups:
+        teams = Teams(backups.database)
+        teams.declare([{"name": "shop", "owner": "shop"}])
+        teams.run("shop", "shop", f"BEGIN; PREPARE TRANSACTION '{forged}'; COMMIT PREPARED '{forged}'")
+        backups.database.await_writes()
+        target = time.time()
+        backups.database.await_writes()
+        backups.archive_segment(teams.primary)
+        check_rows_until(target, backups.database.read_rows(), restore_by_hand(backups, target))
+        teams.run("shop", "shop", f"BEGIN; PREPARE TRANSACTION E'\\n{forged}'")
+        backups.archive_segment(teams.primary)
+        with pytest.raises(AssertionError, match="STOP may be forged"):
+            restore_by_hand(backups, target)

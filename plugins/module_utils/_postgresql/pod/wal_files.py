@@ -40,8 +40,9 @@ _PLACEHOLDER = "# No member has written this timeline, as far as this one knows.
 _NO_RECORD = "could not find a valid record"
 _LAST_RECORD = re.compile(r"error in WAL record at ([0-9A-F]+/[0-9A-F]+)")
 _RECORD = re.compile(r"rmgr: (\S+) +len \(rec/tot\): +\d+/ *(\d+),.*? desc: (\S*)")
+# This has no wildcard, which could skip to the name that a user has given a prepared transaction.
 _COMMIT = re.compile(
-    r"(?m)^rmgr: Transaction [^\n]{1,99}? lsn: ([0-9A-F]{1,8}/[0-9A-F]{1,8}), prev \S+ "
+    r"(?m)^rmgr: Transaction +len \(rec/tot\): +\d+/ *\d+, tx: +\d+, lsn: ([0-9A-F]{1,8}/[0-9A-F]{1,8}), prev \S+ "
     r"desc: (?:COMMIT|ABORT)(?:_PREPARED \d+:)? ([-\d]+ [:.\d]+) UTC"
 )
 TIME_FORMAT = "%Y-%m-%d %H:%M:%S.%f"
