@@ -148,14 +148,21 @@ def test_former_primary_has_archived_more_than_the_new_one(backups: Backups, mon
     database = backups.database
     former, *others = database.await_healthy()
     former.query("CREATE TABLE notes AS SELECT 'before' AS note")
+    before = time.time()
+    backups.archive_segment(former)
+    former.query("UPDATE notes SET note = note")  # a replica has now confirmed that whole segment
     with cut_off(database, former):
         with backups.out_of_reach(*others), monkeypatch.context() as patch:
             former.query(BULK_LOAD)
-            backups.archive_segment(former)
             primary = wait_for(lambda: [each for each in others if each.is_primary()])[0]
             primary.query("INSERT INTO notes VALUES ('after')")
+            after = time.time()
+            former.query("BEGIN; DELETE FROM notes; ROLLBACK")
+            backups.archive_segment(former)
             patch.setattr(restore, "_ARCHIVE_SECONDS", 5)
             with pytest.raises(ModuleError, match="its latest WAL is not in the store"):
                 backups.choose()
+            assert "no commit after that time" in backups.recover(backups.choose(after))["error"]
+            assert backups.restore(before, "TABLE notes") == "before"
         assert backups.restore(None, "TABLE notes").split() == ["before", "after"]
     database.await_healthy()

@@ -30,8 +30,10 @@ from .rules.backups import (
     find_missing_wal,
     get_archive_name,
     get_folder,
+    limit_to_history,
     parse_target_time,
 )
+from .rules.members import Report
 from .rules.settings import POSTGRESQL
 from .rules.setup import get_setup
 
@@ -115,6 +117,14 @@ def choose_source(module: Module, clients: Mapping[str, Client], pod: Commands) 
 
     missing = wait_until(find_missing, _ARCHIVE_SECONDS, module.display, subject=request["origin"])
     refusal = missing[0] if missing and request["target"] is None else plan.get("refusal")
+    if not refusal and origin and awaited and plan["archive"]["timeline"] < int(awaited[:8], 16):
+        primary = _find_primary(clients, parse_database(origin, POSTGRESQL))
+        forks = primary.guard.forks if primary and primary.guard else ()
+        source = limit_to_history(Source(*plan["source"]), plan["archive"]["timeline"], forks)
+        if source:
+            plan["source"] = list(source)
+        else:
+            refusal = missing[0]
     if refusal:
         times = list_times(module, pod)
         cure = _choose_cure(has_times=bool(times), has_archive="archive" in plan, is_living=bool(missing))
@@ -137,16 +147,20 @@ def _choose_cure(*, has_times: bool, has_archive: bool, is_living: bool) -> str:
     return "Set restore_target_time to one of these times, and restore_backup if that is in another archive:"
 
 
+def _find_primary(clients: Mapping[str, Client], origin: Database) -> Report | None:
+    """Return the report of the latest primary. One that is cut off may not know yet that it has been replaced."""
+    primaries = [each for each in read_reports(clients, origin).values() if each.is_primary and each.is_healthy]
+    return max(primaries, key=lambda each: each.timeline, default=None)
+
+
 def _end_segment(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> str | None:
     """Let this origin archive all its commits, and return the name of its last segment. None if it cannot."""
     if not get_setup(cluster).backup_image:
         return None
     origin, ask = parse_database(cluster, POSTGRESQL), None
     for _attempt in range(_ATTEMPTS):
-        primaries = [each for each in read_reports(clients, origin).values() if each.is_primary and each.is_healthy]
-        if primaries:
-            pod = max(primaries, key=lambda each: each.timeline).pod
-            ask = partial(run_sql, clients[origin.get_context(pod)], origin.namespace, pod)
+        if primary := _find_primary(clients, origin):
+            ask = partial(run_sql, clients[origin.get_context(primary.pod)], origin.namespace, primary.pod)
             with suppress(ApiError):
                 if name := _parse_segment(ask([*_COMMIT, *_END_SEGMENT])):
                     return name

@@ -15,7 +15,8 @@ from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import DAY, FatalFinding, Finding, describe_duration, format_size, make_line
 from ..pod import places
-from ..pod.archive import describe_time, get_number
+from ..pod.archive import SEGMENT_BYTES, Source, describe_time, get_number
+from ..pod.election import Position
 from ..pod.recovery import RestoredDatabase
 from .members import split_output
 from .parameters import Problem
@@ -209,6 +210,20 @@ def find_missing_wal(plan: Mapping[str, Any], segment: str) -> list[str]:
     if "refusal" in plan and not plan["archive"]["is_whole"]:
         return [make_line(plan["refusal"])]
     return []
+
+
+def limit_to_history(source: Source, timeline: int, forks: Sequence[Position]) -> Source | None:
+    """Return this source without the segments that a former primary may have written after it was replaced.
+
+    A transaction that ends there does not show that the archive has all earlier commits, because the new primary has
+    had its own. ``timeline`` is the latest one in the archive, and ``forks`` is the history of the present primary.
+    Returns None if that history lacks this timeline.
+    """
+    fork = next((each for each in forks if each.timeline == timeline), None)
+    if fork is None:
+        return None
+    last = fork.lsn // SEGMENT_BYTES - 1
+    return source if source.last <= last else source._replace(last=last, is_to_last=False)
 
 
 def describe_databases(result: Mapping[str, Any]) -> str:

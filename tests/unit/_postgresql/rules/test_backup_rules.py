@@ -8,6 +8,8 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import SEGMENT_BYTES, Source
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import Position
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
     Archiving,
     check_backup_options,
@@ -18,6 +20,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     find_missing_wal,
     format_target_time,
     is_requested,
+    limit_to_history,
     parse_archiving,
     parse_target_time,
     record_store,
@@ -157,6 +160,14 @@ def test_what_a_living_origin_may_still_archive(last: int, is_whole: bool, refus
     plan = {"archive": {"timeline": 2, "last": last, "is_whole": is_whole}} | ({"refusal": refusal} if refusal else {})
     assert find_missing_wal(plan, f"{2:08X}{7:016X}") == missing
     assert find_missing_wal(plan, f"{3:08X}{1:016X}") == ["its latest WAL is not in the store"]
+
+
+def test_restore_reads_nothing_that_a_replaced_primary_may_have_written() -> None:
+    forks = [Position(1, 3 * SEGMENT_BYTES), Position(3, 7 * SEGMENT_BYTES + 1)]
+    earlier = Source("archive", "mark", last=6, target=1.0, is_to_last=True)
+    assert limit_to_history(earlier, 3, forks) == earlier
+    assert limit_to_history(earlier._replace(last=7), 3, forks) == earlier._replace(is_to_last=False)
+    assert limit_to_history(earlier, 2, forks) is None
 
 
 @pytest.mark.parametrize("databases", [None, 1, [1], [[1, 2, 3, 4]], [["a"]]])
