@@ -34,8 +34,10 @@ CREATE DATABASE swapped TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
 SELECT format('CREATE DATABASE %I', E'\xff') \gexec
 """
 FILL_LOCK_TABLE = """
-DO $$BEGIN FOR key IN 1..10000000 LOOP PERFORM pg_advisory_lock(key); END LOOP;
-EXCEPTION WHEN out_of_memory THEN NULL; END$$
+CREATE FUNCTION fill() RETURNS void PARALLEL SAFE LANGUAGE plpgsql AS $$
+BEGIN FOR key IN 1..10000000 LOOP PERFORM pg_advisory_lock(key); END LOOP;
+EXCEPTION WHEN out_of_memory THEN PERFORM pg_sleep(60); END$$;
+SELECT fill()
 """
 
 
@@ -268,11 +270,23 @@ def test_secret_only_leads_to_a_database_that_can_be_used(teams: Teams, monkeypa
     assert {*written} == {"bank"} and (record["bank"].database, record["bank"].planned) == ("bank", "")
 
 
-def test_session_that_fills_the_lock_table_is_ended(teams: Teams) -> None:
+@pytest.mark.parametrize("is_parallel", [False, True], ids=["itself", "parallel worker"])
+def test_session_that_fills_the_lock_table_is_ended(teams: Teams, is_parallel: bool) -> None:
     teams.declare([SHOP, BANK])
     with pytest.raises(AssertionError, match="terminating connection due to administrator command"):
-        teams.run("shop", "shop", f"{FILL_LOCK_TABLE}; SELECT pg_sleep(60)")
+        teams.run("shop", "shop", f"SET debug_parallel_query = {is_parallel}; {FILL_LOCK_TABLE}")
     assert teams.run("bank", "bank", "CREATE TABLE accounts (); SELECT 1") == "1"
+
+
+def test_session_behind_which_all_logins_wait_is_ended(teams: Teams) -> None:
+    """Its first session has two weak locks, for which the second one waits before its rights are checked."""
+    teams.declare([SHOP, BANK])
+    teams.start("shop", "shop", "BEGIN; TABLE pg_roles; ALTER ROLE shop IN DATABASE postgres SET work_mem = 5000;")
+    for statement in ("CREATE RULE r AS ON INSERT TO pg_authid DO NOTHING", "ALTER DATABASE postgres RENAME TO x"):
+        with pytest.raises(AssertionError, match="terminating connection due to administrator command"):
+            teams.run("shop", "shop", f"SET lock_timeout = '60s'; {statement}")
+    assert teams.run("bank", "bank", "SELECT 1") == "1"
+    assert teams.primary.query(IS_SLEEPING)
 
 
 def test_acceptance_does_not_return_with_a_new_database_of_the_same_id(teams: Teams) -> None:

@@ -110,9 +110,10 @@ class Guard:
                 choose_password(account, partial(accepts, vote.member, account))
 
     def check_the_lock_table(self) -> None:
-        """Free the lock table if it is full. A server with a full one seems to be away, so an open session goes on."""
+        """End sessions whose locks block all logins. The server then seems to be away, so an open session goes on."""
         if self.member.server.seen.is_serving or self._lock_session.is_connected:
             locks.free_lock_table(self._lock_session)
+            locks.free_logins(self._lock_session)
 
     def list_heard(self) -> list[election.State]:
         away = self.peers.list_unreachable(self.member.failover_seconds)
