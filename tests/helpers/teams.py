@@ -51,7 +51,7 @@ class Teams:
 
     def start(self, user: str, name: str, script: str) -> None:
         """Run this script as ``run`` does, and return while its session stays open."""
-        words = ["psql", "-U", user, name, "-c", f"{script} SELECT pg_sleep(900)"]
+        words = ["psql", "-U", user, name, "-v", "ON_ERROR_STOP=1", "-c", script, "-c", "SELECT pg_sleep(900)"]
         self.primary.run("sh", "-c", '"$@" >/dev/null 2>&1 &', "sh", *words)
         wait_until(lambda: self.primary.query(IS_SLEEPING))
 

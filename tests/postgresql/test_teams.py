@@ -180,6 +180,17 @@ def test_open_transaction_keeps_no_password_and_no_right(teams: Teams) -> None:
         teams.run("shop", "shop", "GRANT TEMPORARY ON DATABASE bank TO shop")
 
 
+@pytest.mark.parametrize("statement", ["GRANT CONNECT ON DATABASE bank TO shop", "ALTER ROLE shop PASSWORD 'mine'"])
+def test_short_transactions_keep_no_password_and_no_right(teams: Teams, statement: str) -> None:
+    """Each of them commits before it would be ended for blocking, and the next one follows at once."""
+    users: list[dict[str, Any]] = [{"name": "shop", "databases": ["bank"]}, {"name": "bank"}]
+    declare(teams.database, {"shop": "leaked"}, users=users, databases=[SHOP, BANK])
+    loop = f"DO $$BEGIN FOR i IN 1..100 LOOP {statement}; PERFORM pg_sleep(2); COMMIT; END LOOP; END$$"
+    teams.start("shop", "shop", loop)
+    assert {"give user shop a new password", "do not let shop connect to bank"} <= {*teams.declare([SHOP, BANK])}
+    assert teams.primary.query("SELECT has_database_privilege('shop', 'bank', 'CONNECT')") == "f"
+
+
 def test_database_that_another_team_has_made_gets_no_user(teams: Teams) -> None:
     teams.declare([SHOP])
     teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")

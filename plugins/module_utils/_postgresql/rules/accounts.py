@@ -37,6 +37,7 @@ _OF_REWIND = (
 )
 _RIGHTS = (
     "ALTER ROLE replicator REPLICATION",
+    "SELECT FROM pg_database WHERE datname = 'postgres' FOR UPDATE",  # see _make_transaction in roles.py
     f"GRANT CONNECT ON DATABASE postgres TO {REWINDER}, {POOLER}, {EXPORTER}",  # DBAs take it from PUBLIC
     f"GRANT EXECUTE ON FUNCTION {_OF_REWIND} TO {REWINDER}",
     f"ALTER ROLE {REWINDER} SET default_transaction_read_only = off",  # Patroni only rewinds to a server that can write

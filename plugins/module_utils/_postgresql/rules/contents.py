@@ -16,7 +16,18 @@ from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding
 from ..pod.places import INVALID_DATABASE
 from .parameters import STATISTICS
-from .roles import ABSENT, END_SESSIONS, Catalog, Entry, Step, list_extensions, quote_name, select, show
+from .roles import (
+    ABSENT,
+    END_SESSIONS,
+    Catalog,
+    Entry,
+    Step,
+    list_extensions,
+    make_database_change,
+    quote_name,
+    select,
+    show,
+)
 
 # Objects with a lower ID than 16384 are those of initdb.
 READ_CONTENTS = """
@@ -98,7 +109,8 @@ def plan_owner(database: Declared) -> Iterator[Step]:
         f"what {show(earlier)} has left in it could read the data of its new owner",
         f"If you trust {show(earlier)}, add this id to kubeblocks_accept. Otherwise choose another name",
     )
-    statements = [f"ALTER DATABASE {quote_name(database.name)} OWNER TO {quote_name(owner)}", END_SESSIONS]
+    handover = f"ALTER DATABASE {quote_name(database.name)} OWNER TO {quote_name(owner)}"
+    statements = [*make_database_change(database.name, handover), END_SESSIONS]
     is_safe = database.catalog.belongs_to_superuser(database.name)
     yield Step(f"give database {show(database.name)} to {show(owner)}", statements, risk=None if is_safe else risk)
 
@@ -186,7 +198,7 @@ def make_closing(database: Declared) -> list[str]:
     name = quote_name(database.name)
     note = f"ALTER ROLE postgres IN DATABASE {name} SET {_LIMIT_BEFORE} = {int(database.row['datconnlimit'])}"
     limit = f"ALTER DATABASE {name} CONNECTION LIMIT 0"
-    return ["BEGIN", note, limit, "COMMIT", f"SELECT pg_terminate_backend(pid, 10000) {sessions}"]
+    return [*make_database_change(database.name, note, limit), f"SELECT pg_terminate_backend(pid, 10000) {sessions}"]
 
 
 def plan_reopening(catalog: Catalog) -> Iterator[Step]:
@@ -195,7 +207,7 @@ def plan_reopening(catalog: Catalog) -> Iterator[Step]:
         if row["limit_before"] is not None and row["datconnlimit"] != INVALID_DATABASE:
             limit = f"ALTER DATABASE {quote_name(name)} CONNECTION LIMIT {int(row['limit_before'])}"
             note = f"ALTER ROLE postgres IN DATABASE {quote_name(name)} RESET {_LIMIT_BEFORE}"
-            yield Step(f"open database {show(name)} again", ["BEGIN", limit, note, "COMMIT"])
+            yield Step(f"open database {show(name)} again", make_database_change(name, limit, note))
 
 
 def _describe_data(contents: Contents | None) -> str:

@@ -114,6 +114,26 @@ def show(name: str) -> str:
     return name if re.fullmatch(r"[\w.-]+", name) else json.dumps(name, ensure_ascii=not name.isprintable())
 
 
+def make_role_change(name: str, *statements: str) -> list[str]:
+    """Return a transaction with these statements, in which no other session changes this role."""
+    return _make_transaction(f"pg_authid WHERE rolname = {quote_text(name)}", statements)
+
+
+def make_database_change(name: str, *statements: str) -> list[str]:
+    """Return a transaction with these statements, in which no other session changes this database or its rights."""
+    return _make_transaction(f"pg_database WHERE datname = {quote_text(name)}", statements)
+
+
+def _make_transaction(row: str, statements: Sequence[str]) -> list[str]:
+    """Lock this row of a catalog first.
+
+    ALTER and REVOKE fail if another transaction commits a change of their row while they wait. A team that did that
+    again and again would keep a password or a right. The lock waits instead, and pod/commands.py ends what blocks it.
+    """
+    lock = f"SELECT FROM {row} FOR UPDATE"  # noqa: S608 - quoted
+    return ["BEGIN ISOLATION LEVEL READ COMMITTED", lock, *statements, "COMMIT"]
+
+
 def select(entries: Sequence[Entry], state: str = PRESENT) -> dict[str, Entry]:
     return {each["name"]: each for each in entries if each["state"] == state}
 
@@ -268,7 +288,7 @@ def plan_user(user: Entry, verifier: str, catalog: Catalog) -> Iterator[Step]:
     if not existing:
         yield Step(f"create user {show(name)}", ["BEGIN", f"CREATE USER {quote_name(name)}", *statements, "COMMIT"])
     elif statements:
-        yield Step(f"give user {show(name)} {', '.join(changes)}", statements)
+        yield Step(f"give user {show(name)} {', '.join(changes)}", make_role_change(name, *statements))
 
 
 def plan_database(database: Entry, catalog: Catalog) -> Iterator[Step]:
@@ -278,10 +298,11 @@ def plan_database(database: Entry, catalog: Catalog) -> Iterator[Step]:
         yield Step(f"create database {show(name)}", [_make_creation(database)])
     if not catalog.is_open(name):
         closing = f"REVOKE ALL ON DATABASE {quote_name(name)} FROM PUBLIC"
-        yield Step(f"open database {show(name)} to its users", [closing, f"{alter} ALLOW_CONNECTIONS true"])
+        statements = make_database_change(name, closing, f"{alter} ALLOW_CONNECTIONS true")
+        yield Step(f"open database {show(name)} to its users", statements)
     if database["conn_limit"] not in (None, catalog.databases.get(name, {}).get("datconnlimit")):
         limit = f"CONNECTION LIMIT {database['conn_limit']}"
-        yield Step(f"give database {show(name)} {limit}", [f"{alter} {limit}"])
+        yield Step(f"give database {show(name)} {limit}", make_database_change(name, f"{alter} {limit}"))
 
 
 def _make_creation(database: Entry) -> str:
@@ -315,10 +336,11 @@ def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], c
     revoked += ["public"] if is_closed_now else []
     for user in granted:
         grant = f"GRANT {_get_privileges(name)} ON DATABASE {quote_name(name)} TO {quote_name(user)}"
-        yield Step(f"let {show(user)} connect to {show(name)}", [grant])
+        yield Step(f"let {show(user)} connect to {show(name)}", make_database_change(name, grant))
     if revoked:
         who = ", ".join("everybody" if user == "public" else show(user) for user in revoked)
-        yield Step(f"do not let {who} connect to {show(name)}", [*_revoke(name, existing, revoked), END_SESSIONS])
+        statements = make_database_change(name, *_revoke(name, existing, revoked))
+        yield Step(f"do not let {who} connect to {show(name)}", [*statements, END_SESSIONS])
 
 
 def _revoke(name: str, database: Entry, users: Sequence[str]) -> Iterator[str]:
@@ -344,4 +366,4 @@ def plan_pins(name: str, catalog: Catalog) -> Iterator[Step]:
 
 def plan_user_drop(name: str) -> Step:
     """PostgreSQL refuses to drop a user that still owns something, or has other rights than ``plan_rights`` takes."""
-    return Step(f"drop user {show(name)}", [f"DROP ROLE {quote_name(name)}", END_SESSIONS])
+    return Step(f"drop user {show(name)}", [*make_role_change(name, f"DROP ROLE {quote_name(name)}"), END_SESSIONS])

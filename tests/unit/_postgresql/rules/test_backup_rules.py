@@ -8,7 +8,10 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import SEGMENT_BYTES, Source
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import (
+    SEGMENT_BYTES,
+    Source,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import Position
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
     Archiving,
