@@ -216,6 +216,24 @@ def test_database_that_another_team_has_made_is_not_adopted(teams: Teams) -> Non
     wait_until(lambda: not teams.primary.query("SELECT 1 FROM pg_stat_activity WHERE usename = 'shop'"))
 
 
+def test_template_of_another_team_is_only_copied_with_an_acceptance(teams: Teams) -> None:
+    """That team gets its template in the first run. It needs no acceptance for a copy of its own."""
+    entries = [SHOP, SHOP | {"name": "copy", "template": "shop"}, BANK | {"template": "shop"}]
+    (risk,) = find_risks(teams.declare(entries))
+    assert risk == "postgresql.template=postgresql/db:bank:shop"
+    assert teams.primary.query("SELECT datname FROM pg_database WHERE datname IN ('copy', 'bank')") == "copy"
+    assert "create database bank" in teams.declare(entries, risk)
+    assert teams.declare(entries) == []
+
+
+def test_acceptance_of_a_new_owner_only_holds_for_one_earlier_owner(teams: Teams) -> None:
+    teams.declare([SHOP])
+    entries = [SHOP | {"owner": "bank"}]
+    (risk,) = find_risks(teams.declare(entries))
+    teams.run("postgres", "postgres", "ALTER DATABASE shop OWNER TO exporter")
+    assert find_risks(teams.declare(entries, risk))
+
+
 def test_table_is_committed_after_the_database_has_looked_empty(teams: Teams, monkeypatch: pytest.MonkeyPatch) -> None:
     teams.declare([SHOP])
     plan_drop, plans = contents.plan_database_drop, list[Step]()
@@ -276,7 +294,7 @@ def test_secret_only_leads_to_a_database_that_can_be_used(teams: Teams, monkeypa
     assert written == []
     assert update([BANK], risk) == ""
     second = {"name": "second", "owner": "bank", "template": "none"}
-    assert "cannot create database second" in update([BANK, second], secret_database=second["name"])
+    assert "Its template none does not exist" in update([BANK, second], secret_database=second["name"])
     assert update([BANK]) == ""
     assert {*written} == {"bank"} and (record["bank"].database, record["bank"].planned) == ("bank", "")
 

@@ -182,6 +182,8 @@ class Users:
 
     def _prepare_database(self, entry: Entry, catalog: Catalog) -> bool:
         """Create it, and give it to its owner. Return whether that has worked."""
+        if entry["name"] not in catalog.databases and not self._check_template(entry):
+            return False
         if not self._run(roles.plan_database(entry, catalog)):
             return False
         database = Declared(self.roll.database.key, entry, catalog)
@@ -192,6 +194,23 @@ class Users:
             if not found or (found.is_private and not self._run(contents.plan_untrusted_extensions(database, found))):
                 return False
         return self._run(handover)
+
+    def _check_template(self, entry: Entry) -> bool:
+        """Return whether this new database may be copied from its template."""
+        if entry["template"] in ("", "template0"):
+            return True
+        catalog = self.read_catalog()  # this run may have created the template, and given it to a team
+        # A team could create a missing template just before it is copied.
+        is_only_announced = self.roll.module.check_mode and entry["template"] in select(self.databases)
+        if entry["template"] not in catalog.databases and not is_only_announced:
+            impact = f"its template {show(entry['template'])} does not exist"
+            self._refuse((f"postgresql_databases has {show(entry['name'])}", impact, "List that database before it"))
+            return False
+        risk = contents.find_template_risk(Declared(self.roll.database.key, entry, catalog))
+        if risk and select_blocking([risk], self.roll.module.params["accept"]):
+            self.failures.append(str(risk))
+            return False
+        return True
 
     def _find_fixed_option(self, entry: Entry, catalog: Catalog) -> Problem | None:
         existing = catalog.databases.get(entry["name"])

@@ -103,7 +103,7 @@ def plan_owner(database: Declared) -> Iterator[Step]:
     if owner in ("", earlier):
         return
     risk = Finding(
-        f"postgresql.new_owner={database.id}:{_make_word(owner)}",
+        f"postgresql.new_owner={database.id}:{_make_word(earlier)}:{_make_word(owner)}",
         database.key,
         f"the database {show(database.name)} belongs to {show(earlier)}, and the inventory gives it to {show(owner)}",
         f"what {show(earlier)} has left in it could read the data of its new owner",
@@ -113,6 +113,23 @@ def plan_owner(database: Declared) -> Iterator[Step]:
     statements = [*make_database_change(database.name, handover), END_SESSIONS]
     is_safe = database.catalog.belongs_to_superuser(database.name)
     yield Step(f"give database {show(database.name)} to {show(owner)}", statements, risk=None if is_safe else risk)
+
+
+def find_template_risk(database: Declared) -> Finding | None:
+    """Return the risk of creating this database from a template of another team, whose code would be copied too."""
+    template = database.entry["template"]
+    if database.catalog.belongs_to_superuser(template):
+        return None
+    owner = database.catalog.databases[template]["owner"]
+    if owner == database.entry["owner"]:
+        return None
+    return Finding(
+        f"postgresql.template={database.key}:{_make_word(database.name)}:{_make_word(owner)}",
+        database.key,
+        f"the template {show(template)} of the new database {show(database.name)} belongs to {show(owner)}",
+        f"what {show(owner)} has left in that template could read the data of the new database",
+        f"If you trust {show(owner)}, add this id to kubeblocks_accept. Otherwise choose another template",
+    )
 
 
 def _is_trusted(extension: str, available: Mapping[str, Entry], installed: Mapping[str, Entry]) -> bool:
