@@ -16,7 +16,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import contents
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import Catalog, Step
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import READ_CATALOG, Catalog, Step
 from helpers.local_changes import complete_entries, declare
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.teams import IS_SLEEPING, Teams, make_traps
@@ -214,6 +214,14 @@ def test_database_that_another_team_has_made_is_not_adopted(teams: Teams) -> Non
     assert teams.primary.query("SELECT has_database_privilege('bank', 'bank', 'CONNECT')") == "f"
     assert "give database bank to bank" in teams.declare([SHOP, BANK], risk)
     wait_until(lambda: not teams.primary.query("SELECT 1 FROM pg_stat_activity WHERE usename = 'shop'"))
+
+
+def test_team_cannot_make_the_catalog_too_large_to_read(teams: Teams) -> None:
+    teams.declare([SHOP])
+    teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")
+    create = "CREATE DATABASE large TEMPLATE template0 COLLATION_VERSION %L"
+    teams.run("shop", "shop", f"SELECT format('{create}', repeat('x', 200000)) \\gexec")
+    assert len(teams.primary.query(READ_CATALOG)) < 100000
 
 
 def test_template_of_another_team_is_only_copied_with_an_acceptance(teams: Teams) -> None:

@@ -97,8 +97,11 @@ class Report:
 
 
 def split_output(text: str) -> dict[str, str]:
-    """The first word of each line → the rest."""
-    return {name: rest for name, _blank, rest in (line.partition(" ") for line in text.splitlines())}
+    """Return the rest of each line by its first word.
+
+    ``splitlines`` would also split at characters such as U+2028, which a team can put into the name of a database.
+    """
+    return {name: rest for name, _blank, rest in (line.partition(" ") for line in text.split("\n") if line)}
 
 
 def parse_closed_ports(text: str) -> list[int]:

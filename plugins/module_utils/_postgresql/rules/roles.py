@@ -25,12 +25,19 @@ _FLAGS = {name.upper(): f"rol{name}" for name in ("createdb", "createrole", "inh
 _FLAGS |= {"SUPERUSER": "rolsuper", "LOGIN": "rolcanlogin"}
 # Option of CREATE DATABASE → its key in the answer to READ_CATALOG.
 _FIXED = {"encoding": "encoding_name", "lc_collate": "datcollate", "lc_ctype": "datctype", "icu_locale": "locale"}
+# A team can make the texts in its rows larger than any answer may be, so they are cut or left out.
+# The column for the locale depends on the version. A name that pg_database lacks is found in "absent".
 READ_CATALOG = """
 SELECT jsonb_build_object(
-  'roles', (SELECT jsonb_object_agg(rolname, to_jsonb(r)) FROM pg_authid r),
-  'databases', (SELECT jsonb_object_agg(datname, to_jsonb(d) || jsonb_build_object(
+  'roles', (SELECT jsonb_object_agg(rolname, to_jsonb(r)) FROM (
+    SELECT rolname, rolsuper, rolinherit, rolcreaterole, rolcreatedb, rolcanlogin, rolreplication, rolbypassrls,
+      rolconnlimit, left(rolpassword, 1000) AS rolpassword FROM pg_authid) r),
+  'databases', (SELECT jsonb_object_agg(datname, jsonb_build_object(
+    'oid', d.oid, 'datallowconn', datallowconn, 'datconnlimit', datconnlimit,
+    'datcollate', left(datcollate, 1000), 'datctype', left(datctype, 1000),
     'owner', pg_get_userbyid(datdba), 'encoding_name', pg_encoding_to_char(encoding),
-    'locale', coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale'),
+    'locale', (SELECT (SELECT left(coalesce(datlocale, daticulocale), 1000) FROM pg_database WHERE oid = d.oid)
+      FROM (SELECT NULL AS datlocale, NULL AS daticulocale) absent),
     'pinned', ARRAY(SELECT split_part(unnest(setconfig), '=', 1) FROM pg_db_role_setting
       WHERE setdatabase = d.oid AND setrole = 'postgres'::regrole),
     'limit_before', (SELECT split_part(line, '=', 2)::int FROM pg_db_role_setting, unnest(setconfig) line

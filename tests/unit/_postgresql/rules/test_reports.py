@@ -23,6 +23,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     find_member_warnings,
     make_state,
     parse_report,
+    split_output,
 )
 
 COMMON = Report("", "db-1", "7", timeline=2, leader="db-0", guard=GuardReport("standby", 2), unsafe=[])
@@ -207,3 +208,9 @@ def test_slots_of_others_are_named() -> None:
     assert find_foreign_slots(make_samples(PRIMARY, REPLICA)) == []
     (line,) = find_foreign_slots(make_samples(replace(PRIMARY, settings={"slots": {"cdc": {}}}), REPLICA))
     assert "hold back WAL: cdc." in line
+
+
+@pytest.mark.parametrize("separator", ["\x85", "\u2028", "\u2029"])
+def test_name_of_a_database_cannot_end_a_line(separator: str) -> None:
+    """PostgreSQL does not escape these characters in JSON."""
+    assert split_output(f'server "a{separator}held b"\n') == {"server": f'"a{separator}held b"'}
