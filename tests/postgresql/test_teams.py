@@ -16,7 +16,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import contents
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import READ_CATALOG, Catalog, Step
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import (
+    READ_CATALOG,
+    Catalog,
+    Step,
+)
 from helpers.local_changes import complete_entries, declare
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.teams import IS_SLEEPING, Teams, make_traps

@@ -63,8 +63,8 @@ from .volumes import Growth, GrowthRoll, check_growth, plan_growth
 
 _CONFIRM_SECONDS = 60
 _LONG_TRANSACTION = (
-    "Passwords, users and databases have not waited for that. To find the transaction, see 'What teams share' in "
-    "docs/how-to/users.md."
+    "Passwords, users and databases have not waited for that. A long transaction can be the cause: see "
+    "'What teams share' in docs/how-to/users.md."
 )
 
 
@@ -211,8 +211,8 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
 def complete_and_serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
     """Run ``complete`` and ``serve`` for a PostgreSQL that exists. Raises ModuleError.
 
-    A team can keep a replica from answering for as long as it likes. That must not keep a leaked password alive, or
-    hold up the users of other teams.
+    A team can keep a replica from answering or from catching up for as long as it likes. That must not keep a leaked
+    password alive, or hold up the users of other teams.
     """
     try:
         completed = complete(roll, is_new=False)

@@ -1,4 +1,4 @@
-"""A team's transaction keeps a replica from answering queries, and site still does the work for the other teams."""
+"""A team's transaction holds up a replica, and site still does the work for the other teams."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import change
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import WARM
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
 from helpers.local_changes import complete_entries
@@ -16,7 +17,40 @@ from helpers.local_clients import SAVEPOINTS, make_checkpoints
 from helpers.local_faults import restart
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.playbooks import ROOT
-from helpers.teams import Teams, make_traps
+from helpers.teams import IS_SLEEPING, Teams, make_traps
+from helpers.waiting import wait_until
+
+
+def check_site_creates_a_database(teams: Teams, monkeypatch: pytest.MonkeyPatch, reason: str) -> None:
+    """Check that site fails for this reason, and has done its work for another team before."""
+    database = teams.database
+    # These members have no API servers.
+    monkeypatch.setattr(change, "save_copies", lambda _module: {"changed": False})
+    monkeypatch.setattr(change, "create_missing_objects", lambda *_arguments: [])
+
+    def run(module: Module) -> None:
+        change.complete_and_serve(SetupRoll(module, database.clients, database.cluster, bool), lambda _etcd: None)
+
+    entries = complete_entries(users=[], databases=[{"name": "bank"}], slots=[], new_passwords=[])
+    with pytest.raises(ModuleError, match=f"(?s){reason}.*What teams share"):
+        database.call(run, wait_timeout=10, **entries)
+    assert teams.primary.query("SELECT datallowconn FROM pg_database WHERE datname = 'bank'") == "t"
+
+
+def test_users_do_not_wait_for_a_reader(unstarted: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
+    """One query without a time limit stands for a series of queries that each hold up the replay for 30 s."""
+    unstarted.start()
+    teams = Teams(unstarted)
+    replica = unstarted.await_healthy()[1]
+    replica.query("ALTER SYSTEM SET max_standby_streaming_delay = -1")
+    replica.query("SELECT pg_reload_conf()")
+    teams.primary.query("CREATE TABLE orders AS SELECT 1 AS id")
+    wait_until(lambda: replica.query("SELECT to_regclass('orders')"))
+    replica.run("sh", "-c", "psql -c 'SELECT pg_sleep(900) FROM orders' >/dev/null 2>&1 &")
+    wait_until(lambda: replica.query(IS_SLEEPING))
+    teams.primary.query("TRUNCATE orders; SELECT pg_logical_emit_message(true, '', repeat('x', 40000000))")
+    wait_until(lambda: "lags" in str(read_members(unstarted.clients, unstarted.database).find_problems()))
+    check_site_creates_a_database(teams, monkeypatch, "lags")
 
 
 def test_users_do_not_wait_for_the_replica(unstarted: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -29,17 +63,7 @@ def test_users_do_not_wait_for_the_replica(unstarted: LocalPostgreSQL, monkeypat
     make_checkpoints(clusters)
     restart(clusters[1].member)
     clusters[1].await_role(WARM)
-    # These members have no API servers.
-    monkeypatch.setattr(change, "save_copies", lambda _module: {"changed": False})
-    monkeypatch.setattr(change, "create_missing_objects", lambda *_arguments: [])
-
-    def run(module: Module) -> None:
-        change.complete_and_serve(SetupRoll(module, database.clients, database.cluster, bool), lambda _etcd: None)
-
-    entries = complete_entries(users=[], databases=[{"name": "bank"}], slots=[], new_passwords=[])
-    with pytest.raises(ModuleError, match=r"(?s)answers no queries.*What teams share"):
-        database.call(run, wait_timeout=10, **entries)
-    assert teams.primary.query("SELECT datallowconn FROM pg_database WHERE datname = 'bank'") == "t"
+    check_site_creates_a_database(teams, monkeypatch, "answers no queries")
     section = (ROOT / "docs/how-to/users.md").read_text().partition("## What teams share")[2]
     (query,) = re.findall(r"```sql\n(.*?)```", section, re.DOTALL)
     (pid,) = re.findall(r"(?m)^(\d+)\|shop\|", teams.primary.query(query))

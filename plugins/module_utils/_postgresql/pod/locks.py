@@ -1,8 +1,8 @@
 # Private to this collection.
 """Ends sessions whose locks keep everybody from logging in.
 
-All sessions share the lock table, and each user can fill it, for example with advisory locks that it never releases. Then
-nobody can log in, not even a superuser, and a standby stops at the next lock that it has to replay.
+All sessions share the lock table, and each user can fill it, for example with advisory locks that it never releases.
+Then nobody can log in, not even a superuser, and a standby stops at the next lock that it has to replay.
 
 Some statements also wait for an exclusive lock before PostgreSQL checks their rights. So each user can queue for a
 shared catalog or for any database, and all logins then wait behind that request.

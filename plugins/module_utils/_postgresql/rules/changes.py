@@ -13,7 +13,7 @@ from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
 from ..._kubeblocks.rules.roll import RollMember, RollView
 from ..pod.election import EMPTY, MEMBERS, STOPPED, WARM
 from ..pod.places import DEFINITION_VARIABLE
-from .members import BAD_SOURCE, Report, find_dangers, find_member_problems, split_output
+from .members import BAD_SOURCE, MAX_LAG, Report, find_dangers, find_member_problems, split_output
 from .parameters import LOADED, Differences, Setting, compare, get_memory, select_too_large
 from .settings import POSTGRESQL, get_parameters
 from .setup import Setup
@@ -139,9 +139,13 @@ class Members:
 
     @property
     def is_waiting_for_transaction(self) -> bool:
-        """Whether all members work, except for replicas that answer no queries until a long transaction ends."""
-        roles_of_unhealthy = {each.role for each in self.by_pod.values() if not each.is_healthy}
-        return self.primary is not None and roles_of_unhealthy == {WARM}
+        """Whether all members work, except for replicas that a transaction of a team may hold up.
+
+        One on the primary can keep a replica from answering queries, and one on a replica can make that lag.
+        """
+        unhealthy = [each for each in self.by_pod.values() if not each.is_healthy]
+        lagging = {pod for pod, each in self.reports.items() if each.is_streaming and each.lag > MAX_LAG}
+        return bool(self.primary and unhealthy) and all(each.role == WARM or each.pod in lagging for each in unhealthy)
 
     def list_writable(self) -> list[str]:
         """The members that are read-only and need not be any more, the primary last."""

@@ -137,7 +137,7 @@ def _make_transaction(row: str, statements: Sequence[str]) -> list[str]:
     ALTER and REVOKE fail if another transaction commits a change of their row while they wait. A team that did that
     again and again would keep a password or a right. The lock waits instead, and pod/commands.py ends what blocks it.
     """
-    lock = f"SELECT FROM {row} FOR UPDATE"  # noqa: S608 - quoted
+    lock = f"SELECT FROM {row} FOR UPDATE"
     return ["BEGIN ISOLATION LEVEL READ COMMITTED", lock, *statements, "COMMIT"]
 
 
