@@ -138,7 +138,8 @@ def _make_transaction(row: str, statements: Sequence[str]) -> list[str]:
     again and again would keep a password or a right. The lock waits instead, and pod/commands.py ends what blocks it.
     """
     lock = f"SELECT FROM {row} FOR UPDATE"
-    return ["BEGIN ISOLATION LEVEL READ COMMITTED", lock, *statements, "COMMIT"]
+    patience = "SET LOCAL deadlock_timeout = '10s'"  # in a deadlock with a GRANT, the session that checks first fails
+    return ["BEGIN ISOLATION LEVEL READ COMMITTED", patience, lock, *statements, "COMMIT"]
 
 
 def select(entries: Sequence[Entry], state: str = PRESENT) -> dict[str, Entry]:
