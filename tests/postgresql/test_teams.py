@@ -121,6 +121,7 @@ def test_database_with_tables_is_only_dropped_with_an_acceptance(teams: Teams) -
         lines = teams.declare(absent, *used)  # that of an earlier database does not count
         (risk,) = find_risks(lines)
         assert lines[0] == "drop database bank" and risk.startswith("postgresql.drop=postgresql/db:shop.")
+        assert risk.endswith(teams.database.setup.scope.removeprefix("db-"))  # a restore would keep the rest
         assert teams.run("shop", "shop", "SELECT current_database()") == "shop"
         used.append(risk)
         (line,) = teams.declare(absent, *used)
@@ -268,7 +269,7 @@ def test_database_is_opened_after_a_killed_drop(teams: Teams) -> None:
     teams.declare([SHOP | {"conn_limit": 7}])
     oid = teams.primary.query("SELECT oid FROM pg_database WHERE datname = 'shop'")
     catalog = Catalog({}, {"shop": {"oid": oid, "datconnlimit": 7}}, {}, {}, [])
-    teams.run("postgres", "postgres", ";".join(contents.make_closing(contents.Declared("", SHOP, catalog))))
+    teams.run("postgres", "postgres", ";".join(contents.make_closing(contents.Declared("", "", SHOP, catalog))))
     assert (teams.declare([]), teams.declare([])) == (["open database shop again"], [])
     assert teams.run("shop", "shop", "SELECT datconnlimit FROM pg_database WHERE datname = 'shop'") == "7"
 

@@ -105,7 +105,7 @@ class Users:
             self._update_rights(name, catalog, is_refused=name in failed)
         with_extensions = {name: declared[name] for name in usable if declared[name]["extensions"]}
         for entry in ({"postgres": {"name": "postgres", "extensions": []}} | with_extensions).values():
-            self._update_extensions(Declared(self.roll.database.key, entry, catalog))
+            self._update_extensions(self._make_declared(entry, catalog))
         for name in working:
             if logins[name].database in unready and logins[name].database in usable:
                 self.secrets.write(name, logins[name])
@@ -113,6 +113,9 @@ class Users:
                 self.settled[name] = replace(logins[name], database=logins[name].planned, planned="")
         self._update_slots(failed)
         return self._drop_absent(catalog)
+
+    def _make_declared(self, entry: Entry, catalog: Catalog) -> Declared:
+        return Declared(self.roll.database.key, self.roll.setup.scope, entry, catalog)
 
     def _record(self, logins: Logins, before: Logins | None) -> Writes:
         """``before``: the record as this run has last seen it."""
@@ -186,7 +189,7 @@ class Users:
             return False
         if not self._run(roles.plan_database(entry, catalog)):
             return False
-        database = Declared(self.roll.database.key, entry, catalog)
+        database = self._make_declared(entry, catalog)
         handover = [*contents.plan_owner(database)]
         if entry["extensions"] and (handover or not catalog.is_open(entry["name"])):
             found = self._read_contents(database)
@@ -206,7 +209,7 @@ class Users:
             impact = f"its template {show(entry['template'])} does not exist"
             self._refuse((f"postgresql_databases has {show(entry['name'])}", impact, "List that database before it"))
             return False
-        risk = contents.find_template_risk(Declared(self.roll.database.key, entry, catalog))
+        risk = contents.find_template_risk(self._make_declared(entry, catalog))
         if risk and select_blocking([risk], self.roll.module.params["accept"]):
             self.failures.append(str(risk))
             return False
@@ -258,7 +261,7 @@ class Users:
         """Return the absent users that the server no longer has."""
         for name, entry in select(self.databases, ABSENT).items():
             if name in catalog.databases:
-                self._drop_database(Declared(self.roll.database.key, entry, catalog))
+                self._drop_database(self._make_declared(entry, catalog))
         absent = select(self.users, ABSENT)
         return {name for name in absent if name not in catalog.roles or self._run([roles.plan_user_drop(name)])}
 

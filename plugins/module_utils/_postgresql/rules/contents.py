@@ -75,6 +75,7 @@ class Declared:
     """One database of the inventory, and what the server has of it."""
 
     key: str  # namespace/name of the PostgreSQL
+    scope: str  # of the PostgreSQL. One that is restored under the same name has another
     entry: Entry
     catalog: Catalog
 
@@ -89,8 +90,8 @@ class Declared:
 
     @property
     def id(self) -> str:
-        """Its part of an acceptance, which therefore does not hold for a later database of the same name."""
-        return f"{self.key}:{_make_word(self.name)}.{self.row.get('oid')}"
+        """Its part of an acceptance, which therefore does not hold for a later or a restored database of this name."""
+        return f"{self.key}:{_make_word(self.name)}.{self.row.get('oid')}.{self.scope.rpartition('-')[2]}"
 
 
 def _make_word(name: str) -> str:
