@@ -1,37 +1,86 @@
-"""A restore to a time, when the members disagree about the time."""
+"""A restore to a time, when the times of the commits go back.
+
+The first commit with a later time is then not the end of all commits up to the target.
+"""
 
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 from helpers.false_clocks import install_clock, set_clock
-from helpers.local_backups import make_archived, make_store
+from helpers.local_backups import Backups, make_archived, make_store
 from helpers.local_faults import stopped
+from helpers.local_postgresql import LocalCluster
 from helpers.waiting import wait_for, wait_until
 
-AHEAD = 120  # seconds
+ERROR = 120  # seconds by which a clock is wrong
 
 
-def test_time_goes_back_at_a_failover(tmp_path: Path) -> None:
-    """The first commit with a later time is not the end of all commits up to the target."""
-    with make_archived(tmp_path, make_store(tmp_path)) as backups:
-        database = backups.database
-        for each in database.clusters:
+@pytest.fixture
+def backups(tmp_path: Path) -> Iterator[Backups]:
+    """Each server has a clock of its own, which is still right."""
+    with make_archived(tmp_path, make_store(tmp_path)) as archived:
+        for each in archived.database.clusters:
             install_clock(each.member)
-        database.start()
-        backups.await_base()
-        former, *others = database.await_healthy()
+        archived.database.start()
+        archived.await_base()
         time.sleep(2)  # the end of a base backup is rounded up
-        former.query("CREATE TABLE notes AS SELECT 'before' AS note")
-        earlier = time.time()
-        database.await_writes()
-        set_clock(former.member, AHEAD)
-        wait_until(lambda: float(former.query("SELECT extract(epoch FROM now())")) > time.time() + AHEAD / 2)
-        former.query("INSERT INTO notes VALUES ('ahead')")
-        with stopped(former.member):
-            (primary,) = wait_for(lambda: [each for each in others if each.is_primary()])
-            primary.query("INSERT INTO notes VALUES ('after')")
-            error = backups.recover(backups.choose(time.time())).get("error", "")
-            assert "the clocks of the members differed" in error
-            assert backups.restore(earlier, "TABLE notes") == "before"
+        archived.database.await_healthy()[0].query("CREATE TABLE notes AS SELECT 'before' AS note")
+        yield archived
+
+
+def shift_clock(cluster: LocalCluster, offset: int) -> None:
+    """Put the clock of this server so many seconds ahead of the true time, and wait until the server uses it."""
+    set_clock(cluster.member, offset)
+    ask = "SELECT extract(epoch FROM now())"
+    wait_until(lambda: abs(float(cluster.query(ask)) - time.time() - offset) < ERROR / 2)
+
+
+def get_refusal(backups: Backups, target: float) -> str:
+    return str(backups.recover(backups.choose(target)).get("error", ""))
+
+
+def test_former_primary_was_ahead(backups: Backups) -> None:
+    former, *others = backups.database.await_healthy()
+    earlier = time.time()
+    backups.database.await_writes()
+    shift_clock(former, ERROR)
+    former.query("INSERT INTO notes VALUES ('ahead')")
+    with stopped(former.member):
+        (primary,) = wait_for(lambda: [each for each in others if each.is_primary()])
+        primary.query("INSERT INTO notes VALUES ('after')")
+        assert "that time is ambiguous" in get_refusal(backups, time.time())
+        assert backups.restore(earlier, "TABLE notes") == "before"
+
+
+def test_new_primary_is_behind(backups: Backups) -> None:
+    """The failover lies some segments after the target, so that nothing near the target shows it."""
+    former, *others = backups.database.await_healthy()
+    for each in others:
+        shift_clock(each, -ERROR)
+    target = time.time()
+    for _segment in range(3):
+        time.sleep(1)  # the archive has the time of a segment in whole seconds
+        backups.archive_segment(former)
+    with stopped(former.member):
+        (primary,) = wait_for(lambda: [each for each in others if each.is_primary()])
+        primary.query("INSERT INTO notes VALUES ('behind')")
+        assert "the clocks of the members differed" in get_refusal(backups, target)
+
+
+def test_clock_of_the_primary_is_corrected(backups: Backups) -> None:
+    """It is ahead for two whole segments, and there is no failover."""
+    primary = backups.database.await_healthy()[0]
+    earlier = time.time()
+    backups.database.await_writes()
+    shift_clock(primary, ERROR)
+    for _segment in range(3):
+        backups.archive_segment(primary)
+    shift_clock(primary, 0)
+    primary.query("INSERT INTO notes VALUES ('after')")
+    assert "a clock has gone back" in get_refusal(backups, time.time())
+    assert backups.restore(earlier, "TABLE notes") == "before"

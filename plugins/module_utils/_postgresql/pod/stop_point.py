@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from itertools import takewhile
 
 from . import wal_files
@@ -24,6 +24,7 @@ from .wal_files import Commit, WalError
 _DOWNLOADS = 3  # at the same time
 _AFTER_FORK = 3  # segments. A new primary ends its first one at once
 _LONGEST_RECORD = 2**30  # bytes
+_DISORDER_SECONDS = 5  # a busy session can read the clock well before it writes its commit
 
 
 def _fetch_segments(source: Source, archive: Archive, first: int, last: int) -> Iterator[int]:
@@ -70,28 +71,55 @@ def _require_clocks_in_order(source: Source, archive: Archive, later: Commit, li
             return
 
 
+def _require_steady_clock(timeline: int, commits: Sequence[Commit], later: Commit, limit: str) -> None:
+    """Raise UnreachableError if one of these commits is up to the limit, although it follows a much later one."""
+    moment = datetime.fromisoformat(later.time) - timedelta(seconds=_DISORDER_SECONDS)
+    latest = min(limit, moment.strftime(wal_files.TIME_FORMAT))
+    if found := _find_first_real(timeline, [each for each in commits if each > later and each.time <= latest]):
+        raise UnreachableError(
+            f"a clock has gone back, so that time is ambiguous: a commit of {later.time} UTC comes before one of "
+            f"{found.time} UTC"
+        )
+
+
+def _find_segment_at(archive: Archive, target: float) -> int:
+    """Return the segment after the last one that was complete at this time, by the clock of a member or the store."""
+    last = -1
+    for number, name in archive.segments.items():
+        for copy in archive.copies[name]:
+            if min(copy.written, archive.objects[copy.path] + _DISORDER_SECONDS) <= target:
+                last = max(last, number)
+    return last + 1
+
+
 def find_stop_point(source: Source, archive: Archive, base: Base, target: float) -> int:
     """Return the LSN before which all records are to be replayed. ``target``: seconds since the epoch.
 
     It uses the folder ``pg_wal``, which must be empty. Raises StoreError, WalError, and UnreachableError if no later
-    commit shows that the archive has all earlier ones, or if the times of the commits go back at a failover.
+    commit shows that the archive has all earlier ones, or if the times of the commits go back across the target.
     """
     limit = datetime.fromtimestamp(target, timezone.utc).strftime(wal_files.TIME_FORMAT)  # noqa: UP017 - Python 3.10
     timeline, start = archive.timeline, base.end.lsn
     last: Commit | None = None
+    later: Commit | None = None
+    segment_at_target = _find_segment_at(archive, target)  # after a clock that was ahead, ``later`` comes before it
     for number in _fetch_segments(source, archive, base.next_segment, source.last):
         commits, reached = wal_files.list_commits(Position(timeline, start))
-        later = _find_first_real(timeline, [each for each in commits if each.time > limit])
+        later = later or _find_first_real(timeline, [each for each in commits if each.time > limit])
         earlier = [each for each in reversed(commits) if each.time <= limit and (not later or each < later)]
         last = _find_first_real(timeline, earlier) or last
         if later:
-            _require_clocks_in_order(source, archive, later, limit)
-            return last.lsn + 1 if last else base.end.lsn
+            _require_steady_clock(timeline, commits, later, limit)
+            if number >= segment_at_target:
+                break
         for passed in range(start // SEGMENT_BYTES, reached // SEGMENT_BYTES):
             wal_files.get_segment(timeline, passed).unlink()
         start = reached
         if number * SEGMENT_BYTES - start > _LONGEST_RECORD:
             break
+    if later:
+        _require_clocks_in_order(source, archive, later, limit)
+        return last.lsn + 1 if last else base.end.lsn
     hint = f". The last one is of {last.time} UTC" if last else ""
     if start // SEGMENT_BYTES < source.last:
         raise UnreachableError(f"the WAL is damaged before a commit after that time{hint}")
