@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES
 from helpers.false_clocks import install_clock, set_clock
 from helpers.local_backups import Backups, make_archived, make_store
 from helpers.local_faults import stopped
@@ -84,3 +85,23 @@ def test_clock_of_the_primary_is_corrected(backups: Backups) -> None:
     primary.query("INSERT INTO notes VALUES ('after')")
     assert "a clock has gone back" in get_refusal(backups, time.time())
     assert backups.restore(earlier, "TABLE notes") == "before"
+
+
+def test_clock_is_corrected_while_the_store_is_away(backups: Backups) -> None:
+    """The false clock does not change the times of files, so the test does that. Nothing else commits."""
+    primary, *replicas = backups.database.await_healthy()
+    for each in backups.database.clusters:
+        each.writer.stop()
+    backups.archive_segment(primary)
+    with backups.out_of_reach(*replicas):
+        with backups.out_of_reach(primary):
+            shift_clock(primary, ERROR)
+            for _segment in range(2):
+                name = backups.end_segment(primary)
+                primary.run("touch", f"--date=@{time.time() + ERROR:.0f}", f"{FILES}/pg_wal/{name}")
+            shift_clock(primary, 0)
+            primary.query("INSERT INTO notes VALUES ('after')")
+            target = time.time()
+            time.sleep(2)  # the archive has the time of a segment in whole seconds
+        backups.archive_segment(primary)
+        assert "a clock has gone back" in get_refusal(backups, target)

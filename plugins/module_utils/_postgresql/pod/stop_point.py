@@ -82,12 +82,16 @@ def _require_steady_clock(timeline: int, commits: Sequence[Commit], later: Commi
         )
 
 
-def _find_segment_at(archive: Archive, target: float) -> int:
-    """Return the segment after the last one that was complete at this time, by the clock of a member or the store."""
+def _find_segment_at(archive: Archive, commit: Commit) -> int:
+    """Return the segment that was being written at the time of this commit, by the clock of a member or the store.
+
+    That is a later segment than the one with this commit if the clock of the primary was ahead.
+    """
+    moment = datetime.fromisoformat(f"{commit.time}+00:00").timestamp()
     last = -1
     for number, name in archive.segments.items():
         for copy in archive.copies[name]:
-            if min(copy.written, archive.objects[copy.path] + _DISORDER_SECONDS) <= target:
+            if min(copy.written + 1, archive.objects[copy.path] + _DISORDER_SECONDS) <= moment:  # in whole seconds
                 last = max(last, number)
     return last + 1
 
@@ -102,15 +106,16 @@ def find_stop_point(source: Source, archive: Archive, base: Base, target: float)
     timeline, start = archive.timeline, base.end.lsn
     last: Commit | None = None
     later: Commit | None = None
-    segment_at_target = _find_segment_at(archive, target)  # after a clock that was ahead, ``later`` comes before it
+    enough = source.last  # the last segment that is read
     for number in _fetch_segments(source, archive, base.next_segment, source.last):
         commits, reached = wal_files.list_commits(Position(timeline, start))
-        later = later or _find_first_real(timeline, [each for each in commits if each.time > limit])
+        if not later and (later := _find_first_real(timeline, [each for each in commits if each.time > limit])):
+            enough = _find_segment_at(archive, later)
         earlier = [each for each in reversed(commits) if each.time <= limit and (not later or each < later)]
         last = _find_first_real(timeline, earlier) or last
         if later:
             _require_steady_clock(timeline, commits, later, limit)
-            if number >= segment_at_target:
+            if number >= enough:
                 break
         for passed in range(start // SEGMENT_BYTES, reached // SEGMENT_BYTES):
             wal_files.get_segment(timeline, passed).unlink()
