@@ -29,7 +29,8 @@ releases:
         - Usual mistakes lose no data. A misspelled variable stops the run. Fewer days of backups, another store and the drop of a database with
           tables must be accepted. A restore stops right after the last commit of its time, and never guesses its archive.
         - The owner of a database cannot become a superuser through ``site``, and its mistakes do not stop the work of ``site`` for other teams.
-          A template of another team must be accepted, and members end a session whose locks block all logins. The pools of PgBouncer
+          A template of another team must be accepted, and members end a session whose locks block all logins, or whose user
+          has lost its access. The pools of PgBouncer
           fit the server (``postgresql_pool_size``). ``status`` says when it does not know whether a database can write, and ``site`` repeats a
           task after a timeout.
         - Prepared statements and cancelled queries work through PgBouncer, which must be 1.21 or newer. One failed connection ends no other.

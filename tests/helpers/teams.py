@@ -7,13 +7,14 @@ from pathlib import Path
 from typing import Any
 
 from helpers.local_changes import declare
-from helpers.local_postgresql import LocalPostgreSQL
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_until
 from helpers.written_rows import NAMESPACE
 
 _PASSWORDS = {"shop": "of-shop", "bank": "of-bank"}
 IS_SLEEPING = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
 LIST_SUPERUSERS = "SELECT rolname FROM pg_catalog.pg_roles WHERE rolsuper"
+_LIST_LOGINS = "SELECT pid FROM pg_locks WHERE classid = 'pg_database'::regclass AND mode = 'RowExclusiveLock'"
 # From a database without an encoding, also one with any bytes in its name can be dropped.
 _DROP_ALL = r"""
 CREATE DATABASE bytes TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
@@ -30,6 +31,20 @@ SELECT public.pg_stat_statements_reset();
 def make_traps(schema: str) -> str:
     """Return a script for psql with which the owner of a database tries to become a superuser."""
     return f"\\set schema {schema}\n{Path(__file__).with_name('traps.sql').read_text()}"
+
+
+def open_session(cluster: LocalCluster, address: str) -> None:
+    """Begin a session in this member, which stays idle. ``address``: a connection string of libpq."""
+    cluster.run("sh", "-c", '(sleep 300 | psql "$1") >/dev/null 2>&1 &', "sh", address)
+
+
+def check_delayed_login_is_ended(cluster: LocalCluster, address: str) -> None:
+    """Begin a login that asks to sleep for half an hour after all checks, and wait until the guard has ended it."""
+    count_ended = cluster.watch_log("its login has lasted more than")
+    open_session(cluster, f"{address} application_name=late options='-c post_auth_delay=1800'")
+    wait_until(count_ended)
+    wait_until(lambda: not cluster.query(_LIST_LOGINS))
+    assert not cluster.query("SELECT pid FROM pg_stat_activity WHERE application_name = 'late'")
 
 
 class Teams:

@@ -14,7 +14,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.logins import LoginSecrets
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import replace_passwords
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import contents
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import contents, roles
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import (
     READ_CATALOG,
@@ -37,6 +37,8 @@ CREATE DATABASE swapped TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
 \connect swapped
 SELECT format('CREATE DATABASE %I', E'\xff') \gexec
 """
+OPEN_TO_SHOP = "GRANT CONNECT ON DATABASE common TO shop; GRANT CREATE ON SCHEMA public TO shop"
+PLANT_FUNCTION = "CREATE FUNCTION lower(varchar) RETURNS text RETURN ''"
 FILL_LOCK_TABLE = """
 CREATE FUNCTION fill() RETURNS void PARALLEL SAFE LANGUAGE plpgsql AS $$
 BEGIN FOR key IN 1..10000000 LOOP PERFORM pg_advisory_lock(key); END LOOP;
@@ -210,7 +212,7 @@ def test_database_that_another_team_has_made_is_not_adopted(teams: Teams) -> Non
     teams.declare([SHOP])
     teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")
     teams.run("shop", "shop", "CREATE DATABASE bank; REVOKE ALL ON DATABASE bank FROM PUBLIC")
-    teams.run("shop", "bank", "CREATE FUNCTION lower(varchar) RETURNS text RETURN ''")
+    teams.run("shop", "bank", PLANT_FUNCTION)
     teams.run("shop", "bank", "ALTER FUNCTION public.lower OWNER TO pg_database_owner")
     teams.start("shop", "bank", "")
     users = [{"name": "shop"}, {"name": "bank", "databases": ["bank"]}]
@@ -233,10 +235,35 @@ def test_template_of_another_team_is_only_copied_with_an_acceptance(teams: Teams
     """That team gets its template in the first run. It needs no acceptance for a copy of its own."""
     entries = [SHOP, SHOP | {"name": "copy", "template": "shop"}, BANK | {"template": "shop"}]
     (risk,) = find_risks(teams.declare(entries))
-    assert risk == "postgresql.template=postgresql/db:bank:shop"
+    assert risk.startswith("postgresql.template=postgresql/db:bank:")
     assert teams.primary.query("SELECT datname FROM pg_database WHERE datname IN ('copy', 'bank')") == "copy"
     assert "create database bank" in teams.declare(entries, risk)
     assert teams.declare(entries) == []
+
+
+def test_team_has_left_code_in_a_database_of_postgres(teams: Teams) -> None:
+    """Another team gets neither a copy of that database nor the database itself without an acceptance."""
+    teams.declare([{"name": "common"}])
+    teams.run("postgres", "common", OPEN_TO_SHOP)
+    teams.run("shop", "common", PLANT_FUNCTION)
+    risks = find_risks(teams.declare([BANK | {"template": "common"}, {"name": "common", "owner": "bank"}]))
+    assert [each.partition("=")[0] for each in risks] == ["postgresql.template", "postgresql.new_owner"]
+    assert not teams.primary.query("SELECT datname FROM pg_database WHERE datdba = 'bank'::regrole")
+
+
+def test_template_gets_code_after_it_was_checked(teams: Teams, monkeypatch: pytest.MonkeyPatch) -> None:
+    teams.declare([{"name": "common"}])
+    plan_creation, entries = roles.plan_creation, [BANK | {"template": "common"}]
+
+    def plant_and_plan(entry: roles.Entry) -> Step:
+        teams.run("postgres", "common", OPEN_TO_SHOP)
+        teams.run("shop", "common", PLANT_FUNCTION)
+        return plan_creation(entry)
+
+    monkeypatch.setattr(roles, "plan_creation", plant_and_plan)
+    (risk,) = find_risks(teams.declare(entries))
+    assert find_risks(teams.declare(entries)) == [risk]
+    assert teams.primary.query("SELECT datallowconn FROM pg_database WHERE datname = 'bank'") == "f"
 
 
 def test_acceptance_of_a_new_owner_only_holds_for_one_earlier_owner(teams: Teams) -> None:

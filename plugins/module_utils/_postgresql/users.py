@@ -185,7 +185,11 @@ class Users:
 
     def _prepare_database(self, entry: Entry, catalog: Catalog) -> bool:
         """Create it, and give it to its owner. Return whether that has worked."""
-        if entry["name"] not in catalog.databases and not self._check_template(entry):
+        is_new = entry["name"] not in catalog.databases
+        if is_new and not (self._check_template(entry) and self._run([roles.plan_creation(entry)])):
+            return False
+        is_fresh_copy = not catalog.is_open(entry["name"]) and catalog.belongs_to_superuser(entry["name"])
+        if is_fresh_copy and not self._accepts_copy(entry, self.read_catalog()):
             return False
         if not self._run(roles.plan_database(entry, catalog)):
             return False
@@ -209,6 +213,10 @@ class Users:
             impact = f"its template {show(entry['template'])} does not exist"
             self._refuse((f"postgresql_databases has {show(entry['name'])}", impact, "List that database before it"))
             return False
+        return self._accepts_copy(entry, catalog)
+
+    def _accepts_copy(self, entry: Entry, catalog: Catalog) -> bool:
+        """Return whether this new database has no code of other teams, or a person has accepted that."""
         risk = contents.find_template_risk(self._make_declared(entry, catalog))
         if risk and select_blocking([risk], self.roll.module.params["accept"]):
             self.failures.append(str(risk))

@@ -1,15 +1,16 @@
-"""In PostgreSQL 14, every user may create objects in the schema public of a new database."""
+"""What differs for teams in PostgreSQL 14."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
 from helpers.local_postgresql import make_postgresql
-from helpers.teams import Teams
+from helpers.teams import IS_SLEEPING, Teams, check_delayed_login_is_ended
+from helpers.waiting import wait_until
 
 
 def test_new_databases_get_extensions_that_are_not_trusted(tmp_path: Path) -> None:
-    """No team has been able to connect yet, so nobody has to accept a risk."""
+    """Every user may create objects in their schema public, but no team has been able to connect yet."""
     entries = [{"name": "maps"}, {"name": "shop", "owner": "shop"}]
     with make_postgresql(tmp_path, version=14) as database:
         database.start()
@@ -17,3 +18,15 @@ def test_new_databases_get_extensions_that_are_not_trusted(tmp_path: Path) -> No
         lines = teams.declare([each | {"extensions": ["earthdistance"]} for each in entries])
         assert {"create extension earthdistance in maps", "create extension earthdistance in shop"} <= {*lines}
         assert not [line for line in lines if line.startswith("postgresql/db: ")]
+
+
+def test_user_keeps_no_session_and_no_login(tmp_path: Path) -> None:
+    """This version does not show a login in pg_stat_activity before that is complete."""
+    with make_postgresql(tmp_path, version=14) as database:
+        database.start()
+        teams = Teams(database)
+        teams.declare([{"name": "shop", "owner": "shop"}])
+        check_delayed_login_is_ended(teams.primary, "user=shop dbname=shop")
+        teams.start("shop", "shop", "")
+        teams.primary.query("ALTER ROLE shop NOLOGIN")
+        wait_until(lambda: not teams.primary.query(IS_SLEEPING))

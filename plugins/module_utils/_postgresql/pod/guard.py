@@ -34,7 +34,7 @@ from io import BufferedReader, RawIOBase
 from pathlib import Path
 from typing import Any
 
-from . import election, health, locks, metrics, patroni_api, tls
+from . import access, election, health, locks, metrics, patroni_api, tls
 from .candidacy import Candidacy
 from .files import allow_many_files
 from .keys import Etcd
@@ -57,7 +57,7 @@ from .wal_files import WalError
 
 _REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
 # Between two checks of each.
-_CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS, _HELP_SECONDS, _LOCK_SECONDS = 2.0, 0.5, 2.0, 1.0, 2.0
+_CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS, _HELP_SECONDS, _SESSION_SECONDS = 2.0, 0.5, 2.0, 1.0, 2.0
 # Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
 _BUSY_SECONDS, _PRIMARY_SECONDS, _REPLICA_SECONDS = 0.08, 0.25, 1.0
 _STUCK_CHECKS = 4  # after a jump of the clock, Patroni calls itself stuck until its next loop
@@ -76,7 +76,8 @@ class Guard:
         self._problems: dict[str, str] = {}
         self._patience = health.Patience()
         self._stuck_checks = 0  # in a row
-        self._lock_session = Session()
+        self._session = Session()
+        self._logins = access.LoginWatch()
         self._shown = ""  # the certificate when Patroni and PostgreSQL were last seen to have it
 
     def attempt(self, step: Callable[..., Any], *arguments: Any) -> Any:
@@ -109,11 +110,16 @@ class Guard:
             for account in GUARDED:
                 choose_password(account, partial(accepts, vote.member, account))
 
-    def check_the_lock_table(self) -> None:
-        """End sessions whose locks block all logins. The server then seems to be away, so an open session goes on."""
-        if self.member.server.seen.is_serving or self._lock_session.is_connected:
-            locks.free_lock_table(self._lock_session)
-            locks.free_logins(self._lock_session)
+    def check_the_sessions(self) -> None:
+        """End the sessions whose locks block all logins, and those of users who have lost their access.
+
+        While logins are blocked, the server seems to be away. So a session of the guard that is still open goes on.
+        """
+        if self.member.server.seen.is_serving or self._session.is_connected:
+            locks.free_lock_table(self._session)
+            locks.free_logins(self._session)
+            access.end_refused_sessions(self._session)
+            self._logins.end_delayed_logins(self._session)
 
     def list_heard(self) -> list[election.State]:
         away = self.peers.list_unreachable(self.member.failover_seconds)
@@ -381,7 +387,7 @@ def main() -> None:
         (guard.revive_patroni, _HELP_SECONDS),
         (guard.member.server.probe_volume, _VOLUME_SECONDS),
         (guard.check_its_certificate, _CERTIFICATE_SECONDS),
-        (guard.check_the_lock_table, _LOCK_SECONDS),
+        (guard.check_the_sessions, _SESSION_SECONDS),
         (guard.choose_passwords, _PASSWORD_SECONDS),
     ):
         threading.Thread(target=guard.repeat, args=[step, pause], daemon=True).start()

@@ -9,16 +9,16 @@ withstand this "trusted": https://www.postgresql.org/docs/current/sql-createexte
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from ..._kubeblocks.rules.agreement import make_id
-from ..._report import Finding
+from ..._report import Finding, shorten_list
+from ..pod.access import END_SESSIONS
 from ..pod.places import INVALID_DATABASE
 from .parameters import STATISTICS
 from .roles import (
     ABSENT,
-    END_SESSIONS,
     Catalog,
     Entry,
     Step,
@@ -98,38 +98,47 @@ def _make_word(name: str) -> str:
     return re.sub(r"[^\w-]", "_", name, flags=re.ASCII)
 
 
+def _name_teams(teams: Sequence[str]) -> tuple[str, str]:
+    """Return these users as a part of an id, and for a message. The id differs for all other users."""
+    return make_id("\0".join(teams)), shorten_list([*map(show, teams)])
+
+
 def plan_owner(database: Declared) -> Iterator[Step]:
-    """Give the database to the owner in its entry. That is a risk if a team has it, and may have left code."""
+    """Give the database to the owner in its entry. That is a risk if another team may have left code in it."""
     owner, earlier = database.entry["owner"], database.row.get("owner", "postgres")
     if owner in ("", earlier):
         return
+    teams = database.catalog.list_teams(database.name, besides=owner)
+    word, names = _name_teams(teams)
     risk = Finding(
-        f"postgresql.new_owner={database.id}:{_make_word(earlier)}:{_make_word(owner)}",
+        f"postgresql.new_owner={database.id}:{word}:{_make_word(owner)}",
         database.key,
         f"the database {show(database.name)} belongs to {show(earlier)}, and the inventory gives it to {show(owner)}",
-        f"what {show(earlier)} has left in it could read the data of its new owner",
-        f"If you trust {show(earlier)}, add this id to kubeblocks_accept. Otherwise choose another name",
+        f"what {names} may have left in it could read the data of its new owner",
+        f"If you trust {names}, add this id to kubeblocks_accept. Otherwise choose another name",
     )
     handover = f"ALTER DATABASE {quote_name(database.name)} OWNER TO {quote_name(owner)}"
     statements = [*make_database_change(database.name, handover), END_SESSIONS]
-    is_safe = database.catalog.belongs_to_superuser(database.name)
-    yield Step(f"give database {show(database.name)} to {show(owner)}", statements, risk=None if is_safe else risk)
+    yield Step(f"give database {show(database.name)} to {show(owner)}", statements, risk=risk if teams else None)
 
 
 def find_template_risk(database: Declared) -> Finding | None:
-    """Return the risk of creating this database from a template of another team, whose code would be copied too."""
-    template = database.entry["template"]
-    if database.catalog.belongs_to_superuser(template):
+    """Return the risk that a new database gets the code of other teams from its template.
+
+    Once it has been created, the copy itself is checked, because a team can change the template until the last moment.
+    """
+    source = database.name if database.row else database.entry["template"]
+    teams = database.catalog.list_teams(source, besides=database.entry["owner"])
+    if not teams:
         return None
-    owner = database.catalog.databases[template]["owner"]
-    if owner == database.entry["owner"]:
-        return None
+    word, names = _name_teams(teams)
+    subject = "the closed database" if database.row else "the template of the new database"
     return Finding(
-        f"postgresql.template={database.key}:{_make_word(database.name)}:{_make_word(owner)}",
+        f"postgresql.template={database.key}:{_make_word(database.name)}:{word}",
         database.key,
-        f"the template {show(template)} of the new database {show(database.name)} belongs to {show(owner)}",
-        f"what {show(owner)} has left in that template could read the data of the new database",
-        f"If you trust {show(owner)}, add this id to kubeblocks_accept. Otherwise choose another template",
+        f"{subject} {show(database.name)} can have code of {names}",
+        f"that code could read the data that others put into {show(database.name)}",
+        f"If you trust {names}, add this id to kubeblocks_accept. Otherwise choose another name and template",
     )
 
 
@@ -212,7 +221,8 @@ def plan_database_drop(database: Declared, contents: Contents | None) -> Step:
 
 def make_closing(database: Declared) -> list[str]:
     """Return statements after which only superusers can be in this database, so that its contents stay as they are."""
-    sessions = f"FROM pg_stat_activity WHERE datid = {int(database.row['oid'])} AND backend_type = 'client backend'"
+    kinds = "backend_type IN ('client backend', 'walsender')"  # a sender of logical changes can run SQL too
+    sessions = f"FROM pg_stat_activity WHERE datid = {int(database.row['oid'])} AND {kinds}"
     name = quote_name(database.name)
     note = f"ALTER ROLE postgres IN DATABASE {name} SET {_LIMIT_BEFORE} = {int(database.row['datconnlimit'])}"
     limit = f"ALTER DATABASE {name} CONNECTION LIMIT 0"

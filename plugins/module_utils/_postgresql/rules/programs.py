@@ -10,6 +10,7 @@ from pathlib import Path
 from types import ModuleType
 
 from ..pod import (
+    access,
     archive,
     backup_commands,
     backups,
@@ -48,7 +49,7 @@ from ..pod import (
 # Ansible only takes files along that a module imports.
 _MODULES = (
     *(candidacy, election, files, guard, keys, member, passwords, patroni_api, peers, places, server, tls),
-    *(health, locks, session, wal_files),
+    *(access, health, locks, session, wal_files),
     *(commands, launcher, metrics, patches, start_patroni, start_patronictl, volume, wrappers),
     *(archive, backup_commands, backups, recovery, stop_point, store, wal),
 )

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..._report import Finding
+from ..pod.access import END_SESSIONS
 from .accounts import ACCOUNTS, ROLES, fits_verifier
 from .parameters import Problem
 
@@ -44,6 +45,8 @@ SELECT jsonb_build_object(
       WHERE setdatabase = d.oid AND setrole = 'postgres'::regrole AND line LIKE 'kubeblocks.limit_before=%'),
     'has_objects_of_owner', EXISTS (SELECT FROM pg_shdepend
       WHERE dbid = d.oid AND refobjid = datdba AND deptype = 'o' AND classid <> 'pg_extension'::regclass),
+    'teams', ARRAY(SELECT rolname FROM pg_authid r WHERE NOT rolsuper AND (r.oid = datdba
+      OR r.oid IN (SELECT refobjid FROM pg_shdepend WHERE dbid = d.oid AND deptype = 'o'))),
     'heirs_of_owner', ARRAY(SELECT rolname FROM pg_authid r WHERE pg_has_role(r.oid, datdba, 'USAGE')),
     'grants', ARRAY(SELECT jsonb_build_array(
         CASE WHEN grantee <> 0 THEN pg_get_userbyid(grantee) ELSE 'public' END, pg_get_userbyid(grantor))
@@ -67,11 +70,6 @@ _PINNED = {
     "default_transaction_isolation": "read committed",
     **dict.fromkeys(["lock_timeout", "transaction_timeout", "idle_session_timeout"], "0"),
 }
-# PgBouncer would let new clients use the connections that it has.
-END_SESSIONS = """
-SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE backend_type = 'client backend'
-  AND (usename IS NULL OR NOT has_database_privilege(usesysid, datid, 'CONNECT')) AND usesysid IS NOT NULL
-"""
 
 
 @dataclass(frozen=True)
@@ -95,6 +93,10 @@ class Catalog:
     def belongs_to_superuser(self, name: str) -> bool:
         """Check the owner of this database. One that is about to be created belongs to postgres."""
         return bool(self.roles.get(self.databases.get(name, {}).get("owner", "postgres"), {}).get("rolsuper"))
+
+    def list_teams(self, name: str, besides: str) -> list[str]:
+        """Return the other users who own this database or objects in it, and are no superusers."""
+        return sorted({*self.databases.get(name, {}).get("teams", ())} - {besides})
 
 
 @dataclass(frozen=True)
@@ -300,10 +302,8 @@ def plan_user(user: Entry, verifier: str, catalog: Catalog) -> Iterator[Step]:
 
 
 def plan_database(database: Entry, catalog: Catalog) -> Iterator[Step]:
-    """A new one belongs to postgres at first, and no other user can connect to it."""
+    """Open this database after ``plan_creation``, and set its limit of connections."""
     name, alter = database["name"], f"ALTER DATABASE {quote_name(database['name'])}"
-    if name not in catalog.databases:
-        yield Step(f"create database {show(name)}", [_make_creation(database)])
     if not catalog.is_open(name):
         closing = f"REVOKE ALL ON DATABASE {quote_name(name)} FROM PUBLIC"
         statements = make_database_change(name, closing, f"{alter} ALLOW_CONNECTIONS true")
@@ -313,13 +313,14 @@ def plan_database(database: Entry, catalog: Catalog) -> Iterator[Step]:
         yield Step(f"give database {show(name)} {limit}", make_database_change(name, f"{alter} {limit}"))
 
 
-def _make_creation(database: Entry) -> str:
-    """No other template can get another encoding or locale."""
+def plan_creation(database: Entry) -> Step:
+    """Create this database. It belongs to postgres at first, and nobody can connect to it."""
     options = [f"{option} {quote_text(database[option])}" for option in _FIXED if database[option]]
     options += ["LOCALE_PROVIDER icu"] if database["icu_locale"] else []
+    # No other template than template0 can get another encoding or locale.
     template = database["template"] or ("template0" if options else "template1")
     start = f"CREATE DATABASE {quote_name(database['name'])} TEMPLATE {quote_name(template)} ALLOW_CONNECTIONS false"
-    return " ".join([start, *options])
+    return Step(f"create database {show(database['name'])}", [" ".join([start, *options])])
 
 
 def _get_privileges(name: str) -> str:
@@ -348,6 +349,7 @@ def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], c
     if revoked:
         who = ", ".join("everybody" if user == "public" else show(user) for user in revoked)
         statements = make_database_change(name, *_revoke(name, existing, revoked))
+        # The guards end these sessions too, but until then PgBouncer would give its connections to new clients.
         yield Step(f"do not let {who} connect to {show(name)}", [*statements, END_SESSIONS])
 
 

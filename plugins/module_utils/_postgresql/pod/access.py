@@ -1,0 +1,57 @@
+# Private to this collection.
+"""Ends the sessions of users who could not log in there any more.
+
+PostgreSQL checks a user only at the login. Without this, a user who has been dropped or locked out would go on reading
+through an open session, and one in a replica could even write after the next failover.
+"""
+
+from __future__ import annotations
+
+import logging
+import time
+
+from .places import GUARDED, OUTSIDERS
+from .session import Session
+
+# Our own accounts keep their sessions until repair has corrected them. If one of them is the missing replicator, the
+# replicas look like a dropped user. A new session may be that of a user whom this statement does not see yet.
+END_SESSIONS = f"""
+SELECT pid, usesysid, pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL) LEFT JOIN pg_authid ON oid = usesysid
+WHERE backend_type IN ('client backend', 'walsender') AND usesysid IS NOT NULL AND backend_start < statement_timestamp()
+  AND CASE
+    WHEN rolname = ANY ('{{{",".join([*OUTSIDERS, *GUARDED])}}}') THEN false
+    WHEN rolname IS NULL THEN datid IS NOT NULL OR to_regrole('replicator') IS NOT NULL
+    WHEN backend_type = 'walsender' AND NOT (rolreplication OR rolsuper) THEN true
+    ELSE NOT (rolcanlogin AND has_database_privilege(usesysid, datid, 'CONNECT')) END
+"""  # noqa: S608 - constants
+# Until a login is complete, it has this lock on its database, and no user in pg_stat_activity.
+_LIST_LOGINS = """
+SELECT pid, virtualtransaction FROM pg_lock_status()
+WHERE locktype = 'object' AND classid = 'pg_database'::regclass AND mode = 'RowExclusiveLock' AND granted
+  AND pid IS NOT NULL AND pid NOT IN (SELECT pid FROM pg_stat_get_activity(NULL) WHERE usesysid IS NOT NULL)
+"""
+_LOGIN_SECONDS = 30
+_logger = logging.getLogger(__name__)
+
+
+def end_refused_sessions(session: Session) -> None:
+    """End the sessions whose users were dropped, or have lost LOGIN, CONNECT or REPLICATION. Raises ServerError."""
+    # This needs a lock on pg_authid, and must not keep locks.py from ending a session that blocks that.
+    for pid, user, _is_ended in session.query(f"SET LOCAL lock_timeout = '2s'; {END_SESSIONS}"):
+        _logger.warning("ending the session %d: the user with the ID %d may not log in there any more", pid, user)
+
+
+class LoginWatch:
+    """Ends logins that last too long. With ``post_auth_delay``, any client can pause its login after all checks."""
+
+    def __init__(self) -> None:
+        self._first_seen: dict[tuple[int, str], float] = {}  # by process and transaction
+
+    def end_delayed_logins(self, session: Session) -> None:
+        """End those that earlier calls have seen for too long. Raises ServerError."""
+        now = time.monotonic()
+        self._first_seen = {login: self._first_seen.get(login, now) for login in session.query(_LIST_LOGINS)}
+        for (pid, _transaction), began in self._first_seen.items():
+            if now - began > _LOGIN_SECONDS:
+                _logger.warning("ending the session %d: its login has lasted more than %d s", pid, _LOGIN_SECONDS)
+                session.query("SELECT pg_terminate_backend(%s)", pid)
