@@ -1,72 +1,170 @@
-"""A user who has lost its access keeps no session, in any member and of any kind."""
+"""Who can do what to Patroni and to the guard, and which passwords Patroni has."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import base64
+import hmac
+import json
+from itertools import product
+from pathlib import Path
 from typing import Any
 
 import pytest
 
-from helpers.local_changes import declare
-from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
-from helpers.teams import Teams, check_delayed_login_is_ended, open_session
-from helpers.waiting import wait_until
-
-GUEST = {"name": "shop", "databases": ["bank"], "role_attr_flags": "REPLICATION"}
-# The kinds of sessions, as options of libpq.
-KINDS = {"plain": "", "logical": "replication=database", "physical": "replication=true"}
-SESSIONS = "FROM pg_stat_activity WHERE application_name LIKE 'test-%'"
-LIST_SENDERS = "SELECT pid FROM pg_stat_replication WHERE usename = 'replicator' ORDER BY 1"
-
-
-@pytest.fixture
-def teams(database: LocalPostgreSQL) -> Iterator[Teams]:
-    """The user shop may read the table of bank, and both replicas know that."""
-    teams = Teams(database)
-    declare_guest(teams)
-    teams.run("bank", "bank", "CREATE TABLE accounts AS SELECT 1 AS id; GRANT ALL ON accounts TO PUBLIC")
-    for each in database.clusters:
-        each.await_replay(teams.primary.query("SELECT pg_current_wal_flush_lsn()"))
-    yield teams
-    declare_guest(teams)
-    teams.drop_all()
-
-
-def declare_guest(teams: Teams, **changed: Any) -> None:
-    users = [GUEST | changed, {"name": "bank"}]
-    lines = declare(teams.database, {}, users=users, databases=[{"name": "bank", "owner": "bank"}])
-    assert "cannot" not in str(lines)
-
-
-def list_sessions(cluster: LocalCluster) -> set[str]:
-    return {name.removeprefix("test-") for name in cluster.query(f"SELECT application_name {SESSIONS}").split()}
-
-
-@pytest.mark.parametrize(
-    ("changed", "kept"),
-    [
-        ({"databases": []}, {"physical"}),
-        ({"role_attr_flags": "NOREPLICATION"}, {"plain"}),
-        ({"role_attr_flags": "NOLOGIN"}, set()),
-        ({"state": "absent"}, set()),
-    ],
-    ids=["connect", "replication", "login", "dropped"],
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    API_PORT,
+    CA,
+    COPY_PASSWORD,
+    GUARD_PORT,
+    GUARDED,
+    SERVICE,
+    STREAM_PASSWORD,
+    VERIFIED,
 )
-def test_sessions_end_with_their_right(teams: Teams, changed: dict[str, Any], kept: set[str]) -> None:
-    members = teams.database.await_healthy()[:2]
-    senders = teams.primary.query(LIST_SENDERS)
-    for member in members:
-        open_session(member, "user=bank dbname=bank application_name=test-owner")
-        for name, options in KINDS.items():
-            open_session(member, f"user=shop dbname=bank application_name=test-{name} {options}")
-    wait_until(lambda: all(list_sessions(each) == {"owner", *KINDS} for each in members))
-    declare_guest(teams, **changed)
-    wait_until(lambda: all(list_sessions(each) <= {"owner", *kept} for each in members))
-    assert [list_sessions(each) for each in members] == 2 * [{"owner", *kept}]
-    assert teams.primary.query(LIST_SENDERS) == senders
-    for member in members:
-        member.query(f"SELECT pg_terminate_backend(pid) {SESSIONS}")
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
+    find_foreign_settings,
+    find_other_parameters,
+)
+from helpers.local_changes import apply_parameters
+from helpers.local_faults import frozen
+from helpers.local_postgresql import LocalPostgreSQL
+from helpers.waiting import wait_until
+from helpers.written_rows import NAMESPACE
+
+CURL = ("curl", "-s", "--cacert", str(CA))
+STATUS = (*CURL, "-o/dev/null", "-w%{http_code}")
 
 
-def test_login_that_sleeps_is_ended(teams: Teams) -> None:
-    check_delayed_login_is_ended(teams.primary, "user=shop dbname=bank")
+def test_patroni_needs_a_password(database: LocalPostgreSQL) -> None:
+    first = database.clusters[0]
+    patch = (*STATUS, "-XPATCH", "-d", '{"intruder": 1}', f"https://{first.member.name}:{API_PORT}/config")
+    assert [first.run(*patch), first.run(*patch, "--user", "patroni:wrong")] == ["401", "401"]
+    assert first.run(*patch, "-H", f"Filler: {3000 * 'x'}") == "431"
+    send(database.clients[first.context], NAMESPACE, first.member.name, "PATCH config", {"owner": 1})
+    stored = json.loads(first.etcd.etcdctl("get", f"{database.setup.prefix}config", "--print-value-only"))
+    assert stored.keys() & {"intruder", "owner"} == {"owner"}
+    send(database.clients[first.context], NAMESPACE, first.member.name, "PATCH config", {"owner": None})
+    # It shows what the members have last written to etcd, which can be older than what their servers do.
+    wait_until(lambda: first.run("patronictl", "list").count("streaming") == 2)
+
+
+def test_settings_of_an_intruder_are_shown_and_removed(database: LocalPostgreSQL) -> None:
+    def read_findings() -> str:
+        samples = database.read_samples()
+        return " ".join(find_foreign_settings(samples) + find_other_parameters(samples, database.setup.settings))
+
+    def list_effects() -> list[str]:
+        """Whether a replica lets strangers in, and runs their programs."""
+        return replica.query(
+            "SELECT count(*), current_setting('archive_cleanup_command'), current_setting('ssl_passphrase_command') "
+            "FROM pg_hba_file_rules WHERE type = 'host' AND auth_method = 'trust'"
+        ).split("|")
+
+    replica = database.await_healthy()[1]
+    database.await_started()
+    planted = {
+        "callbacks": {"on_role_change": "id"},
+        "recovery_conf": {"archive_cleanup_command": "id"},
+        "pg_hba": ["host all all all trust"],
+        "parameters": {"ssl_passphrase_command": "id"},
+    }
+    send(database.clients[replica.context], NAMESPACE, replica.member.name, "PATCH config", {"postgresql": planted})
+    wait_until(lambda: list_effects() == ["0", "id", "id"], "all but pg_hba are in effect")
+    findings = read_findings()
+    assert "postgresql.callbacks, postgresql.pg_hba, postgresql.recovery_conf" in findings
+    assert "other parameters" in findings
+    apply_parameters(database, {})
+    assert (read_findings(), list_effects()[::2]) == ("", ["0", ""])
+    # Patroni writes recovery_conf in its next cycle, a second after all else.
+    wait_until(lambda: list_effects() == ["0", "", ""], "none is in effect")
+
+
+@pytest.mark.parametrize("planted", [{"ttl": "20"}, {"empty": None}, {"postgresql": {"parameters": None}}], ids=str)
+def test_settings_of_another_form_are_replaced(database: LocalPostgreSQL, planted: dict[str, Any]) -> None:
+    primary, own, key = database.await_healthy()[0], database.setup.settings, f"{database.setup.prefix}config"
+    below = own["postgresql"] | planted.get("postgresql", {})
+    primary.etcd.etcdctl("put", key, json.dumps(own | planted | {"postgresql": below}))
+    wait_until(lambda: all(find_foreign_settings([each]) for each in database.read_samples()), "all have read them")
+    apply_parameters(database, {})
+    assert json.loads(primary.etcd.etcdctl("get", key, "--print-value-only")) == own
+    assert find_foreign_settings(database.read_samples()) == []
+
+
+def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:
+    _primary, asked, asking = database.await_healthy()
+    before, url = asked.await_role("standby").vote, f"https://{asked.member.name}:{GUARD_PORT}"
+    vote = json.dumps({"to": asked.member.name, "question": "vote", "number": 999, "candidate": asking.member.name})
+    requests = [("-d", vote, url), ("-d", vote, "-H", f"Signature: {64 * '0'}", url), ("-XPOST", f"{url}/alone/1")]
+    assert [asking.run(*STATUS, *words) for words in requests] == ["401", "401", "401"]
+    assert asking.run(*STATUS, f"{url}/state") == "404"
+    assert asked.await_role("standby").vote == before
+
+
+def sign_request(database: LocalPostgreSQL, request: str) -> str:
+    """The header that a guard would send with it."""
+    password = base64.b64decode(database.secret["data"]["guard"])
+    return "Signature: " + hmac.new(password, f"request\n{request}".encode(), "sha256").hexdigest()
+
+
+def test_guard_reads_only_small_requests(database: LocalPostgreSQL) -> None:
+    """Also with the right signature, which it can only check afterwards."""
+    asked, asking, _other = database.clusters
+    for size, is_answered in ((100, True), (3000, False)):
+        request = json.dumps({"to": asked.member.name, "question": "state", "nonce": size * "x"})
+        words = ("-d", request, "-H", sign_request(database, request), f"https://{asked.member.name}:{GUARD_PORT}")
+        assert (asking.run("sh", "-c", '"$@"; true', "sh", *STATUS, *words) == "200") == is_answered
+
+
+def test_guard_keeps_only_connections_with_signed_requests(database: LocalPostgreSQL) -> None:
+    """Together they are larger than one may be."""
+    asked, asking, _other = database.clusters
+    request = json.dumps({"to": asked.member.name, "question": "state", "nonce": 900 * "x"})
+    urls = 3 * ["-o/dev/null", f"https://{asked.member.name}:{GUARD_PORT}"]
+    words = (*CURL, "-w%{http_code}:%{num_connects} ", "-d", request, *urls)
+    assert asking.run(*words, "-H", sign_request(database, request)).split() == ["200:1", "200:0", "200:0"]
+    assert asking.run(*words).split() == 3 * ["401:1"]
+
+
+def test_guard_ends_slow_requests(database: LocalPostgreSQL) -> None:
+    asked, asking, _other = database.clusters
+    script = 'exec 3<>"/dev/tcp/$0/$1"; trap "" PIPE; for n in {1..60}; do printf P >&3 || break; sleep 0.5; done'
+    assert "Broken pipe" in asking.run("bash", "-c", script, asked.member.name, str(GUARD_PORT))
+
+
+def test_recorded_request_for_a_vote_changes_nothing(database: LocalPostgreSQL) -> None:
+    """Somebody sends those of the earlier elections again, to each member."""
+    clusters = database.await_healthy()
+    before = [each.await_role("primary", "standby").vote for each in clusters]
+    for asked, candidate, number in product(clusters, clusters[1:], {1, clusters[0].await_role("primary").number}):
+        vote = {"to": asked.member.name, "question": "vote", "number": number, "candidate": candidate.member.name}
+        words = ("-d", json.dumps(vote), "-H", sign_request(database, json.dumps(vote)))
+        assert candidate.run(*CURL, *words, f"https://{asked.member.name}:{GUARD_PORT}") == "null"
+    assert [each.await_role("primary", "standby").vote for each in clusters] == before
+
+
+def test_only_the_guard_has_passwords_for_other_members(database: LocalPostgreSQL) -> None:
+    """It is not documented that Patroni gives the WAL receiver its own file, and everything else that of PGPASSFILE."""
+    primary, replica, _other = database.await_healthy()
+    passwords = [base64.b64decode(database.secret["data"][key]).decode() for key in GUARDED]
+    for pid in replica.member.network.list_processes("patroni", "postgres"):
+        variables = Path(f"/proc/{pid}/environ").read_text(errors="replace")
+        assert not any(each in variables for each in passwords)
+    assert not any(each in cluster.read_log() for each in passwords for cluster in database.clusters)
+    assert f"passfile={STREAM_PASSWORD} " in replica.query("SHOW primary_conninfo")
+    for path in (STREAM_PASSWORD, COPY_PASSWORD):
+        assert {line.split(".")[0] for line in replica.run("cat", str(path)).splitlines()} == {primary.member.name}
+    with frozen(replica.member, "guard"):
+        count_refusals = replica.watch_log("no password supplied")
+        replica.run("rm", str(STREAM_PASSWORD))
+        replica.run("kill", replica.query("SELECT pid FROM pg_stat_wal_receiver"))
+        wait_until(lambda: count_refusals() > 2, "it cannot connect")
+        assert replica.member.name not in primary.query("SELECT application_name FROM pg_stat_replication")
+
+
+def test_server_does_not_inherit_the_connection_settings_of_the_members(database: LocalPostgreSQL) -> None:
+    """They would apply to each subscription and each foreign server of a user."""
+    primary = database.await_healthy()[0]
+    copy = "CREATE TEMPORARY TABLE found (line text); COPY found FROM PROGRAM 'env | cut -d= -f1'; TABLE found"
+    names = {*primary.query(copy).split()}
+    assert "PATH" in names and not names & {*SERVICE, *VERIFIED}

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.agreement import make_id
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import users as users_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.logins import LoginSecrets
@@ -235,7 +236,7 @@ def test_template_of_another_team_is_only_copied_with_an_acceptance(teams: Teams
     """That team gets its template in the first run. It needs no acceptance for a copy of its own."""
     entries = [SHOP, SHOP | {"name": "copy", "template": "shop"}, BANK | {"template": "shop"}]
     (risk,) = find_risks(teams.declare(entries))
-    assert risk.startswith("postgresql.template=postgresql/db:bank:")
+    assert risk == f"postgresql.template=postgresql/db:bank:{make_id('shop')}"
     assert teams.primary.query("SELECT datname FROM pg_database WHERE datname IN ('copy', 'bank')") == "copy"
     assert "create database bank" in teams.declare(entries, risk)
     assert teams.declare(entries) == []

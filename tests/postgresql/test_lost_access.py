@@ -1,0 +1,72 @@
+"""A user who has lost its access keeps no session, in any member and of any kind."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from helpers.local_changes import declare
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.teams import Teams, check_delayed_login_is_ended, open_session
+from helpers.waiting import wait_until
+
+GUEST = {"name": "shop", "databases": ["bank"], "role_attr_flags": "REPLICATION"}
+# The kinds of sessions, as options of libpq.
+KINDS = {"plain": "", "logical": "replication=database", "physical": "replication=true"}
+SESSIONS = "FROM pg_stat_activity WHERE application_name LIKE 'test-%'"
+LIST_SENDERS = "SELECT pid FROM pg_stat_replication WHERE usename = 'replicator' ORDER BY 1"
+
+
+@pytest.fixture
+def teams(database: LocalPostgreSQL) -> Iterator[Teams]:
+    """The user shop may read the table of bank, and both replicas know that."""
+    teams = Teams(database)
+    declare_guest(teams)
+    teams.run("bank", "bank", "CREATE TABLE accounts AS SELECT 1 AS id; GRANT ALL ON accounts TO PUBLIC")
+    for each in database.clusters:
+        each.await_replay(teams.primary.query("SELECT pg_current_wal_flush_lsn()"))
+    yield teams
+    declare_guest(teams)
+    teams.drop_all()
+
+
+def declare_guest(teams: Teams, **changed: Any) -> None:
+    users = [GUEST | changed, {"name": "bank"}]
+    lines = declare(teams.database, {}, users=users, databases=[{"name": "bank", "owner": "bank"}])
+    assert "cannot" not in str(lines)
+
+
+def list_sessions(cluster: LocalCluster) -> set[str]:
+    return {name.removeprefix("test-") for name in cluster.query(f"SELECT application_name {SESSIONS}").split()}
+
+
+@pytest.mark.parametrize(
+    ("changed", "kept"),
+    [
+        ({"databases": []}, {"physical"}),
+        ({"role_attr_flags": "NOREPLICATION"}, {"plain"}),
+        ({"role_attr_flags": "NOLOGIN"}, set()),
+        ({"state": "absent"}, set()),
+    ],
+    ids=["connect", "replication", "login", "dropped"],
+)
+def test_sessions_end_with_their_right(teams: Teams, changed: dict[str, Any], kept: set[str]) -> None:
+    members = teams.database.await_healthy()[:2]
+    senders = teams.primary.query(LIST_SENDERS)
+    for member in members:
+        open_session(member, "user=bank dbname=bank application_name=test-owner")
+        for name, options in KINDS.items():
+            open_session(member, f"user=shop dbname=bank application_name=test-{name} {options}")
+    wait_until(lambda: all(list_sessions(each) == {"owner", *KINDS} for each in members))
+    declare_guest(teams, **changed)
+    wait_until(lambda: all(list_sessions(each) <= {"owner", *kept} for each in members))
+    assert [list_sessions(each) for each in members] == 2 * [{"owner", *kept}]
+    assert teams.primary.query(LIST_SENDERS) == senders
+    for member in members:
+        member.query(f"SELECT pg_terminate_backend(pid) {SESSIONS}")
+
+
+def test_login_that_sleeps_is_ended(teams: Teams) -> None:
+    check_delayed_login_is_ended(teams.primary, "user=shop dbname=bank")
