@@ -57,6 +57,8 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
         fixtures = getattr(item, "funcargs", {})
         for temporary in filter(None, [fixtures.get("tmp_path"), getattr(fixtures.get("database"), "folder", None)]):
             copy_logs(temporary, folder)
-        if folder.exists():
-            report.sections.append(("Logs of Pods and processes", str(folder)))
+        folder.mkdir(parents=True, exist_ok=True)
+        # pytest only prints failures when all tests have ended, which can be an hour later.
+        (folder / f"failure-in-{report.when}.txt").write_text(report.longreprtext)
+        report.sections.append(("Logs of Pods and processes", str(folder)))
     return report
