@@ -241,7 +241,7 @@ def test_entry_that_fails_locks_nobody_out(lab: Lab, outside: dict[str, Any]) ->
     users = [{"name": "late", "secret_namespaces": ["late"]}, *USERS]
     databases = [{"name": "late", "owner": "late", "template": "missing"}, *DATABASES]
     result = try_to_apply(lab, new_passwords=[SHOP, "postgres"], users=users, databases=databases)
-    assert result["failed"] and "cannot create database late" in result["msg"], result
+    assert result["failed"] and "Its template missing does not exist" in result["msg"], result
     assert read_passwords(lab)["postgres"] != before and read_login(lab)["password"] != outside["password"]
     psycopg.connect(**outside | {"password": read_login(lab)["password"]}).close()
     assert kubectl(lab, "k8s-1", "get", "secrets", "-n", "late", "-o", "name") == ""
