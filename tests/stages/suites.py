@@ -17,9 +17,11 @@ STORIES = sorted({path.parent.name for path in ROOT.glob("tests/stories/*/test_*
 # These come last. A lab that starts beside them takes the processors for so long that their members miss deadlines.
 STORIES_OF_PROCESSES = ("etcd", "postgresql_data", "postgresql_elections")
 _IN_RANDOM_ORDER = ("api", *STORIES_OF_PROCESSES)
-# The first checks that a lab leaves nothing on the whole machine. The others take both processors: one has sixty Pods,
-# and the last starts a PostgreSQL while another one, two etcd and twelve proxies run.
-SOLITARY_STORIES = ("lab", "many_databases", "postgresql_versions")
+SOLITARY_STORIES = (
+    "lab",  # It checks that a lab leaves nothing on the whole machine.
+    "many_databases",  # Its sixty Pods take both processors.
+    "postgresql_versions",  # Two PostgreSQL databases with their proxies and two etcd clusters take both processors.
+)
 
 
 def _make_tests(name: str, folder: str, *options: str, nice: int = _TESTS_NICE) -> Stage:
