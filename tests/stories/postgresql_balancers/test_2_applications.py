@@ -239,9 +239,12 @@ def test_entry_that_fails_locks_nobody_out(lab: Lab, outside: dict[str, Any]) ->
     """It does not stop the change of our own passwords either, and it gets no Secret for a database that is missing."""
     before = read_passwords(lab)["postgres"]
     users = [{"name": "late", "secret_namespaces": ["late"]}, *USERS]
-    databases = [{"name": "late", "owner": "late", "template": "missing"}, *DATABASES]
+    refused_by_server = {"name": "late", "owner": "late", "encoding": "missing"}
+    refused_by_site = {"name": "copy", "owner": "late", "template": "missing"}
+    databases = [refused_by_server, refused_by_site, *DATABASES]
     result = try_to_apply(lab, new_passwords=[SHOP, "postgres"], users=users, databases=databases)
     assert result["failed"] and "Its template missing does not exist" in result["msg"], result
+    assert "cannot create database late" in result["msg"] and "not a valid encoding name" in result["msg"], result
     assert read_passwords(lab)["postgres"] != before and read_login(lab)["password"] != outside["password"]
     psycopg.connect(**outside | {"password": read_login(lab)["password"]}).close()
     assert kubectl(lab, "k8s-1", "get", "secrets", "-n", "late", "-o", "name") == ""
