@@ -11,7 +11,7 @@ import signal
 import subprocess
 import threading
 import time
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -96,6 +96,18 @@ def cut_off(database: LocalPostgreSQL, cluster: LocalCluster, share: float = 1) 
     """Its Pods only reach each other. Commands can still be run in them."""
     with cut(cluster.pods, list_other_pods(database, cluster), share):
         yield
+
+
+@contextmanager
+def cut_off_primary(database: LocalPostgreSQL, primary: LocalCluster) -> Iterator[Callable[[], None]]:
+    """Cut off the cluster of the primary, which accepts writes until the test calls the function that it gets.
+
+    Patroni demotes such a primary after some seconds, which a test on a slow machine would miss. So Patroni is frozen.
+    """
+    with ExitStack() as freezing:
+        freezing.enter_context(frozen(primary.member, "patroni"))
+        with cut_off(database, primary):
+            yield freezing.close
 
 
 @contextmanager

@@ -15,7 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
-from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, frozen, frozen_child, lagging
+from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, cut_off_primary, frozen, frozen_child, lagging
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
@@ -89,8 +89,9 @@ def test_members_that_do_not_hear_the_last_one_are_not_given_up(database: LocalP
 def test_wal_that_the_primary_lacks_is_kept(database: LocalPostgreSQL) -> None:
     """A former primary has a commit that no other member has, and cannot start. Only a person may give that up."""
     old, *others = database.await_healthy()
-    with cut_off(database, old):
+    with cut_off_primary(database, old) as allow_demotion:
         old.query("SET synchronous_commit = local; CREATE TABLE only_here ()")
+        allow_demotion()
         break_data(database, old, BROKEN_CONTROL)
         database.await_writes(*others)
     database.await_writes()

@@ -18,7 +18,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from helpers.local_backups import Backups, run_archived
 from helpers.local_changes import declare
-from helpers.local_faults import cut_off, frozen_child
+from helpers.local_faults import cut_off_primary, frozen_child
 from helpers.teams import Teams
 from helpers.waiting import wait_for, wait_until
 from helpers.written_rows import NAMESPACE
@@ -151,7 +151,7 @@ def test_former_primary_has_archived_more_than_the_new_one(backups: Backups, mon
     before = time.time()
     backups.archive_segment(former)
     former.query("UPDATE notes SET note = note")  # a replica has now confirmed that whole segment
-    with cut_off(database, former):
+    with cut_off_primary(database, former) as allow_demotion:
         with backups.out_of_reach(*others), monkeypatch.context() as patch:
             former.query(BULK_LOAD)
             primary = wait_for(lambda: [each for each in others if each.is_primary()])[0]
@@ -159,6 +159,7 @@ def test_former_primary_has_archived_more_than_the_new_one(backups: Backups, mon
             after = time.time()
             former.query("BEGIN; DELETE FROM notes; ROLLBACK")
             backups.archive_segment(former)
+            allow_demotion()
             patch.setattr(restore, "_ARCHIVE_SECONDS", 5)
             with pytest.raises(ModuleError, match="its latest WAL is not in the store"):
                 backups.choose()

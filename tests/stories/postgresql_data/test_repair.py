@@ -22,7 +22,7 @@ from helpers.local_faults import (
     BROKEN_CONTROL,
     break_data,
     cut,
-    cut_off,
+    cut_off_primary,
     frozen_child,
     request_switchover,
     restart,
@@ -133,8 +133,9 @@ def test_former_primary_lacks_the_wal_after_its_rewind(database: LocalPostgreSQL
     count_rewinds = old.watch_log("pg_rewind exit code=0")
     old.query("CHECKPOINT")  # pg_rewind needs the WAL from there on
     database.await_healthy()
-    with cut_off(database, old):
+    with cut_off_primary(database, old) as allow_demotion:
         old.run("psql", "-c", "SET synchronous_commit = local", "-c", "CREATE TABLE rewound ()")
+        allow_demotion()
         others = [each for each in database.clusters if each is not old]
         database.await_writes(*others)
         write_wal(next(each for each in others if each.await_role("primary", "standby").role == "primary"), 20)

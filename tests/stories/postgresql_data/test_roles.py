@@ -16,7 +16,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import HOLD_LOCK
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import parse_roles
 from helpers.local_changes import apply_parameters, repair
-from helpers.local_faults import cut_off, restart
+from helpers.local_faults import cut_off_primary, restart
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE, POOL, count_failures
@@ -55,8 +55,9 @@ def test_pooler_and_rewind_do_not_need_the_superuser(database: LocalPostgreSQL) 
     count_rewinds = old.watch_log("pg_rewind exit code=0")
     old.run("psql", "-c", "CREATE ROLE shop LOGIN PASSWORD 'of-shop'", "-c", "ALTER ROLE postgres PASSWORD 'new'")
     old.query("CHECKPOINT")  # pg_rewind needs the WAL from there on
-    with cut_off(database, old):
+    with cut_off_primary(database, old) as allow_demotion:
         old.run("psql", "-c", "SET synchronous_commit = local", "-c", "CREATE TABLE only_here ()")
+        allow_demotion()
         wait_until(lambda: any(each.await_role("primary", "standby").role == "primary" for each in others), "failover")
     database.await_healthy()
     assert count_rewinds() == 1

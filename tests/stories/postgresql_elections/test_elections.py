@@ -22,6 +22,7 @@ from helpers.local_clients import begin_savepoints, end_savepoints, make_checkpo
 from helpers.local_faults import (
     cut,
     cut_off,
+    cut_off_primary,
     dropped,
     find_children,
     frozen,
@@ -141,8 +142,9 @@ def test_all_lose_power_during_a_long_transaction(on_disks: LocalPostgreSQL, doe
     make_checkpoints(clusters)
     with ExitStack() as away:
         if not does_primary_return:
-            away.enter_context(cut_off(database, old))
+            allow_demotion = away.enter_context(cut_off_primary(database, old))
             old.query("SET synchronous_commit = local; CREATE TABLE only_here ()")
+            allow_demotion()
         with without_power(*(each.member for each in clusters)):
             pass
         database.await_writes(*others, timeout=RETURN_SECONDS)
