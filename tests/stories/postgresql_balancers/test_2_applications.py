@@ -94,6 +94,11 @@ def read_passwords(lab: Lab, context: str = "control") -> dict[str, str]:
     return decode_secret(get_object(lab, "secrets", "db-passwords", NAMESPACE, context))
 
 
+def list_proxies(lab: Lab, context: str) -> set[str]:
+    pods = kubectl(lab, context, "get", "pods", "-n", NAMESPACE, "-o", "name").split()
+    return {pod for pod in pods if "db-proxy" in pod}
+
+
 def await_writes(lab: Lab, contexts: Collection[str] = MEMBERS) -> None:
     since = time.time()
     wait_until(lambda: have_written(applications.read_rows(lab, contexts, last=30), contexts, since))
@@ -200,7 +205,7 @@ def test_a_thousand_clients_in_one_pod(lab: Lab, outside: dict[str, Any]) -> Non
 
     resource.setrlimit(resource.RLIMIT_NOFILE, (4096, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
     kubectl(lab, "k8s-1", "scale", "-n", NAMESPACE, "deployment/db-proxy", "--replicas=1")
-    wait_until(lambda: kubectl(lab, "k8s-1", "get", "pods", "-n", NAMESPACE, "-o", "name").count("db-proxy") == 1)
+    wait_until(lambda: len(list_proxies(lab, "k8s-1")) == 1)
     assert sum(asyncio.run(use_all())) == 1000
     apply(lab)
 
@@ -249,6 +254,30 @@ def test_entry_that_fails_locks_nobody_out(lab: Lab, outside: dict[str, Any]) ->
     psycopg.connect(**outside | {"password": read_login(lab)["password"]}).close()
     assert kubectl(lab, "k8s-1", "get", "secrets", "-n", "late", "-o", "name") == ""
     apply(lab, users=[*USERS, {"name": "late", "state": "absent"}])
+    await_writes(lab)
+
+
+def test_steps_after_a_leak_end_the_sessions_of_the_thief(lab: Lab, outside: dict[str, Any]) -> None:
+    """The steps are those of users.md. This thief only uses the proxies of k8s-1, and delays no login."""
+    stolen = outside | {"user": "Other Team", "password": GIVEN, "dbname": "other"}
+    sessions = [psycopg.connect(**stolen, port=port, autocommit=True) for port in PORTS]
+    for session in sessions:
+        session.execute("SELECT")
+    apply(lab, users=[USERS[0], USERS[1] | {"role_attr_flags": "NOLOGIN"}])
+    old_proxies = list_proxies(lab, "k8s-1")
+    kubectl(lab, "k8s-1", "-n", NAMESPACE, "rollout", "restart", "deployment", "db-proxy")
+    wait_until(lambda: old_proxies.isdisjoint(list_proxies(lab, "k8s-1")), "the end of the old proxies")
+    renewed = {"password": f"renewed {GIVEN}"}
+    apply(lab, users=[USERS[0], USERS[1] | renewed | {"role_attr_flags": "LOGIN"}])
+    for port, session in zip(PORTS, sessions, strict=True):
+        with psycopg.connect(**stolen | renewed, port=port) as connection:
+            connection.execute("SELECT")
+        with pytest.raises(psycopg.OperationalError):
+            session.execute("SELECT")
+        assert session.broken
+        with pytest.raises(psycopg.OperationalError, match="authentication failed"):
+            psycopg.connect(**stolen, port=port)
+    apply(lab)
     await_writes(lab)
 
 
