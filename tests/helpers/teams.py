@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from helpers.local_changes import declare
+from helpers.local_faults import find_children
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_until
 from helpers.written_rows import NAMESPACE
@@ -14,7 +16,8 @@ from helpers.written_rows import NAMESPACE
 _PASSWORDS = {"shop": "of-shop", "bank": "of-bank"}
 IS_SLEEPING = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
 LIST_SUPERUSERS = "SELECT rolname FROM pg_catalog.pg_roles WHERE rolsuper"
-_LIST_LOGINS = "SELECT pid FROM pg_locks WHERE classid = 'pg_database'::regclass AND mode = 'RowExclusiveLock'"
+# The kinds of sessions, as options of libpq.
+SESSION_KINDS = {"plain": "", "logical": "replication=database", "physical": "replication=true"}
 # From a database without an encoding, also one with any bytes in its name can be dropped.
 _DROP_ALL = r"""
 CREATE DATABASE bytes TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
@@ -38,13 +41,19 @@ def open_session(cluster: LocalCluster, address: str) -> None:
     cluster.run("sh", "-c", '(sleep 300 | psql "$1") >/dev/null 2>&1 &', "sh", address)
 
 
-def check_delayed_login_is_ended(cluster: LocalCluster, address: str) -> None:
-    """Begin a login that asks to sleep for half an hour after all checks, and wait until the guard has ended it."""
+def check_delayed_logins_are_ended(cluster: LocalCluster, name: str) -> None:
+    """Begin logins that ask to sleep for half an hour after all checks, and wait until the guard has ended them.
+
+    They are those of the user shop, who must have REPLICATION, to the database of this name.
+    """
     count_ended = cluster.watch_log("its login has lasted more than")
-    open_session(cluster, f"{address} application_name=late options='-c post_auth_delay=1800'")
-    wait_until(count_ended)
-    wait_until(lambda: not cluster.query(_LIST_LOGINS))
-    assert not cluster.query("SELECT pid FROM pg_stat_activity WHERE application_name = 'late'")
+    for options in SESSION_KINDS.values():
+        open_session(cluster, f"user=shop dbname={name} {options} options='-c post_auth_delay=1800'")
+    list_sleeping = partial(find_children, cluster.member, "[local] startup")
+    wait_until(lambda: len(list_sleeping()) >= len(SESSION_KINDS), "the sleeping logins")
+    wait_until(lambda: not list_sleeping(), "the end of these logins")
+    assert count_ended() == len(SESSION_KINDS)  # and no process of the server itself
+    assert not cluster.query("SELECT pid FROM pg_stat_activity WHERE usename = 'shop' AND query = ''")
 
 
 class Teams:

@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
 
 from helpers.local_changes import declare
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
-from helpers.teams import Teams, check_delayed_login_is_ended, open_session
+from helpers.teams import SESSION_KINDS, Teams, check_delayed_logins_are_ended, open_session
 from helpers.waiting import wait_until
 
 GUEST = {"name": "shop", "databases": ["bank"], "role_attr_flags": "REPLICATION"}
-# The kinds of sessions, as options of libpq.
-KINDS = {"plain": "", "logical": "replication=database", "physical": "replication=true"}
 SESSIONS = "FROM pg_stat_activity WHERE application_name LIKE 'test-%'"
 LIST_SENDERS = "SELECT pid FROM pg_stat_replication WHERE usename = 'replicator' ORDER BY 1"
 
@@ -57,9 +56,9 @@ def test_sessions_end_with_their_right(teams: Teams, changed: dict[str, Any], ke
     senders = teams.primary.query(LIST_SENDERS)
     for member in members:
         open_session(member, "user=bank dbname=bank application_name=test-owner")
-        for name, options in KINDS.items():
+        for name, options in SESSION_KINDS.items():
             open_session(member, f"user=shop dbname=bank application_name=test-{name} {options}")
-    wait_until(lambda: all(list_sessions(each) == {"owner", *KINDS} for each in members))
+    wait_until(lambda: all(list_sessions(each) == {"owner", *SESSION_KINDS} for each in members))
     declare_guest(teams, **changed)
     wait_until(lambda: all(list_sessions(each) <= {"owner", *kept} for each in members))
     assert [list_sessions(each) for each in members] == 2 * [{"owner", *kept}]
@@ -68,5 +67,11 @@ def test_sessions_end_with_their_right(teams: Teams, changed: dict[str, Any], ke
         member.query(f"SELECT pg_terminate_backend(pid) {SESSIONS}")
 
 
-def test_login_that_sleeps_is_ended(teams: Teams) -> None:
-    check_delayed_login_is_ended(teams.primary, "user=shop dbname=bank")
+def test_logins_that_sleep_are_ended(teams: Teams) -> None:
+    """In the primary, and in a replica, whose replay also has a transaction and no user."""
+    with ThreadPoolExecutor() as pool:
+        checks = [
+            pool.submit(check_delayed_logins_are_ended, each, "bank") for each in teams.database.await_healthy()[:2]
+        ]
+    for check in checks:
+        check.result()

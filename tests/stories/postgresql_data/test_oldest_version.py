@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from helpers.local_postgresql import make_postgresql
-from helpers.teams import IS_SLEEPING, Teams, check_delayed_login_is_ended
+from helpers.teams import IS_SLEEPING, Teams, check_delayed_logins_are_ended
 from helpers.waiting import wait_until
 
 
@@ -26,7 +26,8 @@ def test_user_keeps_no_session_and_no_login(tmp_path: Path) -> None:
         database.start()
         teams = Teams(database)
         teams.declare([{"name": "shop", "owner": "shop"}])
-        check_delayed_login_is_ended(teams.primary, "user=shop dbname=shop")
+        teams.primary.query("ALTER ROLE shop REPLICATION")
+        check_delayed_logins_are_ended(teams.primary, "shop")
         teams.start("shop", "shop", "")
         teams.primary.query("ALTER ROLE shop NOLOGIN")
         wait_until(lambda: not teams.primary.query(IS_SLEEPING))

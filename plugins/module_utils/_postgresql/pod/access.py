@@ -24,11 +24,13 @@ WHERE backend_type IN ('client backend', 'walsender') AND usesysid IS NOT NULL A
     WHEN backend_type = 'walsender' AND NOT (rolreplication OR rolsuper) THEN true
     ELSE NOT (rolcanlogin AND has_database_privilege(usesysid, datid, 'CONNECT')) END
 """  # noqa: S608 - constants
-# Until a login is complete, it has this lock on its database, and no user in pg_stat_activity.
+# Until a login is complete, it is in a transaction, and has no user in pg_stat_activity. That also holds for physical
+# replication, which has no database. Autovacuum and the replay have no user either.
 _LIST_LOGINS = """
 SELECT pid, virtualtransaction FROM pg_lock_status()
-WHERE locktype = 'object' AND classid = 'pg_database'::regclass AND mode = 'RowExclusiveLock' AND granted
-  AND pid IS NOT NULL AND pid NOT IN (SELECT pid FROM pg_stat_get_activity(NULL) WHERE usesysid IS NOT NULL)
+WHERE locktype = 'virtualxid' AND virtualxid = virtualtransaction AND pid IS NOT NULL AND pid NOT IN (
+  SELECT pid FROM pg_stat_get_activity(NULL)
+  WHERE usesysid IS NOT NULL OR backend_type NOT IN ('client backend', 'walsender'))
 """
 _LOGIN_SECONDS = 30
 _logger = logging.getLogger(__name__)
