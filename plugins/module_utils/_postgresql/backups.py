@@ -141,6 +141,12 @@ def read_store_settings(module: Module, database: Database, setup: Setup) -> tup
     return make_store_settings(backup, archive, secret, read_key(backup), ca), []
 
 
+def read_present_settings(client: Client, database: Database) -> str:
+    """Return the settings of the store that this cluster has, or an empty string. Never print them. Raises ApiError."""
+    secret = decode_secret(client.get(object_path(make_store_secret(database, ""))))
+    return secret.get(places.STORE_SETTINGS.name, "")
+
+
 def _make_finding(context: str, message: str, cure: str) -> Finding:
     return FatalFinding("postgresql.store", context, message, "the members cannot use the store", cure)
 
@@ -226,8 +232,9 @@ def _take(module: Module, members: list[Commands], cluster: Mapping[str, Any]) -
 
 def _prove(module: Module, client: Client, cluster: Mapping[str, Any]) -> str:
     database, setup, seconds = parse_database(cluster, POSTGRESQL), get_setup(cluster), module.params["timeout"]
-    secret = decode_secret(client.get(object_path(make_store_secret(database, "")), missing_ok=False))
+    settings = read_present_settings(client, database)
+    if not settings:
+        raise CommandError(f"{client.context} lacks the Secret with the settings of the store, which site writes")
     module.display(f"{database.key}: restore it in a temporary Pod in {client.context}")
-    settings = secret.get(places.STORE_SETTINGS.name, "")
     with open_pod(module, client, setup, settings, seconds=seconds, has_volume=True) as pod:
         return describe_last_commit(pod.run(backup_commands.prove, setup.version, seconds=seconds).get("last_commit"))

@@ -27,7 +27,7 @@ from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import read_files
 from .._module import Module, join_results
 from .._report import Finding
-from .backups import check_store, read_store_settings
+from .backups import check_store, read_present_settings, read_store_settings
 from .cluster import check_request, make_renewal, refuse, replace_options, update_proxy, write_objects
 from .home import move_home
 from .links import connect_members
@@ -37,7 +37,7 @@ from .remains import delete_unused
 from .roll import SetupRoll
 from .rotation import change_passwords
 from .rules.accounts import list_wrong_roles
-from .rules.backups import check_store_changes, describe_store_changes, record_store
+from .rules.backups import check_same_key, check_store_changes, describe_store_changes, record_store
 from .rules.changes import Member, Members
 from .rules.checks import (
     check_change,
@@ -119,7 +119,9 @@ class Change:
         if findings and is_same_place:  # a new control plane lacks the Secret
             module.warn(f"{database.key} keeps its store as it is. {findings[0].context}: {findings[0].message}.")
             return setup, ""
-        if settings and not module.check_mode:
+        if settings:
+            findings = check_same_key(database.key, read_present_settings(module.client(), database), settings)
+        if settings and not findings and not module.check_mode:
             findings = check_store(module, self.clients, database, setup, settings, is_empty=False)
         refuse(module, findings, "change")
         return setup, settings

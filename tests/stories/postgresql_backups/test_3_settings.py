@@ -29,8 +29,9 @@ def test_another_key_is_refused(lab: Lab, tmp_path: Path) -> None:
     output = refuse(lab, "site", *ONLY_POSTGRESQL, postgresql_backup_key_file=str(tmp_path / "key"))
     assert "postgresql_backup_key_file is not a file" in output, output
     (tmp_path / "key").write_text("another key, which is long enough")
-    output = refuse(lab, "site", *ONLY_POSTGRESQL, postgresql_backup_key_file=str(tmp_path / "key"))
-    assert "the key is another one" in output, output
+    for mode in ([], ["--check"]):  # the second does not ask the store
+        output = refuse(lab, "site", *ONLY_POSTGRESQL, *mode, postgresql_backup_key_file=str(tmp_path / "key"))
+        assert "the key is another one than that with which its members encrypt" in output, output
 
 
 def test_fewer_days_need_an_acceptance(lab: Lab) -> None:

@@ -160,6 +160,15 @@ def test_wrong_key_bucket_or_ca(gone: Gone, tmp_path: Path) -> None:
             backups.commands.run(backup_commands.try_store)
 
 
+def test_wrong_key_before_the_first_base_backup_has_ended(gone: Gone) -> None:
+    backups = gone.backups
+    for path in backups.list_files("done/*") + backups.list_files("wal/*.history/*"):
+        path.unlink()
+    assert backups.commands.run(backup_commands.try_store) == {}
+    with refused(backups, "the key is another one", key="another key, which is long enough"):
+        backups.commands.run(backup_commands.try_store)
+
+
 def test_times_that_cannot_be_reached(gone: Gone) -> None:
     for target in (gone.times[0] - 3600, time.time() + 3600):
         with pytest.raises(ModuleError, match=r"(?s)no backup reaches.*its end"):

@@ -16,7 +16,7 @@ from contextlib import suppress
 from typing import Any
 
 from . import backups
-from .archive import TESTED, Archive, UnreachableError, choose_archive, choose_source, list_bases
+from .archive import TESTED, Archive, UnreachableError, choose_archive, choose_source, list_bases, list_copies
 from .files import delete_data
 from .recovery import RecoveryError, check_data, recover
 from .session import ServerError
@@ -46,8 +46,11 @@ def prove(version: int) -> dict[str, Any]:
 
 
 def _check_key(store: Store, paths: Sequence[str]) -> None:
-    for base in list_bases(paths)[-1:]:
-        b"".join(store.download(base.mark))
+    """Decrypt the mark of the last base backup, or the last WAL before the first one ends. Raises StoreError."""
+    marks = [base.mark for base in list_bases(paths)]
+    of_wal = sorted(copy.path for copies in list_copies(paths).values() for copy in copies)
+    for path in (marks or of_wal)[-1:]:
+        b"".join(store.download(path))
 
 
 def try_store() -> dict[str, Any]:

@@ -90,6 +90,26 @@ def make_store_settings(backup: Mapping[str, Any], archive: str, secret: Mapping
     return json.dumps({**settings, "archive": archive, "key": key, "ca": ca}, sort_keys=True)
 
 
+def check_same_key(key: str, present: str, requested: str) -> list[Finding]:
+    """Refuse a second encryption key for one archive, which no key could then restore.
+
+    ``key`` is namespace/name of the database. ``present`` and ``requested`` are results of ``make_store_settings``.
+    The store cannot show this while the archive is still empty. If ``present`` is missing or damaged, only the trial of
+    the store decides.
+    """
+    after = json.loads(requested)
+    try:
+        before = json.loads(present)
+        is_same_archive = before["place"] == after["place"] and before["archive"] == after["archive"]
+        if not is_same_archive or before["key"] == after["key"]:
+            return []
+    except (ValueError, LookupError, TypeError):
+        return []
+    message = "the key is another one than that with which its members encrypt their backups"
+    cure = "Set postgresql_backup_key_file back. Another key needs another prefix"
+    return [FatalFinding("postgresql.store", key, message, "neither key could restore the archive", cure)]
+
+
 def check_earlier_archives(key: str, archives: Sequence[str]) -> list[Finding]:
     """For a new database that would be empty."""
     if not archives:

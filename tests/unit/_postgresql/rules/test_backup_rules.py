@@ -14,9 +14,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import Position
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
+    CREDENTIALS,
     Archiving,
     check_backup_options,
     check_backups,
+    check_same_key,
     check_store_changes,
     describe_databases,
     describe_store_changes,
@@ -24,6 +26,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     format_target_time,
     is_requested,
     limit_to_history,
+    make_store_settings,
     parse_archiving,
     parse_target_time,
     record_store,
@@ -103,6 +106,17 @@ def test_change_of_the_store_is_shown_and_its_risks_name_one_database(
     assert len(ids) == len(risks) and all(map(str.startswith, ids, risks))
     assert describe_store_changes(before, after)
     assert not describe_store_changes(after, after) and not check_store_changes("pg/db", after, after)
+
+
+def test_archive_gets_no_second_key() -> None:
+    def make_settings(key: str, prefix: str = "", password: str = KEY) -> str:
+        s3 = {**S3, "prefix": prefix, **dict.fromkeys(["endpoint_url", "region", "addressing_style"])}
+        return make_store_settings(BACKUP | {"s3": s3}, f"{prefix}db-1", dict.fromkeys(CREDENTIALS, password), key, "")
+
+    (refusal,) = check_same_key("pg/db", make_settings(KEY), make_settings(2 * KEY))
+    assert not refusal.acceptable and KEY not in str(refusal)
+    for present in (make_settings(KEY, password=2 * KEY), make_settings(2 * KEY, prefix="old/"), "", "[]", "{}"):
+        assert check_same_key("pg/db", present, make_settings(KEY)) == []
 
 
 def test_place_has_no_password() -> None:
