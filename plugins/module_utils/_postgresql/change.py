@@ -37,7 +37,13 @@ from .remains import delete_unused
 from .roll import SetupRoll
 from .rotation import change_passwords
 from .rules.accounts import list_wrong_roles
-from .rules.backups import check_same_key, check_store_changes, describe_store_changes, record_store
+from .rules.backups import (
+    check_same_key,
+    check_store_changes,
+    describe_store_changes,
+    record_store,
+    record_store_change,
+)
 from .rules.changes import Member, Members
 from .rules.checks import (
     check_change,
@@ -87,6 +93,7 @@ class Change:
         setup = replace_options(existing, module.params)
         if setup.backup_image:
             setup = record_store(setup, module.params["backup"])
+        setup = record_store_change(existing, setup)
         refuse(module, check_quantities(database.name, setup), "change")  # all other checks calculate with them
         findings = check_request(module, setup) + check_store_changes(database.key, existing, setup)
         findings += check_change(database, existing, setup, module.params["placement"])

@@ -98,8 +98,8 @@ def test_other_credentials_and_another_key_need_no_restart(lab: Lab, tmp_path: P
 
 def test_backups_only_end_with_an_acceptance(lab: Lab) -> None:
     output = refuse(lab, "site", *ONLY_POSTGRESQL, backup_s3={})
-    assert "[postgresql.no_backups=postgresql/db]" in output, output
-    succeed(lab, "site", *ONLY_POSTGRESQL, backup_s3={}, kubeblocks_accept=["postgresql.no_backups=postgresql/db"])
+    (risk,) = {*re.findall(r"\[(postgresql\.no_backups=postgresql/db:\w+)\]", output)}
+    succeed(lab, "site", *ONLY_POSTGRESQL, backup_s3={}, kubeblocks_accept=[risk])
     for context in ("control", "k8s-1"):
         assert "db-store" not in kubectl(lab, context, "get", "secrets", "-n", NAMESPACE)
     check_rows(lab)

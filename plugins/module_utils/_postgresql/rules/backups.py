@@ -137,6 +137,17 @@ def record_store(setup: Setup, backup: Mapping[str, Any]) -> Setup:
     return replace(setup, backup_place=_get_place(backup), backup_keep_days=backup["keep_days"])
 
 
+def record_store_change(existing: Setup, requested: Setup) -> Setup:
+    """Return the requested setup with what ``check_store_changes`` must later know of this change."""
+    if not describe_store_changes(existing, requested):
+        return requested
+    former_days = dict(existing.backup_former_days)
+    if existing.backup_place:
+        former_days[existing.backup_place] = existing.backup_keep_days
+    former_days.pop(requested.backup_place, None)
+    return replace(requested, backup_former_days=former_days, backup_changes=existing.backup_changes + 1)
+
+
 def _describe_days(days: float) -> str:
     if not days:
         return "ever"
@@ -159,32 +170,39 @@ def describe_store_changes(existing: Setup, requested: Setup) -> list[str]:
 def check_store_changes(key: str, existing: Setup, requested: Setup) -> list[Finding]:
     """Return the risks of changes that end, delete or abandon backups.
 
-    An older checkout is enough for them, or a variable that was meant for etcd or for another PostgreSQL.
+    An older checkout is enough for them, or a variable that was meant for etcd or for another PostgreSQL. Each id counts
+    once, so one that stays in an inventory accepts nothing later, and nothing in another installation.
     """
     if not existing.backup_place or not (requested.backup_image or existing.backup_image):
         return []
+    change_id = make_id(f"{existing.scope} {existing.backup_changes} {requested.backup_place}")[:8]
     if not requested.backup_image:
         message = "it has backups, and the inventory has none"
         cure = "Set backup_s3 with its secret again. To turn them off, add this id to kubeblocks_accept"
-        return [Finding(f"postgresql.no_backups={key}", key, message, "they would end", cure)]
-    findings = _check_retention(key, existing.backup_keep_days, requested.backup_keep_days)
+        return [Finding(f"postgresql.no_backups={key}:{change_id}", key, message, "they would end", cure)]
+    findings = _check_retention(key, existing, requested, change_id)
     if requested.backup_place != existing.backup_place:
         message = f"its backups are in {existing.backup_place}, and the inventory has {requested.backup_place}"
         impact = "restore would no longer find the present ones, and they would never expire"
         cure = "Set backup_s3 back, or add this id to kubeblocks_accept"
-        place_id = make_id(f"{existing.backup_place} {requested.backup_place}")[:8]
-        findings.append(Finding(f"postgresql.other_store={key}:{place_id}", key, message, impact, cure))
+        findings.append(Finding(f"postgresql.other_store={key}:{change_id}", key, message, impact, cure))
     return findings
 
 
-def _check_retention(key: str, before: float, after: float) -> list[Finding]:
-    """Both are in days, and 0 keeps all. This holds after a move too: another address can lead to the same bucket."""
+def _check_retention(key: str, existing: Setup, requested: Setup, change_id: str) -> list[Finding]:
+    """Compare the requested days with the present ones, and with those that the requested place has had before.
+
+    0 keeps all. The present days count after a move too, because another address can lead to the same bucket.
+    """
+    former = existing.backup_former_days.get(requested.backup_place, existing.backup_keep_days)
+    before = max(existing.backup_keep_days, former, key=lambda days: days or math.inf)
+    after = requested.backup_keep_days
     if (after or math.inf) >= (before or math.inf):
         return []
-    message = f"it keeps its backups for {_describe_days(before)}, and the inventory says {_describe_days(after)}"
+    message = f"it has kept its backups for {_describe_days(before)}, and the inventory says {_describe_days(after)}"
     impact = "the next base backup would delete the older ones"
     cure = "Set postgresql_backup_keep_days or backup_keep_days back, or add this id to kubeblocks_accept"
-    return [Finding(f"postgresql.fewer_days={key}:{before:g}-{after:g}", key, message, impact, cure)]
+    return [Finding(f"postgresql.fewer_days={key}:{before:g}-{after:g}.{change_id}", key, message, impact, cure)]
 
 
 def parse_target_time(text: str) -> float:

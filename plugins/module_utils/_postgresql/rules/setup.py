@@ -55,9 +55,11 @@ class Setup:
     parameters: Mapping[str, Any]
     failover_seconds: int
     backup_image: str = ""
-    # These two stay when backups are turned off.
+    # These four stay when backups are turned off.
     backup_place: str = ""  # the address of the bucket, with the prefix
     backup_keep_days: float = 0
+    backup_former_days: Mapping[str, float] = field(default_factory=dict)  # of each place when it was left
+    backup_changes: int = 0  # how often the place or the days have changed, or backups were turned on or off
     primary: str = ""
     pool_size: int = 0  # as it was requested, 0 for the default
     user_count: int = 0  # of the inventory, without our own accounts

@@ -30,6 +30,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     parse_archiving,
     parse_target_time,
     record_store,
+    record_store_change,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 
@@ -106,6 +107,30 @@ def test_change_of_the_store_is_shown_and_its_risks_name_one_database(
     assert len(ids) == len(risks) and all(map(str.startswith, ids, risks))
     assert describe_store_changes(before, after)
     assert not describe_store_changes(after, after) and not check_store_changes("pg/db", after, after)
+
+
+def list_risks_of_changes(*setups: Setup) -> list[str]:
+    """Return the ids of all risks on the way from the first of these setups to the last."""
+    existing = setups[0]
+    ids = []
+    for requested in setups[1:]:
+        ids += [each.id for each in check_store_changes("pg/db", existing, requested)]
+        existing = record_store_change(existing, requested)
+        assert record_store_change(existing, existing) == existing
+    return ids
+
+
+@pytest.mark.parametrize("edited", [make_setup(3), make_setup(30, prefix="other/"), OFF])
+def test_acceptance_counts_once_and_for_one_installation(edited: Setup) -> None:
+    first = make_setup(30)
+    ids = list_risks_of_changes(first, edited, first, edited)
+    ids += list_risks_of_changes(replace(first, scope="db-2"), edited)
+    assert len(ids) == len(set(ids)) >= 3
+
+
+def test_return_to_a_place_does_not_expire_what_it_was_to_keep() -> None:
+    ids = list_risks_of_changes(make_setup(0), make_setup(3, prefix="next/"), make_setup(3))
+    assert len([each for each in ids if each.startswith("postgresql.fewer_days=pg/db:0-3.")]) == 2
 
 
 def test_archive_gets_no_second_key() -> None:
