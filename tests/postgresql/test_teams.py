@@ -131,6 +131,20 @@ def test_database_with_tables_is_only_dropped_with_an_acceptance(teams: Teams) -
         assert re.fullmatch("drop database shop, which has (1 table|large objects)", line)
 
 
+def test_template_is_only_dropped_after_its_copy(teams: Teams) -> None:
+    """An edit renames a database in this way. PostgreSQL copies no database that has a session."""
+    teams.declare([SHOP])
+    teams.run("shop", "shop", "CREATE TABLE orders AS SELECT 7 AS id")
+    teams.start("shop", "shop", "SELECT")
+    entries = [{"name": "renamed", "owner": "shop", "template": "shop"}, {"name": "shop", "state": "absent"}]
+    risks = find_risks(teams.declare(entries, check=True))
+    lines = teams.declare(entries, *risks)
+    assert "cannot create database renamed" in lines[0] and "shop is not dropped" in lines[1], lines
+    teams.primary.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'shop'")
+    assert teams.declare(entries, *risks)[-1] == "drop database shop, which has 1 table"
+    assert teams.run("shop", "renamed", "TABLE orders") == "7"
+
+
 def test_new_owner_must_be_able_to_use_the_tables(teams: Teams) -> None:
     teams.declare([SHOP])
     teams.run("shop", "shop", "CREATE TABLE orders AS SELECT 7 AS id")

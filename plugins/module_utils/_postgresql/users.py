@@ -112,7 +112,7 @@ class Users:
             if logins[name].planned and logins[name].planned not in failed:
                 self.settled[name] = replace(logins[name], database=logins[name].planned, planned="")
         self._update_slots(failed)
-        return self._drop_absent(catalog)
+        return self._drop_absent(catalog, {declared[name]["template"] for name in failed})
 
     def _make_declared(self, entry: Entry, catalog: Catalog) -> Declared:
         return Declared(self.roll.database.key, self.roll.setup.scope, entry, catalog)
@@ -265,10 +265,15 @@ class Users:
             self.failures.append(self._describe_failure(f"read the extensions of {show(database.name)}", problem))
             return None
 
-    def _drop_absent(self, catalog: Catalog) -> set[str]:
-        """Return the absent users that the server no longer has."""
+    def _drop_absent(self, catalog: Catalog, needed: Collection[str]) -> set[str]:
+        """Return the absent users that the server no longer has. ``needed``: the templates of entries that failed."""
         for name, entry in select(self.databases, ABSENT).items():
-            if name in catalog.databases:
+            if name not in catalog.databases:
+                continue
+            if name in needed:
+                impact = "it is the template of a database that has failed, and its data may have no copy"
+                self._refuse((f"the database {show(name)} is not dropped", impact, "Correct that database first"))
+            else:
                 self._drop_database(self._make_declared(entry, catalog))
         absent = select(self.users, ABSENT)
         return {name for name in absent if name not in catalog.roles or self._run([roles.plan_user_drop(name)])}
