@@ -331,7 +331,7 @@ def test_secret_only_leads_to_a_database_that_can_be_used(teams: Teams, monkeypa
     monkeypatch.setattr(LoginSecrets, "delete_obsolete", lambda *_arguments: None)
     record = dict[str, Login]()
     monkeypatch.setattr(users_module, "read_logins", lambda *_arguments: dict(record))
-    monkeypatch.setattr(users_module.Users, "_record", lambda _self, logins, _before: record.update(logins) or [])
+    monkeypatch.setattr(users_module.Users, "_record", lambda self, logins: self._lock() or record.update(logins) or [])
 
     def update(databases: list[dict[str, Any]], *accept: str, **user: str) -> str:
         def run(module: Module) -> None:

@@ -4,10 +4,10 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cache, cached_property, partial
 from typing import Any
 
 from .._kube.errors import ApiError, ModuleError
@@ -45,6 +45,7 @@ class Users:
     lines: list[str] = field(default_factory=list)  # what was done in the server
     failures: list[str] = field(default_factory=list)
     settled: dict[str, Login] = field(default_factory=dict)  # the logins whose planned database can be used now
+    check_record: Callable[[], object] = bool  # is called before each write
 
     @property
     def users(self) -> list[Entry]:
@@ -56,7 +57,7 @@ class Users:
 
     @cached_property
     def secrets(self) -> LoginSecrets:
-        return LoginSecrets(self.roll.module, self.roll.clients, self.roll.database, self.roll.lock)
+        return LoginSecrets(self.roll.module, self.roll.clients, self.roll.database, self._lock)
 
     def update(self) -> dict[str, Any]:
         """Change the server and the Secrets, and return the result of the module.
@@ -66,15 +67,16 @@ class Users:
         """
         roll, catalog = self.roll, self.read_catalog()
         recorded = read_logins(roll.control, roll.clients, roll.database)
+        self.check_record = cache(partial(self._require_record, recorded))
         chosen = self._choose_logins(recorded or {}, catalog)
         has_record = recorded is not None or bool(chosen)
-        writes = self._record(chosen, recorded) if has_record else []
+        writes = self._record(chosen) if has_record else []
         dropped = self.change_server(catalog, chosen)
         kept = {name: login for name, login in (chosen | self.settled).items() if name not in dropped}
         if has_record:
             self.secrets.delete_obsolete(kept | dict.fromkeys(dropped, Login("")))
         if kept != chosen:
-            writes += self._record(kept, chosen)
+            writes += self._record(kept)
         for name, login in self.settled.items():
             self.secrets.write(name, login)
         writes += self.secrets.written
@@ -117,14 +119,21 @@ class Users:
     def _make_declared(self, entry: Entry, catalog: Catalog) -> Declared:
         return Declared(self.roll.database.key, self.roll.setup.scope, entry, catalog)
 
-    def _record(self, logins: Logins, before: Logins | None) -> Writes:
-        """``before``: the record as this run has last seen it."""
+    def _lock(self) -> None:
+        """Take the Lease. A run only does that for its first write, so another run may have come in between."""
+        self.roll.lock()
+        self.check_record()
+
+    def _require_record(self, expected: Logins | None) -> None:
+        roll = self.roll
+        if read_logins(roll.control, roll.clients, roll.database) != expected:
+            raise ModuleError(f"{roll.database.key}: another run has just changed its users. Run again.")
+
+    def _record(self, logins: Logins) -> Writes:
         roll = self.roll
         writes = plan_record(roll.control, roll.clients, roll.database, logins)
         if writes and not roll.module.check_mode:
-            roll.lock()
-            if read_logins(roll.control, roll.clients, roll.database) != before:
-                raise ModuleError(f"{roll.database.key}: another run has just changed its users. Run again.")
+            self._lock()
             write_steps(writes)
         return writes
 
@@ -284,7 +293,7 @@ class Users:
         if step.risk or self.roll.module.check_mode or database.row["datconnlimit"] == INVALID_DATABASE:
             self._run([step])
             return
-        self.roll.lock()
+        self._lock()
         is_dropped = False
         try:
             self._execute(contents.make_closing(database))
@@ -369,7 +378,7 @@ class Users:
         module = self.roll.module
         for line in lines:
             if not module.check_mode:
-                self.roll.lock()
+                self._lock()
             module.display(f"{self.roll.database.key}: {'would ' if module.check_mode else ''}{line}")
             self.lines.append(line)
 

@@ -19,6 +19,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import decode_secret
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import rotation
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import ACCOUNTS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.users import Users
 from helpers import applications
 from helpers.applications import LOGIN, SHOP
 from helpers.etcd_repairs import run, succeed
@@ -238,6 +239,21 @@ def test_secret_keeps_its_database(lab: Lab) -> None:
     moved = apply(lab, databases=databases, users=[USERS[0] | {"secret_database": "archive"}, USERS[1]], check=True)
     assert "give the Secrets of shop the dbname archive instead of shop" in str(moved["diff"])
     apply(lab, databases=[*DATABASES, {"name": "archive", "state": "absent"}])
+
+
+def test_run_does_not_undo_the_secrets_of_a_later_one(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The first run has nothing to change when it reads the passwords."""
+    change_server = Users.change_server
+    logins = [read_login(lab)]
+
+    def change_server_late(*arguments: Any) -> set[str]:
+        succeed(lab, "site", "--tags", "postgresql", postgresql_new_passwords=SHOP, **ROOT)
+        logins.append(read_login(lab))
+        return change_server(*arguments)
+
+    monkeypatch.setattr(Users, "change_server", change_server_late)
+    assert "another run has just changed its users" in try_to_apply(lab)["msg"]
+    assert logins[0] != logins[1] == read_login(lab)
 
 
 def test_entry_that_fails_locks_nobody_out(lab: Lab, outside: dict[str, Any]) -> None:
