@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Any
 
 import pytest
@@ -154,6 +155,15 @@ def test_new_owner_must_be_able_to_use_the_tables(teams: Teams) -> None:
     teams.run("postgres", "postgres", cure)
     assert "give database shop to bank" in teams.declare(entries, *find_risks(teams.declare(entries)))
     assert teams.run("bank", "shop", "TABLE orders") == "7"
+
+
+def test_former_owner_keeps_its_sessions_if_it_may_still_connect(teams: Teams) -> None:
+    teams.declare([SHOP])
+    teams.start("shop", "shop", "SELECT")
+    users = [{"name": "shop", "databases": ["shop"]}, {"name": "bank"}]
+    hand_over = partial(declare, teams.database, {}, users=users, databases=[SHOP | {"owner": "bank"}])
+    assert hand_over(*find_risks(hand_over())) == ["give database shop to bank"]
+    assert teams.primary.query(IS_SLEEPING)
 
 
 def test_other_spellings_of_encodings_and_locales(teams: Teams) -> None:

@@ -203,7 +203,7 @@ class Users:
         if not self._run(roles.plan_database(entry, catalog)):
             return False
         database = self._make_declared(entry, catalog)
-        handover = [*contents.plan_owner(database)]
+        handover = [*contents.plan_owner(database, self.users)]
         if entry["extensions"] and (handover or not catalog.is_open(entry["name"])):
             found = self._read_contents(database)
             # Those that are not trusted can only be created without a risk before an owner or other users get it.

@@ -24,6 +24,7 @@ from .roles import (
     Step,
     list_extensions,
     make_database_change,
+    make_grant,
     quote_name,
     select,
     show,
@@ -103,7 +104,7 @@ def _name_teams(teams: Sequence[str]) -> tuple[str, str]:
     return make_id("\0".join(teams)), shorten_list([*map(show, teams)])
 
 
-def plan_owner(database: Declared) -> Iterator[Step]:
+def plan_owner(database: Declared, users: Sequence[Entry]) -> Iterator[Step]:
     """Give the database to the owner in its entry. That is a risk if another team may have left code in it."""
     owner, earlier = database.entry["owner"], database.row.get("owner", "postgres")
     if owner in ("", earlier):
@@ -117,8 +118,10 @@ def plan_owner(database: Declared) -> Iterator[Step]:
         f"what {names} may have left in it could read the data of its new owner",
         f"If you trust {names}, add this id to kubeblocks_accept. Otherwise choose another name",
     )
-    handover = f"ALTER DATABASE {quote_name(database.name)} OWNER TO {quote_name(owner)}"
-    statements = [*make_database_change(database.name, handover), END_SESSIONS]
+    handover = [f"ALTER DATABASE {quote_name(database.name)} OWNER TO {quote_name(owner)}"]
+    if database.name in select(users).get(earlier, {}).get("databases", ()):
+        handover.append(make_grant(database.name, earlier))  # in the same transaction, or its sessions would be ended
+    statements = [*make_database_change(database.name, *handover), END_SESSIONS]
     yield Step(f"give database {show(database.name)} to {show(owner)}", statements, risk=risk if teams else None)
 
 

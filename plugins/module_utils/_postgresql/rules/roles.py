@@ -328,6 +328,11 @@ def _get_privileges(name: str) -> str:
     return "CONNECT" if name in _OWN_DATABASES else "CONNECT, TEMPORARY"
 
 
+def make_grant(name: str, user: str) -> str:
+    """Return the statement that lets this user connect to the database of this name."""
+    return f"GRANT {_get_privileges(name)} ON DATABASE {quote_name(name)} TO {quote_name(user)}"
+
+
 def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
     """Decide who may connect to this database.
 
@@ -344,8 +349,7 @@ def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], c
     revoked = sorted((connecting & {each["name"] for each in users}) - meant - {existing["owner"]})
     revoked += ["public"] if is_closed_now else []
     for user in granted:
-        grant = f"GRANT {_get_privileges(name)} ON DATABASE {quote_name(name)} TO {quote_name(user)}"
-        yield Step(f"let {show(user)} connect to {show(name)}", make_database_change(name, grant))
+        yield Step(f"let {show(user)} connect to {show(name)}", make_database_change(name, make_grant(name, user)))
     if revoked:
         who = ", ".join("everybody" if user == "public" else show(user) for user in revoked)
         statements = make_database_change(name, *_revoke(name, existing, revoked))
