@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from helpers.local_changes import declare
+from helpers.local_faults import frozen_child
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.teams import SESSION_KINDS, Teams, check_delayed_logins_are_ended, open_session
 from helpers.waiting import wait_until
@@ -31,10 +32,11 @@ def teams(database: LocalPostgreSQL) -> Iterator[Teams]:
     teams.drop_all()
 
 
-def declare_guest(teams: Teams, **changed: Any) -> None:
+def declare_guest(teams: Teams, **changed: Any) -> list[str]:
     users = [GUEST | changed, {"name": "bank"}]
     lines = declare(teams.database, {}, users=users, databases=[{"name": "bank", "owner": "bank"}])
     assert "cannot" not in str(lines)
+    return lines
 
 
 def list_sessions(cluster: LocalCluster) -> set[str]:
@@ -65,6 +67,20 @@ def test_sessions_end_with_their_right(teams: Teams, changed: dict[str, Any], ke
     assert teams.primary.query(LIST_SENDERS) == senders
     for member in members:
         member.query(f"SELECT pg_terminate_backend(pid) {SESSIONS}")
+
+
+def test_login_only_returns_when_no_member_can_have_an_old_session(teams: Teams) -> None:
+    replica = teams.database.await_healthy()[1]
+    open_session(replica, "user=shop dbname=bank application_name=test-thief")
+    wait_until(lambda: list_sessions(replica))
+    with frozen_child(replica.member, ": startup"):
+        declare_guest(teams, role_attr_flags="NOLOGIN")
+        (refusal,) = declare_guest(teams, role_attr_flags="LOGIN")
+        assert "[postgresql.unlock=postgresql/db:" in refusal and replica.member.name in refusal
+        assert list_sessions(replica) == {"thief"}
+    wait_until(lambda: not list_sessions(replica))
+    teams.database.await_healthy()
+    assert declare_guest(teams, role_attr_flags="LOGIN") == ["give user shop LOGIN"]
 
 
 def test_logins_that_sleep_are_ended(teams: Teams) -> None:

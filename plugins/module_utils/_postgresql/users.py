@@ -14,7 +14,7 @@ from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import Writes, summarize_steps, write_steps
 from .._kube.wait import wait_until
 from .._module import join_results
-from .._report import FatalFinding, select_blocking
+from .._report import FatalFinding, Finding, select_blocking
 from .logins import LoginSecrets, plan_record, read_logins
 from .passwords import make_password, make_role_verifier
 from .patroni import run_sql, send
@@ -176,7 +176,8 @@ class Users:
             login, verifier = logins.get(name), ""
             if login and not roles.has_password(name, login.password, catalog):
                 verifier = make_role_verifier(self.roll.database, name, login.password)
-            is_done = self._run(roles.plan_user(user, verifier, catalog))
+            risk = self._find_unlock_risk(user, catalog)
+            is_done = self._run(replace(step, risk=risk) for step in roles.plan_user(user, verifier, catalog))
             if login and (is_done or not verifier):
                 working.append(name)
                 self.secrets.write(name, login, is_ready=login.database not in unready)
@@ -184,6 +185,27 @@ class Users:
         for name in sorted(logins.keys() - declared.keys()):
             self.secrets.write(name, logins[name])
         return working
+
+    def _find_unlock_risk(self, user: Entry, catalog: Catalog) -> Finding | None:
+        """Ask each member whether NOLOGIN has taken effect there, if this entry ends it.
+
+        A replica that was away would replay NOLOGIN and LOGIN at once, and its guard would end no session.
+        """
+        if not roles.is_unlocking(user, catalog):
+            return None
+        database = self.roll.database
+        pods = [pod for pod in database.pods if not self._is_locked_out(user["name"], pod)]
+        return roles.make_unlock_risk(database.key, user["name"], catalog, pods) if pods else None
+
+    def _is_locked_out(self, user: str, pod: str) -> bool:
+        database = self.roll.database
+        client = self.roll.clients.get(database.get_context(pod))
+        if client is None:  # its cluster is marked
+            return False
+        try:
+            return run_sql(client, database.namespace, pod, [roles.make_lockout_query(user)]).strip() == "true"
+        except ApiError:
+            return False
 
     def _check_database(self, entry: Entry, catalog: Catalog) -> bool:
         """Return whether this entry fits what the server has."""

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding
 from ..pod.access import END_SESSIONS
 from .accounts import ACCOUNTS, ROLES, fits_verifier
@@ -32,7 +33,7 @@ READ_CATALOG = """
 SELECT jsonb_build_object(
   'roles', (SELECT jsonb_object_agg(rolname, to_jsonb(r)) FROM (
     SELECT rolname, rolsuper, rolinherit, rolcreaterole, rolcreatedb, rolcanlogin, rolreplication, rolbypassrls,
-      rolconnlimit, left(rolpassword, 1000) AS rolpassword FROM pg_authid) r),
+      rolconnlimit, left(rolpassword, 1000) AS rolpassword, xmin::text AS version FROM pg_authid) r),
   'databases', (SELECT jsonb_object_agg(datname, jsonb_build_object(
     'oid', d.oid, 'datallowconn', datallowconn, 'datconnlimit', datconnlimit,
     'datcollate', left(datcollate, 1000), 'datctype', left(datctype, 1000),
@@ -281,6 +282,31 @@ def find_owner_problem(database: Entry, users: Sequence[Entry], catalog: Catalog
 
 def has_password(name: str, password: str, catalog: Catalog) -> bool:
     return fits_verifier(password, catalog.roles.get(name, {}).get("rolpassword") or "")
+
+
+def is_unlocking(user: Entry, catalog: Catalog) -> bool:
+    """Check whether this entry gives LOGIN to an existing user who lacks it."""
+    existing = catalog.roles.get(user["name"])
+    return existing is not None and not existing["rolcanlogin"] and "LOGIN" in _parse_flags(user)
+
+
+def make_lockout_query(name: str) -> str:
+    """Return a statement that prints true if this user cannot log in to a member, and has no session there."""
+    sessions = "SELECT FROM pg_stat_activity WHERE usesysid = r.oid"
+    found = f"SELECT FROM pg_roles r WHERE rolname = {quote_text(name)} AND (rolcanlogin OR EXISTS ({sessions}))"
+    return f"SELECT (NOT EXISTS ({found}))::text"
+
+
+def make_unlock_risk(key: str, name: str, catalog: Catalog, pods: Sequence[str]) -> Finding:
+    """Return the risk of giving LOGIN back while these members of the PostgreSQL ``key`` may have old sessions."""
+    version = catalog.roles[name]["version"]  # of its row, so the id does not hold after the next NOLOGIN
+    return Finding(
+        f"postgresql.unlock={key}:{make_id(f'{name} {version} {pods}')[:8]}",
+        key,
+        f"the user {show(name)} is to get LOGIN, but may still have sessions in {', '.join(pods)}",
+        "they would outlive its NOLOGIN and a new password",
+        "Run again when all members work and have caught up. If no password has leaked, add this id to kubeblocks_accept",
+    )
 
 
 def plan_user(user: Entry, verifier: str, catalog: Catalog) -> Iterator[Step]:
