@@ -26,7 +26,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.remains import make_record
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import (
+    make_named_secret,
+    render,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import DEFINITION, Setup
 from helpers.certificates import find_ca_risks, make_ca_secret, read_secret
 from helpers.kubeblocks import install_crds, make_client, make_cluster, make_namespace
@@ -189,6 +192,27 @@ def test_cluster_of_a_tenant_gets_no_key_of_the_etcd_that_it_names(lab: Lab, etc
         assert "tenant-etcd-client" not in list_secrets(lab, "k8s-1")
         with create_objects(lab, "control", make_record("kb-system", {database.key: setup})):
             assert etcd.update()["changed"] and "tenant-etcd-client" in list_secrets(lab, "k8s-1")
+
+
+def test_copies_of_secrets_outlive_a_deleted_postgresql(lab: Lab) -> None:
+    """A person has saved the CA and the passwords under other names, and with their labels."""
+    database = Database(NAMESPACE, "deleted", "postgresql", DATA_PLANES, 3)
+    setup = Setup("x", "etcd/gone", [], {}, 18, "", "1Gi", {}, "spilo", "haproxy", [], {}, 3)
+    control = make_client(lab)
+    for name in ("deleted", "saved"):
+        for context, secret in (
+            ("control", rules.make_secret(database, f"{name}-ca", {})),
+            ("k8s-1", make_named_secret(database, f"{name}-passwords", {})),
+        ):
+            make_client(lab, context).apply(object_path(secret), secret)
+    record = make_record("kb-system", {database.key: setup})
+    control.apply(object_path(record), record)
+    access = {"context": "control", "kubeconfig": str(lab.kubeconfig), "contexts": make_contexts(lab)}
+    result = call_module("deleted_clusters", {**access, "namespace": NAMESPACE, "name": "etcd"})
+    assert result["changed"] and not result.get("failed"), result
+    for context, suffix in (("control", "ca"), ("k8s-1", "passwords")):
+        assert f"deleted-{suffix}" not in list_secrets(lab, context)
+        assert f"saved-{suffix}" in list_secrets(lab, context)
 
 
 def test_only_the_recorded_cluster_gets_keys_when_it_returns(lab: Lab, etcd: Etcd, tmp_path: Path) -> None:

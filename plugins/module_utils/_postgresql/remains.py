@@ -17,13 +17,21 @@ from .._kubeblocks.cluster_copies import delete_copy
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.credentials import list_logins, read_credentials
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.tls import TRUSTED, make_labels
+from .._kubeblocks.rules.tls import TRUSTED, get_ca_name, get_files_name, make_labels
 from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import read_files
 from .._module import Module
 from .._run_lock import hold_lock
 from .rules import logins
-from .rules.objects import LABEL, make_secret, make_store_secret, render
+from .rules.objects import (
+    LABEL,
+    get_etcd_secret_name,
+    get_secret_name,
+    get_store_secret_name,
+    make_secret,
+    make_store_secret,
+    render,
+)
 from .rules.proxy import make_proxy
 from .rules.settings import POSTGRESQL
 from .rules.setup import Setup, get_setup
@@ -121,9 +129,25 @@ def _delete(
 def _delete_labelled(
     client: Client, database: Database, kinds: Sequence[tuple[str, str]], labels: Mapping[str, str]
 ) -> None:
-    for path in (collection_path(*kind, database.namespace) for kind in kinds):
+    """Delete the objects with these labels, but no copy that a person has made of a Secret, such as of the CA."""
+    own_secrets = _list_secret_names(database)
+    for version, kind in kinds:
+        path = collection_path(version, kind, database.namespace)
         for body in client.list(path, metadata_only=True, labels=make_selector(labels)):
-            client.delete(f"{path}/{body['metadata']['name']}", uid=body["metadata"]["uid"])
+            name = body["metadata"]["name"]
+            if kind != "Secret" or name in own_secrets:
+                client.delete(f"{path}/{name}", uid=body["metadata"]["uid"])
+
+
+def _list_secret_names(database: Database) -> list[str]:
+    return [
+        get_secret_name(database),
+        get_store_secret_name(database),
+        get_etcd_secret_name(database),
+        get_ca_name(database.name),
+        get_files_name(database.name),
+        logins.make_record(database, {})["metadata"]["name"],
+    ]
 
 
 def _list_named(client: Client, path: str, prefix: str) -> list[str]:
