@@ -27,10 +27,11 @@ releases:
         - "``postgresql_users``, ``postgresql_databases`` and ``postgresql_slots`` declare users, databases, extensions and replication slots.
           An application gets its login as a Secret in each cluster. ``postgresql_new_passwords`` changes passwords, also those of the members."
         - Usual mistakes lose no data. A misspelled variable stops the run. Fewer days of backups, another store and the drop of a database with
-          tables must be accepted. A restore stops right after the last commit of its time, and never guesses its archive.
+          tables must be accepted each time. An archive never gets a second key.
+          A restore stops right after the last commit of its time, and never guesses its archive.
         - The owner of a database cannot become a superuser through ``site``, and its mistakes do not stop the work of ``site`` for other teams.
           A template of another team must be accepted, and members end a session whose locks block all logins, or whose user
-          has lost its access. The pools of PgBouncer
+          has lost its access. A user only gets ``LOGIN`` back when no member can have an old session. The pools of PgBouncer
           fit the server (``postgresql_pool_size``). ``status`` says when it does not know whether a database can write, and ``site`` repeats a
           task after a timeout.
         - Prepared statements and cancelled queries work through PgBouncer, which must be 1.21 or newer. One failed connection ends no other.

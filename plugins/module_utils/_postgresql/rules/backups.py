@@ -100,7 +100,7 @@ def check_same_key(key: str, present: str, requested: str) -> list[Finding]:
     after = json.loads(requested)
     try:
         before = json.loads(present)
-        is_same_archive = before["place"] == after["place"] and before["archive"] == after["archive"]
+        is_same_archive = before["bucket"] == after["bucket"] and before["archive"] == after["archive"]
         if not is_same_archive or before["key"] == after["key"]:
             return []
     except (ValueError, LookupError, TypeError):
@@ -170,8 +170,8 @@ def describe_store_changes(existing: Setup, requested: Setup) -> list[str]:
 def check_store_changes(key: str, existing: Setup, requested: Setup) -> list[Finding]:
     """Return the risks of changes that end, delete or abandon backups.
 
-    An older checkout is enough for them, or a variable that was meant for etcd or for another PostgreSQL. Each id counts
-    once, so one that stays in an inventory accepts nothing later, and nothing in another installation.
+    An older checkout is enough for them, or a variable that was meant for etcd or for another PostgreSQL. Each id
+    counts once, so one that stays in an inventory accepts nothing later, and nothing in another installation.
     """
     if not existing.backup_place or not (requested.backup_image or existing.backup_image):
         return []

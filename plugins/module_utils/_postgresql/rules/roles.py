@@ -305,7 +305,7 @@ def make_unlock_risk(key: str, name: str, catalog: Catalog, pods: Sequence[str])
         key,
         f"the user {show(name)} is to get LOGIN, but may still have sessions in {', '.join(pods)}",
         "they would outlive its NOLOGIN and a new password",
-        "Run again when all members work and have caught up. If no password has leaked, add this id to kubeblocks_accept",
+        "Run again when all members have caught up. If no password has leaked, add this id to kubeblocks_accept",
     )
 
 
