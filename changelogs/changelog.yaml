@@ -34,7 +34,7 @@ releases:
           has lost its access. A user only gets ``LOGIN`` back when no member can have an old session. The pools of PgBouncer
           fit the server (``postgresql_pool_size``). ``status`` says when it does not know whether a database can write, and ``site`` repeats a
           task after a timeout.
-        - Prepared statements and cancelled queries work through PgBouncer, which must be 1.21 or newer. One failed connection ends no other.
+        - Prepared statements and cancelled queries, also many at once, work through PgBouncer, which must be 1.21 or newer. One failed connection ends no other.
         - With ``kubeblocks_version`` 0.9.0, the etcd of KubeBlocks' guide works, with ``status``, ``failover``, ``failback`` and ``uninstall``.
         - With ``postgresql_primary``, ``site`` and ``failback`` move the primary to its home.
         - All connections use TLS. ``site`` makes a CA for each database or takes yours, renews the certificates, and changes the CA.

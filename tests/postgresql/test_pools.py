@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import POOL_SIZE
+from helpers.local_faults import diverted, frozen, restart
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
-from helpers.teams import Teams
-from helpers.waiting import wait_until
+from helpers.teams import IS_SLEEPING, Teams
+from helpers.waiting import wait_for, wait_until
+from lab.system import run
 
 HOLD = (Path(__file__).parents[1] / "helpers" / "hold_connections.py").read_text()
 COUNT = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'shop'"
@@ -28,6 +30,12 @@ def holding(cluster: LocalCluster, count: int, *addresses: str) -> Iterator[None
         yield
     finally:
         cluster.run("kill", pid)
+
+
+def count_pooler_connections(source: LocalCluster, target: LocalCluster) -> int:
+    """Count those from the member of one cluster to the PgBouncer of another, also if that has not accepted them."""
+    words = ["ss", "--no-header", "--tcp", "dst", source.member.network.address, "sport", ":6432"]
+    return len(run([*target.proxy.network.enter, *words], what="list connections").stdout.splitlines())
 
 
 def test_pool_has_its_size_and_gives_idle_connections_back(database: LocalPostgreSQL) -> None:
@@ -57,3 +65,28 @@ def test_own_accounts_get_into_a_full_server(database: LocalPostgreSQL) -> None:
         for user in ("postgres", "pooler", "rewinder", "exporter"):
             assert ask(teams.primary, user, database.passwords[user], "5432/postgres", "SELECT user") == user
     teams.drop_all()
+
+
+def test_cancel_requests_that_arrive_together_all_reach_the_other_pooler(database: LocalPostgreSQL) -> None:
+    """The proxy of another cluster stands in for the second Pod behind the Service. Its pools have the least size."""
+    primary, other, _third = database.await_healthy()
+    password = database.passwords["postgres"]
+    peer = f"{primary.proxy.network.address} db-poolers.postgresql.svc\n"
+    hosts = other.proxy.folder / "etc/hosts"
+    size = other.proxy.volumes["settings"] / POOL_SIZE.name
+    uri = f"postgresql://postgres:{password}@db:6432/postgres"
+    start = 'psql "$0" -c "SELECT pg_sleep(500)" >/dev/null 2>&1 & echo $!'
+    with ExitStack() as stack:
+        stack.callback(restart, other.proxy)
+        for path, text in ((size, "1"), (hosts, hosts.read_text() + peer)):
+            stack.callback(path.write_text, path.read_text())
+            path.write_text(text)
+        restart(other.proxy)  # a container copies its hosts when it starts
+        database.await_writes(other)
+        clients = [primary.run("sh", "-c", start, uri) for _client in range(6)]
+        wait_until(lambda: len(primary.query(IS_SLEEPING).split()) == len(clients))
+        stack.enter_context(diverted(primary.member, primary.proxy, other.proxy, [6432]))
+        with frozen(other.proxy, "pgbouncer"):
+            primary.run("kill", "-INT", *clients)
+            wait_until(lambda: count_pooler_connections(primary, other) == len(clients))
+        wait_for(lambda: primary.query(IS_SLEEPING).split(), lambda sleeping: not sleeping)

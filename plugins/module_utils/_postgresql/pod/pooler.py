@@ -19,6 +19,7 @@ from contextlib import closing, suppress
 from ipaddress import IPv4Address
 from typing import Any
 
+from .cancel_relays import MOST_REQUESTS, Relays, get_folder
 from .files import allow_many_files, write_file
 from .passwords import choose_password, get_password
 from .places import (
@@ -111,15 +112,20 @@ def _follow_primary(pgbouncer: subprocess.Popen[bytes]) -> None:
             time.sleep(1)
 
 
-def _list_peers() -> str:
-    """A request to cancel a query can reach any pooler behind the Service, which passes it on by the ID in its key.
+def _update_peers(relays: Relays) -> str:
+    """Open a relay to each pooler, and return the settings that name them. Raises OSError.
+
+    A request to cancel a query can reach any pooler behind the Service, which passes it on by the ID in its key.
     Pods of a Deployment have no numbers, so the IDs come from their addresses. This continues the last section of the
-    configuration: a second one of that name would undo the first."""
+    configuration: a second one of that name would undo the first.
+    """
     own, others = os.environ["POD_IP"], list[str]()
     with suppress(OSError):  # no Pod is in the DNS yet
         others = socket.gethostbyname_ex(os.environ[PEERS_VARIABLE])[2]
     ids = {address: 1 + int(IPv4Address(address)) % _MAX_PEER_ID for address in sorted({own, *others})}
-    lines = [f"{number} = host={address} port={POOL_PORT}\n" for address, number in ids.items()]
+    relays.update(ids.keys())
+    options = f"port={POOL_PORT} pool_size={MOST_REQUESTS}"
+    lines = [f"{number} = host={get_folder(address)} {options}\n" for address, number in ids.items()]
     return f"peer_id = {ids[own]}\n[peers]\n{''.join(lines)}"
 
 
@@ -130,38 +136,39 @@ def _is_accepted(password: str) -> bool:
     return bool(connection)
 
 
-def _update_files() -> str:
+def _update_files(relays: Relays) -> str:
     """Returns all that PgBouncer only reads at a reload. Raises OSError while a Secret is being replaced."""
     choose_password(POOLER, _is_accepted)
     password = get_password(POOLER).replace('"', '""')
     size = POOL_SIZE.read_text()
     # Without the second limit, a user would get a pool of that size for each of its databases.
     sizes = f"default_pool_size = {size}\nmax_user_connections = {size}\n"
-    texts = {POOL_USERS: f'"{POOLER}" "{password}"\n', POOL_SETTINGS: sizes + _list_peers()}
+    texts = {POOL_USERS: f'"{POOLER}" "{password}"\n', POOL_SETTINGS: sizes + _update_peers(relays)}
     for path, text in texts.items():
         if not path.exists() or path.read_text() != text:
             write_file(path, text)
     return "".join([*texts.values(), CA.read_text(), CERTIFICATE.read_text()])
 
 
-def _reload(pgbouncer: subprocess.Popen[bytes], loaded: str) -> None:
+def _reload(pgbouncer: subprocess.Popen[bytes], relays: Relays, loaded: str) -> None:
     while True:
         time.sleep(1)
         with suppress(OSError):
-            if (files := _update_files()) != loaded:
+            if (files := _update_files(relays)) != loaded:
                 pgbouncer.send_signal(signal.SIGHUP)
                 loaded = files
 
 
 def main() -> int:
     allow_many_files()
-    loaded = _update_files()
+    relays = Relays()
+    loaded = _update_files(relays)
     pgbouncer = subprocess.Popen(["/usr/sbin/pgbouncer", str(PROGRAMS / "pgbouncer.ini")])
     # With this signal, PgBouncer ends when its open transactions have.
     ending = threading.Timer(_LEAVE_SECONDS, pgbouncer.send_signal, [signal.SIGINT])
     signal.signal(signal.SIGTERM, lambda _number, _frame: None if ending.ident else ending.start())
     threading.Thread(target=_follow_primary, args=[pgbouncer], daemon=True).start()
-    threading.Thread(target=_reload, args=[pgbouncer, loaded], daemon=True).start()
+    threading.Thread(target=_reload, args=[pgbouncer, relays, loaded], daemon=True).start()
     return abs(pgbouncer.wait())
 
 

@@ -14,6 +14,7 @@ from ..pod import (
     archive,
     backup_commands,
     backups,
+    cancel_relays,
     candidacy,
     commands,
     election,
@@ -83,7 +84,7 @@ def read_programs() -> dict[str, str]:
 @cache
 def read_pooler() -> dict[str, str]:
     """The same for PgBouncer."""
-    return _read_sources([election, files, passwords, places, pooler, tls])
+    return _read_sources([cancel_relays, election, files, passwords, places, pooler, tls])
 
 
 def _read_sources(modules: Iterable[ModuleType]) -> dict[str, str]:
