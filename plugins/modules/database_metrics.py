@@ -91,8 +91,10 @@ without_operator:
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.agents import read_overdue_time
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.collect import NAMESPACE
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES, list_databases
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import lines
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
@@ -118,6 +120,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import connect_unmarked
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import prometheus
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tls import read_expiry
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
 
 ARGUMENT_SPEC: dict[str, Any] = {
@@ -143,7 +146,8 @@ def run(module: Module) -> dict[str, Any]:
     if params["enabled"]:
         control.line.require(control.context, lines.METRICS)
     clusters = {key: each for key, each in list_clusters(control).items() if key in params["databases"]}
-    rules = prometheus.make_rules(params["alerts"], params["runbook_url"])
+    overdue = _read_overdue_times(module, clients) if params["enabled"] else {}
+    rules = prometheus.make_rules(params["alerts"], params["runbook_url"], overdue)
     of_operator = prometheus.make_objects(
         params["operator_namespace"], _SOURCES, params["namespaces"], rules, params["labels"]
     )
@@ -160,6 +164,19 @@ def run(module: Module) -> dict[str, Any]:
                 await_deployment(clients[name], body, params["wait_timeout"], module.display)
     files = {"rules": rules, "scrape": prometheus.make_scrape_configs(_SOURCES, params["namespaces"])}
     return summarize_steps([step for _client, step in steps]) | {"files": files, "without_operator": lacking}
+
+
+def _read_overdue_times(module: Module, clients: Mapping[str, Client]) -> dict[str, float]:
+    """Return when certificates have a quarter of their life left, for each database and for the mesh.
+
+    All databases in these namespaces count, so that a run for one of them keeps the alerts of the others.
+    """
+    control, contexts = module.client(), Contexts(module.params)
+    databases = [each for each in list_databases(control).supported if each.namespace in module.params["namespaces"]]
+    times = {each.key: read_expiry(control, each).get("overdue", 0) for each in databases}
+    meshed = [client for client in (control, *clients.values()) if contexts[client.context].get("mesh")]
+    of_mesh = [read_overdue_time(client, NAMESPACE) for client in meshed]
+    return times | {"the mesh": min(filter(None, of_mesh), default=0)}
 
 
 def _has_operator(client: Client, bodies: Sequence[Body]) -> bool:

@@ -48,13 +48,9 @@ options:
     elements: str
     default: []
   days:
-    description: Validity of certificates in days.
+    description: Validity of certificates in days. They are replaced when less than half of that is left.
     type: int
     default: 1095
-  renew_days:
-    description: How many days before their expiry certificates are replaced.
-    type: int
-    default: 60
   accept:
     description: Use V(mesh.existing_ca=ID) for a CA that most data planes do not have. The message has the ID.
     type: list
@@ -95,6 +91,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import (
+    RENEWAL_SHARE,
     CertificateSpec,
     check_ca,
     create_ca,
@@ -136,7 +133,6 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "managed": {"type": "bool", "default": False},
     "server_names": {"type": "list", "elements": "str", "default": []},
     "days": {"type": "int", "default": 1095},
-    "renew_days": {"type": "int", "default": 60},
 }
 
 
@@ -244,7 +240,7 @@ def _read_or_create_ca(module: Module, client: Client) -> tuple[SecretData, list
 
 def _find_renewal_reasons(params: Mapping[str, Any], client: Client, ca: SecretData) -> dict[str, str]:
     """Secret → why its certificate must be replaced."""
-    min_seconds_left = params["renew_days"] * 86400.0
+    min_seconds_left = RENEWAL_SHARE * params["days"] * 86400
     reasons = {
         spec.secret: find_renewal_reason(
             read_secret(client, params["namespace"], spec.secret), ca["ca.crt"], spec, min_seconds_left

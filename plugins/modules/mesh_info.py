@@ -104,6 +104,11 @@ problems:
   returned: always
   type: list
   elements: str
+failures:
+  description: Those problems for which somebody must act, which are certificates near their end.
+  returned: always
+  type: list
+  elements: str
 table:
   description: The result as a matrix, line by line.
   returned: always
@@ -111,6 +116,7 @@ table:
   elements: str
 """
 
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
@@ -189,13 +195,15 @@ def read_mesh(params: Mapping[str, Any]) -> tuple[list[MeshLink], dict[str, Any]
     facts = {**answers, **failed}
     links = make_links(members, facts)
     clusters = {name: _select_public_facts(entry) for name, entry in facts.items()}
-    warnings = [*_describe_lost_nodes(facts), *_describe_certificates(facts)]
+    overdue = _describe_overdue(facts, time.time())
+    warnings = [*overdue, *_describe_lost_nodes(facts), *_describe_certificates(facts)]
     return links, {
         "links": [{**asdict(link), "healthy": link.healthy} for link in links],
         "clusters": clusters,
         "marked": marked,
         "healthy": all(link.healthy for link in links),
         "problems": [*_describe_broken(links), *warnings],
+        "failures": [line.partition(". ")[0] for line in overdue],
         "table": [*format_matrix(members, links), *warnings],
     }
 
@@ -211,6 +219,13 @@ def _describe_lost_nodes(facts: Mapping[str, MeshState]) -> list[str]:
         for name, state in facts.items()
         for node in state.get("lost_nodes", [])
     ]
+
+
+def _describe_overdue(facts: Mapping[str, MeshState], now: float) -> list[str]:
+    """Return a line if certificates that we have issued were not renewed. ``now``: seconds since the epoch."""
+    names = [name for name, state in facts.items() if 0 < state.get("overdue", 0) <= now]
+    problem = f"a certificate of the mesh in {shorten_list(names)} has less than a quarter of its life left"
+    return [f"{problem}. Run site, which renews it, or says how to change the CA"] if names else []
 
 
 def _describe_certificates(facts: Mapping[str, MeshState]) -> list[str]:

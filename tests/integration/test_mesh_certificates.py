@@ -177,8 +177,8 @@ def test_ca_with_wrong_key(clean_lab: Lab) -> None:
 def test_renewal_of_certificates(clean_lab: Lab) -> None:
     run_certificates(clean_lab, "k8s-1", days=90)
     before = read_secrets(clean_lab, "k8s-1")
-    assert not run_certificates(clean_lab, "k8s-1", days=90, renew_days=60)["changed"]
-    renewed = run_certificates(clean_lab, "k8s-1", days=90, renew_days=91)
+    assert not run_certificates(clean_lab, "k8s-1", days=179)["changed"]
+    renewed = run_certificates(clean_lab, "k8s-1", days=181)
     assert renewed["renewed"] == dict.fromkeys(CERTIFICATES, "it expires soon")
     after = read_secrets(clean_lab, "k8s-1")
     assert after[CA] == before[CA]

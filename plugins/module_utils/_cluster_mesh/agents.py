@@ -11,17 +11,19 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from .._contexts import Contexts
-from .._kube.certificates import get_days_left, get_fingerprint
+from .._kube.certificates import find_overdue_time, get_days_left, get_fingerprint
 from .._kube.client import Client
 from .._kube.cluster_info import get_ipv4_addresses, is_lost, is_ready
 from .._kube.errors import ApiError, get_reason
-from .._kube.objects import read_secret
+from .._kube.objects import decode_secret, read_secret
+from .._kube.ownership import is_own_object
 from .._kube.parallel import query_all
 from .._kubeblocks.marks import read_unavailable_contexts
 from .collect import CA_SECRET, make_mesh_config
 from .rules.config import select_members
 from .rules.status import MeshMember, MeshState, PodState, get_known_nodes, get_peer_states, get_probe_ages, get_tunnels
 
+_CERTIFICATE_SECRETS = [f"clustermesh-apiserver-{name}-cert" for name in ("admin", "local", "remote", "server")]
 _AGENT, _KVSTOREMESH = ("cilium", "cilium-agent"), ("clustermesh-apiserver", "kvstoremesh")
 PEER_APPS = (_AGENT[0], _KVSTOREMESH[0])  # label k8s-app of the programs that have a list of peers
 PEER_SECRETS = ("cilium-clustermesh", "cilium-kvstoremesh")  # Secrets with the lists of peers
@@ -71,6 +73,7 @@ def read_mesh_state(client: Client, namespace: str, timeout: float, pod_timeout:
         "expected": _read_configured_peers(client, namespace),
         "authority": get_fingerprint(read_secret(client, namespace, CA_SECRET).get("ca.crt", b"")),
         "certificates": _read_certificate_days(client, namespace),
+        "overdue": read_overdue_time(client, namespace),
     }
 
 
@@ -95,9 +98,20 @@ def _read_configured_peers(client: Client, namespace: str) -> list[str]:
 
 def _read_certificate_days(client: Client, namespace: str) -> dict[str, float | None]:
     """Secret → days until its certificate expires."""
-    names = [f"clustermesh-apiserver-{name}-cert" for name in ("admin", "local", "remote", "server")]
-    secrets = {name: read_secret(client, namespace, name) for name in names}
+    secrets = {name: read_secret(client, namespace, name) for name in _CERTIFICATE_SECRETS}
     return {name: get_days_left(files.get("tls.crt", b"")) for name, files in secrets.items()}
+
+
+def read_overdue_time(client: Client, namespace: str) -> float:
+    """Return when the first certificate that we have issued for the mesh has a quarter of its life left.
+
+    The time is in seconds since the epoch, and 0 if this cluster has none of ours. Raises ApiError.
+    """
+    secrets = [
+        client.get(f"/api/v1/namespaces/{namespace}/secrets/{name}") for name in (CA_SECRET, *_CERTIFICATE_SECRETS)
+    ]
+    own = [decode_secret(body) for body in secrets if body and is_own_object(body)]
+    return find_overdue_time("".join(files.get(key, "") for files in own for key in ("tls.crt", "ca.crt")))
 
 
 def _query_agent(client: Client, pod: Mapping[str, Any], now: datetime.datetime, timeout: float) -> PodState:

@@ -12,10 +12,10 @@ from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
 from .._kube.parallel import query_with_retry
 from .._kubeblocks.context_record import read_record
+from .._kubeblocks.keeper_pod import has_ended
 from .._kubeblocks.marks import get_active_marks, read_marks
 from .._kubeblocks.restores import find_given_up, list_old_members, read_restores
 from .._kubeblocks.rules.marks import STATE_MARKING
-from .._kubeblocks.rules.members import has_ended
 
 
 def find_disconnected(

@@ -38,6 +38,8 @@ def get_seconds_left(pem: bytes, choose: Callable[[Sequence[float]], float] = mi
 
 
 CA_DAYS = 3650
+# A certificate or a token is renewed when this share of its life is left. With the second share, status fails.
+RENEWAL_SHARE, OVERDUE_SHARE = 0.5, 0.25
 _CLOCK_TOLERANCE = datetime.timedelta(days=1)  # the clocks of other clusters may be behind
 _PEM = re.compile(r"-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\s]+)-----END CERTIFICATE-----")
 
@@ -219,6 +221,22 @@ def find_first_expiry(text: str) -> float:
     with suppress(NameError, ValueError):
         found = x509.load_pem_x509_certificates(join_certificates(text).encode())
         return min(each.not_valid_after_utc.timestamp() for each in found)
+    return 0.0
+
+
+def find_overdue_time(text: str, prefix: str = "") -> float:
+    """Return when the first certificate in this text has a quarter of its life left, in seconds since the epoch.
+
+    Only those count whose common name begins with ``prefix``. The result is 0 if there are none that can be read.
+    """
+    with suppress(NameError, ValueError):
+        found = x509.load_pem_x509_certificates(join_certificates(text).encode())
+        terms = [
+            (each.not_valid_before_utc, each.not_valid_after_utc)
+            for each in found
+            if _get_common_name(each).startswith(prefix)
+        ]
+        return min((end - OVERDUE_SHARE * (end - begin)).timestamp() for begin, end in terms)
     return 0.0
 
 

@@ -17,7 +17,7 @@ from .rules import tls as rules
 from .rules.database import Database
 from .rules.tls import CERTIFICATE, CLIENT, KEY, MEMBER_NAME, PENDING, PUBLISHED, SIGNERS, TRUSTED, Files
 
-_OWN_NAME = "kubeblocks.multicluster "
+_OWN_NAME = f"{rules.OWN_PREFIX} "
 
 
 @dataclass(frozen=True)

@@ -31,7 +31,7 @@ from .members import list_member_pods
 from .rules import tls as rules
 from .rules.agreement import choose_version, list_versions
 from .rules.database import Database
-from .rules.members import get_pod_phase
+from .rules.members import Expiry, find_expiry, get_pod_phase, is_evicted
 from .rules.services import get_load_balancer_addresses
 from .rules.tls import CERTIFICATE, KEY, PENDING, PUBLISHED, SIGNERS, TRUSTED, Copy, Files, Reader
 from .services import list_client_services, list_peer_services
@@ -70,10 +70,10 @@ def read_files(control: Client, database: Database, clients: Mapping[str, Client
     return dict(version.content)
 
 
-def read_expiry(control: Client, database: Database) -> float:
-    """Of its certificates in the control plane, in seconds since the epoch. 0 without any. Raises ApiError."""
+def read_expiry(control: Client, database: Database) -> Expiry:
+    """Return the times of its certificates in the control plane. It is empty without any. Raises ApiError."""
     files = _parse_files(control.get(_get_path(database)))
-    return certificates.find_first_expiry(files[CERTIFICATE] + files[TRUSTED]) if files else 0
+    return find_expiry(files[CERTIFICATE] + files[TRUSTED]) if files else {}
 
 
 def plan_writes(client: Client, bodies: Iterable[dict[str, Any]]) -> list[Change]:
@@ -297,7 +297,9 @@ class Renewal:
             self.module.warn(message)
         elif self._has_marked and (self.files[PENDING] or self.files[SIGNERS] != authority.certificate):
             self.module.warn(f"{key}: the change of its CA is not finished. Run site after failback.")
-        if (days := (certificates.get_seconds_left(authority.chain.encode()) or 0) / DAY) < rules.RENEWAL_DAYS:
+        # A new CA is not made without a person, because all clients must get it first.
+        due_days = certificates.RENEWAL_SHARE * certificates.CA_DAYS if authority.is_own else rules.RENEWAL_DAYS
+        if (days := (certificates.get_seconds_left(authority.chain.encode()) or 0) / DAY) < due_days:
             self.module.warn(f"{key}: its CA expires in {days:.0f} days. Replace or delete {secret}, and run site.")
 
 
@@ -331,13 +333,15 @@ def _find_old_files(client: Client, copy: Copy, reader: Reader, files: Files) ->
     members = copy.database.members_in(client.context)
     command = ["sha256sum", *(f"{copy.folder}/{name}" for name in selected)]
     for pod in client.list(path, labels=make_selector(reader.labels)):
-        name, is_ending = pod["metadata"]["name"], pod["metadata"].get("deletionTimestamp")
+        name = pod["metadata"]["name"]
         is_reader = is_host(name) and name.startswith(reader.prefix) if reader.prefix else name in members
-        if is_ending or not is_reader or get_pod_phase(pod, reader.container) != "Running":
+        # A kubelet no longer updates the files of a Pod that is being deleted, and such a member may work for minutes.
+        is_stranded = name in members and is_evicted(pod, reader.container)
+        if not is_reader or not (is_stranded or get_pod_phase(pod, reader.container) == "Running"):
             continue
         try:
             if client.execute(namespace, name, reader.container, command, _SECONDS)[1].split()[::2] != digests:
-                lines.append(f"{client.context} {name} waits for its new files")
+                lines.append(f"{client.context} {name} waits for its new {'Pod' if is_stranded else 'files'}")
                 client.patch(f"{path}/{name}", {"metadata": {"annotations": {_ASKED: f"{time.time():.0f}"}}})
             elif reader.check and client.execute(namespace, name, reader.container, reader.check, _SECONDS)[0]:
                 lines.append(f"{client.context} {name} does not use its new files yet")

@@ -22,5 +22,4 @@ cluster_mesh_chart_repo: https://helm.cilium.io
 cluster_mesh_chart_ref: cilium
 cluster_mesh_image_digests: true
 cluster_mesh_values: {}
-cluster_mesh_connectivity_image: "{{ __common_docker }}/library/python:3.13.7-alpine"
 cluster_mesh_connectivity_junit: ""

@@ -116,11 +116,6 @@ argument_specs:
         description: Additional Helm values. They override those of the role. Set them for each host if clusters differ.
         type: dict
         default: {}
-      cluster_mesh_connectivity_image:
-        description: Image of the Pods that test the mesh. It needs C(python3). The registry is
-          C(kubeblocks_image_registry) or docker.io.
-        type: str
-        default: docker.io/library/python:3.13.7-alpine
       cluster_mesh_connectivity_junit:
         description: File for the results of the playbook mesh_connectivity, as JUnit XML. Empty to write none.
         type: path

@@ -1,7 +1,7 @@
 ---
 - name: Connectivity | Test every connection
   kubeblocks.multicluster.mesh_connectivity:
-    image: "{{ cluster_mesh_connectivity_image }}"
+    image: "{{ kubeblocks_python_image }}"
   register: cluster_mesh_connectivity_result
   # The report is written even if connections failed. The last task stops the run.
   failed_when: cluster_mesh_connectivity_result.checks is not defined

@@ -94,6 +94,14 @@
   annotations:
     summary: "A certificate of {{ $labels.kubeblocks_database }} or its etcd expires in {{ $value | humanizeDuration }}. Run site."
 
+# site writes these times into the rules, because no program reports the certificates of etcd and of a mesh.
+- alert: CertificateIsNotRenewed
+  expr: kubeblocks_certificate_overdue_timestamp_seconds < time()
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: "A certificate of {{ $labels.issued_for }} has less than a quarter of its life left. Run site."
+
 - alert: PatroniIsPaused
   expr: max by (kubeblocks_database) (patroni_is_paused{kubeblocks_database!=""}) == 1
   for: 5m

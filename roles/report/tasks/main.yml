@@ -69,10 +69,12 @@
 # site has checked its databases itself, unless --check or --tags left them out.
 - name: End with an error if somebody has to act
   ansible.builtin.fail:
-    msg: "{{ report_result.status_report.failures | join(', and ') }}. The first lines above say what to do."
+    msg: "{{ __report_failures | join(', and ') }}. The first lines above say what to do."
+  vars:
+    __report_failures: "{{ report_result.status_report.failures + report_mesh.failures | default([]) }}"
   run_once: true
   when:
-    - report_result.status_report.failures | length > 0
+    - __report_failures | length > 0
     - not __report_is_of_site | default(false)
   tags: [report]
 

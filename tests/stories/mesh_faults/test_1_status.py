@@ -6,6 +6,7 @@ import base64
 import json
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -115,6 +116,23 @@ def patch_secret(lab: Lab, context: str, secret: str, data: dict[str, str]) -> N
     """Replace all files of a Secret. A merge would leave the key of the other CA in a data plane, which has none."""
     patch = json.dumps([{"op": "replace", "path": "/data", "value": data}])
     kubectl(lab, context, "patch", "secret", "-n", KUBE_SYSTEM, secret, "--type=json", "-p", patch)
+
+
+def test_status_fails_in_the_last_quarter_of_a_certificate(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    stored = get_object(lab, "secrets", "cilium-ca", KUBE_SYSTEM)["data"]
+    ca = {key: base64.b64decode(value) for key, value in stored.items()}
+    spec, *_others = mesh_certificates.make_certificate_specs(
+        {"cluster": FIRST, "namespace": KUBE_SYSTEM, "server_names": []}
+    )
+    with monkeypatch.context() as patch:
+        patch.setattr(certificates, "_CLOCK_TOLERANCE", timedelta(days=830))
+        files = certificates.sign_certificate(ca, spec, 265)
+    patch_secret(lab, FIRST, spec.secret, {key: base64.b64encode(value).decode() for key, value in files.items()})
+    failed = run(lab, "playbooks/status.yml")
+    assert failed.code and f"the mesh in {FIRST} has less than a quarter of its life" in failed.joined_output, failed
+    succeed(lab, "site")
+    await_healthy_mesh(lab)
+    assert "a certificate" not in succeed(lab, "status")
 
 
 def test_lost_node(lab: Lab, tmp_path: Path) -> None:

@@ -133,6 +133,24 @@ def test_what_takes_days(lab: Lab, files: Path, alert: str, metric: str, more: i
     prometheus.check_rules(files, {"interval": "1m", "input_series": inputs, "promql_expr_test": checks})
 
 
+def test_alert_fires_in_the_last_quarter_of_a_certificate(lab: Lab, files: Path, tmp_path: Path) -> None:
+    """The clock of promtool begins in 1970, so the dates are moved to its first hour."""
+    rules = yaml.safe_load((files / "rules.yml").read_text())
+    records = [each for each in rules["groups"][0]["rules"] if "record" in each]
+    days = [(int(each["expr"].removeprefix("vector(").rstrip(")")) - time.time()) / 86400 for each in records]
+    assert [each["labels"]["issued_for"] for each in records] == ["etcd/etcd", "postgresql/db"]
+    assert all(546 < each < 548 for each in days)
+    for each in records:
+        each["expr"] = "vector(1800)"
+    (tmp_path / "rules.yml").write_text(json.dumps(rules))
+    firing = 'count(ALERTS{alertname="CertificateIsNotRenewed", alertstate="firing"}) or vector(0)'
+    checks = [
+        {"expr": firing, "eval_time": f"{minute}m", "exp_samples": [{"labels": "{}", "value": expected}]}
+        for minute, expected in ((29, 0), (37, 2))
+    ]
+    prometheus.check_rules(tmp_path, {"interval": "1m", "promql_expr_test": checks})
+
+
 def test_turning_it_off_deletes_all(lab: Lab) -> None:
     def list_parts() -> list[str]:
         return [each for each in list_everything(lab) if "exporter" in each]

@@ -6,8 +6,12 @@ import os
 import re
 import subprocess
 import time
+from datetime import timedelta
 from pathlib import Path
 
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import certificates
 from helpers.capture import capturing_lab
 from helpers.certificates import list_containers, read_secret, shorten_certificates
 from helpers.etcd_repairs import run, run_in_member, succeed
@@ -94,12 +98,23 @@ def test_renewal_restarts_nothing(lab: Lab) -> None:
     assert (effect.direct, effect.pooled) == (0, 0) and containers <= list_containers(lab, NAMESPACE, ETCD["namespace"])
 
 
+def test_status_fails_in_the_last_quarter_until_site_has_run(lab: Lab) -> None:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(certificates, "_CLOCK_TOLERANCE", timedelta(days=550))
+        shorten_certificates(lab, 180)
+    failed = run(lab, STATUS)
+    late = "a certificate has less than a quarter of its life left"
+    assert failed.code and f"etcd/etcd: {late}, and postgresql/db: {late}" in failed.joined_output, failed.output
+    succeed(lab, "site")
+    assert "a certificate" not in succeed(lab, "status")
+
+
 def test_way_back_after_they_have_expired(lab: Lab) -> None:
     """Connections that exist would go on, so all members restart meanwhile."""
     shorten_certificates(lab, 100 / 86400)
     time.sleep(100)
     for context, pod in MEMBERS.items():
-        kubectl(lab, context, "delete", "-n", NAMESPACE, "pod", pod, "--wait=false")
+        kubectl(lab, context, "delete", "-n", NAMESPACE, "pod", pod, "--grace-period=5", "--wait=false")
         kubectl(lab, context, "delete", "-n", ETCD["namespace"], "pods", "--all", "--wait=false")
     expected = {f"{name}: a certificate has expired" for name in ("etcd/etcd", "postgresql/db")}
     wait_for(lambda: read_status(lab), lambda report: expected <= {*report["failures"]}, pause=5)

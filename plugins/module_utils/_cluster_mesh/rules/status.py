@@ -119,6 +119,7 @@ class MeshState(TypedDict, total=False):
     expected: list[str]
     authority: str
     certificates: dict[str, float | None]
+    overdue: float  # see read_overdue_time in agents.py
 
 
 @dataclass(frozen=True)

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import product
 from typing import Any
 
@@ -12,7 +12,7 @@ from ..._kube.lines import REPAIR
 from ..._kubeblocks.rules.cluster_object import ABSENT
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import EngineRules
-from ..._kubeblocks.rules.members import MemberSample, list_voters
+from ..._kubeblocks.rules.members import EVICTED, Expiry, MemberSample, list_voters
 from ..._kubeblocks.rules.quorum import LOST, QuorumState, add_coordinator, calculate_quorum, quorum
 from ..._kubeblocks.rules.tls import WARNING_DAYS
 from ..._report import DAY, shorten
@@ -26,8 +26,8 @@ States = Mapping[str, Mapping[str, Any]]  # by context, as in the result of stat
 class DatabaseStatus:
     """``phase``: of its Cluster, empty if the control plane does not respond. ``samples``: also in ``marked`` contexts.
     ``coordinator``: its key, if it has one. ``failures``: what is badly wrong although it can write. ``advice``:
-    what else a person should do. ``notes``: risks that somebody may have accepted. ``expires``: when its certificates
-    do by the control plane, in seconds since the epoch, or 0. ``backups``: a line, if it takes them itself."""
+    what else a person should do. ``notes``: risks that somebody may have accepted. ``expiry``: of its certificates
+    in the control plane, if they were read. ``backups``: a line, if it takes them itself."""
 
     database: Database
     engine: EngineRules
@@ -38,7 +38,7 @@ class DatabaseStatus:
     failures: Sequence[str] = ()
     advice: Sequence[str] = ()
     notes: Sequence[str] = ()
-    expires: float = 0
+    expiry: Expiry = field(default_factory=Expiry)
     backups: str = ""
     unreachable: Collection[str] = ()  # the data planes that do not respond
 
@@ -77,7 +77,13 @@ class DatabaseStatus:
     @property
     def first_expiry(self) -> float:
         """Of its certificates, in seconds since the epoch. 0 if none is known."""
-        return min(filter(None, [self.expires, *(each.get("expires", 0) for each in self.counted)]), default=0)
+        times = [self.expiry.get("expires", 0), *(each.get("expires", 0) for each in self.counted)]
+        return min(filter(None, times), default=0)
+
+    def is_overdue(self, now: float) -> bool:
+        """Check whether a certificate that we have issued has less than a quarter of its life left."""
+        times = [self.expiry.get("overdue", 0), *(each.get("overdue", 0) for each in self.counted)]
+        return any(0 < each <= now for each in times)
 
     def find_problems(self, replicas: int) -> list[str]:
         """``replicas``: expected if the Cluster is unknown."""
@@ -171,6 +177,8 @@ def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> str:
     is_full = sample.get("free", _FULL) < _FULL and not sample["linearizable"]
     if sample.get("is_unknown") and not is_full:
         return f"its state is unknown ({shorten(describe_member(sample))}). Check its log, and the load of its node"
+    if sample.get("is_evicted"):
+        return EVICTED
     if cure := status.database.line.lacks.get(REPAIR):
         return f"{shorten(describe_member(sample))}. {cure}" if is_broken else ""
     for_others = f"run repair -e kubeblocks_database={status.name}"
@@ -209,16 +217,23 @@ def find_filling_volumes(statuses: Sequence[DatabaseStatus]) -> list[str]:
 
 
 def find_expiring(statuses: Sequence[DatabaseStatus], now: float) -> tuple[list[str], list[str]]:
-    """The databases whose certificates have expired, and those where they will soon, a line each. ``now``: seconds
-    since the epoch."""
-    expired, soon = [], []
+    """Return the lines about certificates for which status fails, and those that only warn.
+
+    ``now``: seconds since the epoch.
+    """
+    late, soon = [], []
     for status in statuses:
         end = status.first_expiry
         if end and end <= now:
-            expired.append(f"{status.name}: a certificate has expired. Run site, which renews it")
+            late.append(f"{status.name}: a certificate has expired. Run site, which renews it")
+        elif status.is_overdue(now):
+            late.append(
+                f"{status.name}: a certificate has less than a quarter of its life left. Run site, which renews it, "
+                "or says how to change the CA"
+            )
         elif end and (days := (end - now) / DAY) < WARNING_DAYS:
             soon.append(f"{status.name}: a certificate expires in {days:.1f} days. Run site, which renews it")
-    return expired, soon
+    return late, soon
 
 
 def find_shared_leaders(statuses: Sequence[DatabaseStatus]) -> list[str]:
@@ -242,6 +257,7 @@ def is_leader(sample: MemberSample) -> bool:
 def describe_member(sample: MemberSample) -> str:
     if sample["error"]:
         return sample["phase"]
-    return sample.get("role") or (
+    role = sample.get("role") or (
         "leader" if is_leader(sample) else "follower" if sample["linearizable"] else "no quorum"
     )
+    return f"{role}, being evicted" if sample.get("is_evicted") else role

@@ -9,6 +9,7 @@ from typing import Any
 
 from ..._kube.lines import CURRENT, Line
 
+COMPONENT_LABEL = "apps.kubeblocks.io/component-name"
 POD_NAME_LABEL = "apps.kubeblocks.io/pod-name"
 PLACEMENT_ANNOTATION = "apps.kubeblocks.io/multi-cluster-placement"
 # Kind → apiVersion of the objects in the control plane that own those in the data planes.
@@ -81,7 +82,7 @@ class Database:
         return {
             "app.kubernetes.io/managed-by": "kubeblocks",
             "app.kubernetes.io/instance": self.name,
-            "apps.kubeblocks.io/component-name": self.component,
+            COMPONENT_LABEL: self.component,
         }
 
     @property

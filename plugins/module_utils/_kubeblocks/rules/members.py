@@ -7,10 +7,12 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NotRequired, TypedDict, cast
 
-from ..._kube.certificates import find_first_expiry
+from ..._kube.certificates import find_first_expiry, find_overdue_time
 from .database import Database
 from .quorum import Member
+from .tls import OWN_PREFIX
 
+EVICTED = "it is being evicted, and works until the others can do without it"
 _AGENT = "kbagent"  # the container that KubeBlocks adds to the Pods of an engine that has actions
 
 
@@ -40,7 +42,8 @@ class MemberState(TypedDict):
     because of which writes are refused. ``size`` and ``quota``: of its database in bytes, 0 if unknown. ``free`` and
     ``capacity``: bytes in its volume. ``role``: in words, if leader or follower is
     not enough. ``details``: for its engine. ``expires``: when the first of its certificates does, in seconds since the
-    epoch. All IDs are decimal numbers."""
+    epoch. ``overdue``: when the first of those that we have issued has a quarter of its life left.
+    All IDs are decimal numbers."""
 
     cluster_id: str
     member_id: str
@@ -56,8 +59,10 @@ class MemberState(TypedDict):
     capacity: NotRequired[int]
     role: NotRequired[str]
     expires: NotRequired[float]
+    overdue: NotRequired[float]
     details: NotRequired[Mapping[str, Any]]
     is_unknown: NotRequired[bool]  # it runs, but has not said in time whether it works
+    is_evicted: NotRequired[bool]  # its Pod is being deleted, and it still answers
 
 
 class MemberSample(MemberState):
@@ -89,8 +94,9 @@ def select_members(database: Database, samples: Iterable[MemberSample]) -> tuple
 
 
 def find_missing_members(samples: Sequence[MemberSample], expected: int) -> list[str]:
-    """Members that do not respond or have no Pod, a line each."""
+    """Return a line for each member that does not respond, has no Pod, or is about to lose its Pod."""
     problems = [f"{sample['context']} {sample['pod']}: {sample['phase']}" for sample in samples if sample["error"]]
+    problems += [f"{sample['context']} {sample['pod']}: {EVICTED}" for sample in samples if sample.get("is_evicted")]
     return problems + ([f"{len(samples)} of {expected} Pods exist"] if len(samples) < expected else [])
 
 
@@ -142,13 +148,21 @@ def parse_sizes(output: str) -> Space:
 
 
 class Expiry(TypedDict, total=False):
+    """Two times of a MemberState."""
+
     expires: float
+    overdue: float
+
+
+def find_expiry(certificates: str) -> Expiry:
+    """Return the times of the certificates in this text. It is empty if there are none."""
+    first = find_first_expiry(certificates)
+    return {"expires": first, "overdue": find_overdue_time(certificates, OWN_PREFIX)} if first else {}
 
 
 def parse_expiry(output: str) -> Expiry:
-    """From the line ``certificates PEM…`` of a script. Empty without one."""
-    first = find_first_expiry(" ".join(re.findall(r"^certificates (.*)$", output, re.MULTILINE)))
-    return {"expires": first} if first else {}
+    """Return the times of the certificates in the line ``certificates PEM…`` of a script."""
+    return find_expiry(" ".join(re.findall(r"^certificates (.*)$", output, re.MULTILINE)))
 
 
 class MemberView(TypedDict):
@@ -168,10 +182,19 @@ class MemberView(TypedDict):
     cluster_id: str
 
 
-def has_ended(pod: Mapping[str, Any]) -> bool:
-    """Whether a Pod will never run again, for example after an eviction. KubeBlocks does not create another one while
-    it exists."""
-    return (pod.get("status") or {}).get("phase") in ("Failed", "Succeeded")
+def is_evicted(pod: Mapping[str, Any], container: str) -> bool:
+    """Check whether this Pod is being deleted, while a hook preStop may keep this container working for minutes."""
+    if not pod["metadata"].get("deletionTimestamp"):
+        return False
+    statuses, containers = pod["status"].get("containerStatuses", []), pod["spec"]["containers"]
+    is_running = any(each["name"] == container and "running" in each.get("state", {}) for each in statuses)
+    has_hook = any(each["name"] == container and "preStop" in each.get("lifecycle", {}) for each in containers)
+    return is_running and has_hook
+
+
+def can_be_asked(pod: Mapping[str, Any], container: str) -> bool:
+    """Check whether the member in this Pod may be working, so that a command in this container is worth a try."""
+    return get_pod_phase(pod, container) == "Running" or is_evicted(pod, container)
 
 
 def get_pod_phase(pod: Mapping[str, Any], container: str) -> str:

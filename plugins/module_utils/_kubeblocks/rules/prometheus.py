@@ -10,14 +10,15 @@ from typing import Any
 
 from ..._kube import network_policies
 from ..._kube.ownership import OWN_LABELS
-from .database import Database
+from .database import COMPONENT_LABEL, Database
 from .services import DATABASE_LABEL
 
 API_VERSION = "monitoring.coreos.com/v1"
 _NAME = "kubeblocks-multicluster"
 _DATABASE = "kubeblocks_database"  # the label of all series, with namespace/name
 _INTERVAL = "15s"
-_INSTANCE, _COMPONENT = "app.kubernetes.io/instance", "apps.kubeblocks.io/component-name"
+_OVERDUE = "kubeblocks_certificate_overdue_timestamp_seconds"
+_INSTANCE = "app.kubernetes.io/instance"
 Body = dict[str, Any]
 
 
@@ -36,7 +37,7 @@ class Source:
 
     @property
     def selected(self) -> dict[str, str]:
-        return {_COMPONENT: self.component} if self.component else {}
+        return {COMPONENT_LABEL: self.component} if self.component else {}
 
 
 def _get_meta(name: str) -> str:
@@ -94,9 +95,18 @@ def make_policy(database: Database, source: Source, namespace: str) -> Body:
     }
 
 
-def make_rules(alerts: Sequence[Mapping[str, Any]], page: str) -> Body:
-    """The content of a file of rules. ``page``: the URL of the one that has a section for each alert."""
-    rules = [
+def make_rules(alerts: Sequence[Mapping[str, Any]], page: str, overdue: Mapping[str, float]) -> Body:
+    """Return the content of a file of rules.
+
+    ``page``: the URL of the one that has a section for each alert. ``overdue``: for each database and for the mesh,
+    when one of its certificates has a quarter of its life left, in seconds since the epoch. 0 stands for none.
+    """
+    rules: list[Body] = [
+        {"record": _OVERDUE, "expr": f"vector({seconds:.0f})", "labels": {"issued_for": name}}
+        for name, seconds in sorted(overdue.items())
+        if seconds
+    ]
+    rules += [
         {**each, "annotations": {**each["annotations"], "runbook_url": f"{page}#{each['alert'].lower()}"}}
         for each in alerts
     ]

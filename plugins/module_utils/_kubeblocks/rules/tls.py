@@ -24,7 +24,8 @@ PUBLISHED = "published.pem"  # the same for clients, who get a new CA before any
 PENDING = "pending"  # empty, or what the running programs may not have yet:
 NEW_FILES, NEW_TRUST, ALL_NEW = "files", "trust", "all"  # after the last, they cannot work with what they have
 
-MEMBER_NAME = "kubeblocks.multicluster/member"  # the common name that only members have
+OWN_PREFIX = "kubeblocks.multicluster"  # of the common names of our CAs and members
+MEMBER_NAME = f"{OWN_PREFIX}/member"  # the common name that only members have
 DAYS, RENEWAL_DAYS, WARNING_DAYS = 730, 365, 30
 REPLACE, LOAD, ISSUE, TRUST, DISTRUST = (
     "replace its certificates",

@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from ..._kube.certificates import OVERDUE_SHARE, RENEWAL_SHARE
 from ..._report import INFO, WARN, Finding, describe_duration, describe_end
 
 RENEWAL = "kubeblocks-token-renewal"  # the CronJob in the control plane
@@ -27,8 +28,25 @@ def check_operator_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Col
             severity=INFO if context in marked else WARN,
         )
         for context, token in tokens.items()
-        if token["left"] <= max(0, token["lifetime"] / 2 - 2 * _INTERVAL)
+        if token["left"] <= _find_late(token)
     ]
+
+
+def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Collection[str]) -> list[str]:
+    """Return a line for status for each token with less than a quarter of its life left. The arguments are as above.
+
+    The token of a marked context cannot be renewed, and one of an hour can get so old between two runs of the CronJob.
+    """
+    return [
+        f"the operator's token for {context} {describe_end(token['left'])}. Run site, which renews it"
+        for context, token in tokens.items()
+        if context not in marked and token["left"] < min(OVERDUE_SHARE * token["lifetime"], _find_late(token))
+    ]
+
+
+def _find_late(token: Mapping[str, float]) -> float:
+    """Return the seconds that are left of a token when the CronJob has twice failed to renew it."""
+    return max(0, RENEWAL_SHARE * token["lifetime"] - 2 * _INTERVAL)
 
 
 def check_token_renewal(name: str, seconds: float | None) -> list[Finding]:

@@ -14,13 +14,12 @@ from ..._kube.networks import is_host
 from ..._kubeblocks.rules.members import ListedMember, MemberSample, MemberState, MemberView, find_missing_members
 from ..._report import format_size, shorten_list
 from ..pod.election import EMPTY, PRIMARY, PROMOTING, STANDBYS, WARM, Position, Progress, is_winner
-from ..pod.health import STALL_SECONDS
+from ..pod.health import MAX_LAG, STALL_SECONDS
 from ..pod.peers import parse_state
 from ..pod.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
 from .parameters import NEEDED_BY, SAFE_VALUES
 from .settings import get_slots, list_declared_slots, list_foreign_settings, make_settings_id
 
-MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
 _READ_ONLY = "it is read-only, because its volumes were full. Raise postgresql_storage and run site, or run repair"
 BAD_SOURCE = "the primary has found pages with a wrong checksum, and cannot be copied"
 _WAITING = "writes wait for a replica, because none confirms them. Run failover if a cluster is dead"

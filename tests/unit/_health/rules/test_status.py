@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import product
@@ -15,13 +16,20 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
     DatabaseStatus,
     choose_verdict,
+    find_expiring,
     find_failures,
     list_actions,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import create_ca
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import OLDER
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import ABSENT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import discount_strays
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
+    discount_strays,
+    find_expiry,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import CERTIFICATE, TRUSTED
 
 CONTEXTS = ["k8s-1", "k8s-2", "k8s-3"]
 DATABASE = Database("etcd", "e", "etcd", CONTEXTS, 3)
@@ -197,3 +205,17 @@ def test_repair_is_not_advised_where_it_is_refused() -> None:
     status, states = make([{}, CRASH, {}])
     (line,) = list_actions([replace(status, database=replace(DATABASE, line=OLDER))], states)
     assert "CrashLoopBackOff. See 'Without repair'" in line
+
+
+@pytest.mark.parametrize(("days", "late"), [(0, 0), (547, 0), (548, 1), (729, 1), (731, 1)])
+def test_status_fails_in_the_last_quarter_of_a_certificate(days: int, late: int) -> None:
+    files = create_authority().make_files(["etcd"], has_clients=True)
+    status = make([{}, {}, find_expiry(files[CERTIFICATE] + files[TRUSTED])])[0]
+    assert [*map(len, find_expiring([status], time.time() + days * 86400))] == [late, 0]
+
+
+@pytest.mark.parametrize(("name", "late"), [("kubeblocks.multicluster 1", 1), ("The company", 0)])
+def test_only_our_own_ca_counts_in_its_last_quarter(name: str, late: int) -> None:
+    status = make([{}, {}, find_expiry(create_ca(name)["ca.crt"].decode())])[0]
+    assert [len(find_expiring([status], time.time() + days * 86400)[0]) for days in (2730, 2740)] == [0, late]
+    assert any(find_expiring([status], time.time() + 3630 * 86400))

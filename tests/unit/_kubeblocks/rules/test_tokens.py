@@ -6,6 +6,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     check_operator_tokens,
     check_renewal_permission,
     check_token_renewal,
+    find_overdue_tokens,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import INFO, WARN, Finding
 from helpers.findings import Cases, make_finding_test, make_message_test
@@ -48,3 +49,10 @@ TEXTS = {
 
 test_findings = make_finding_test(CASES)
 test_messages = make_message_test(CASES, TEXTS)
+
+
+def test_status_fails_in_the_last_quarter_of_a_token() -> None:
+    lives = {"in time": (YEAR / 4, YEAR), "late": (YEAR / 4 - 1, YEAR), "marked": (0, YEAR), "short": (700, HOUR)}
+    tokens = {name: {"left": left, "lifetime": lifetime} for name, (left, lifetime) in lives.items()}
+    (line,) = find_overdue_tokens(tokens, ["marked"])
+    assert line == "the operator's token for late expires in 91.2 days. Run site, which renews it"

@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.health import MAX_LAG
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.alone import (
     find_lone_member,
     list_offers,
     list_unaware,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
-    MAX_LAG,
     GuardReport,
     Report,
     find_dangers,
