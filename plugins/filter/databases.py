@@ -22,6 +22,7 @@ KEYS = {
         "primary",
         "parameters",
         "failover_seconds",
+        "drain_seconds",
         "client_exposure",
         "image",
         "proxy_image",

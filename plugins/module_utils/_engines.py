@@ -12,8 +12,9 @@ from ._kube.client import Client
 from ._kube.errors import ModuleError
 from ._kubeblocks.clusters import Databases, cluster_path, list_clusters, split_databases
 from ._kubeblocks.engine import Engine
+from ._kubeblocks.members import list_member_pods
 from ._kubeblocks.rules.cluster_object import parse_database
-from ._kubeblocks.rules.database import Database
+from ._kubeblocks.rules.database import COMPONENT_LABEL, Database
 from ._kubeblocks.rules.links import Link
 from ._kubeblocks.rules.tls import Copy
 from ._module import Module
@@ -96,6 +97,36 @@ def read_cluster(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
     name = f"{params['namespace']}/{params['name']}"
     reason = f"it has no component {database.component} with a placement" if cluster else "it does not exist"
     raise ModuleError(f"{client.context}: cannot find the members of Cluster {name}: {reason}. Check its name.")
+
+
+def read_named_databases(control: Client, keys: Sequence[str]) -> list[Database]:
+    """Return the databases of these Clusters, each as namespace/name, without those that are gone or being deleted."""
+    databases = []
+    for key in keys:
+        namespace, _slash, name = key.partition("/")
+        cluster = control.get(cluster_path(namespace, name))
+        if cluster and not cluster["metadata"].get("deletionTimestamp"):
+            databases.append(choose_database(cluster, {"namespace": namespace, "name": name, "component": ""}))
+    return databases
+
+
+def dismiss_members(client: Client, key: str) -> None:
+    """Let the members of a Cluster that is deleted stop in this data plane, without waiting for each other.
+
+    ``key``: its namespace/name. Raises ApiError.
+    """
+    namespace, _slash, name = key.partition("/")
+    for engine in ENGINES:
+        for pod in list_member_pods(client, namespace, name, engine.name) if engine.parts.dismiss else ():
+            dismiss_member(client, pod["metadata"])
+
+
+def dismiss_member(client: Client, metadata: Mapping[str, Any]) -> None:
+    """Let the Pod with this metadata stop without waiting for its turn. Any Pod may be given."""
+    component = (metadata.get("labels") or {}).get(COMPONENT_LABEL)
+    for engine in ENGINES:
+        if engine.name == component and engine.parts.dismiss:
+            engine.parts.dismiss(client, metadata["namespace"], metadata["name"])
 
 
 def prepare_return(

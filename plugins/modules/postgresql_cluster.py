@@ -95,6 +95,7 @@ options:
     elements: str
     default: []
   failover_seconds: {description: 'For how long both replicas must hear nothing of the primary before they replace it. 2 to 15.', type: int, default: 3}
+  drain_seconds: {description: 'For how long a member that is evicted waits until the others can do without it. 0 to 3600.', type: int, default: 600}
   termination_policy:
     description: What happens when the Cluster is deleted.
     type: str
@@ -300,6 +301,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "slots": {"type": "list", "elements": "dict", "default": [], "options": _SLOT},
     "new_passwords": {**_NAMES, "no_log": False},
     "failover_seconds": {"type": "int", "default": 3},
+    "drain_seconds": {"type": "int", "default": 600},
     "termination_policy": {"type": "str", "default": "Delete", "choices": ["DoNotTerminate", "Delete", "WipeOut"]},
     "client_exposure": {"type": "str", "choices": list(CLIENT_EXPOSURES)},
     "tls_names": {"type": "list", "elements": "str", "default": []},

@@ -88,6 +88,7 @@ class Container:
     def __init__(self, pod: Pod, spec: Body) -> None:
         self.log: Path = pod.folder / f"{spec['name']}.log"
         self.log.touch()
+        self.log.chmod(0o666)  # as in a real container, its user may open its output again
         self.restarts = 0
         image, scratch = unpack_image(spec["image"]), pod.folder / spec["name"]
         scratch.mkdir()

@@ -211,6 +211,17 @@ def hanging_disk(member: Pod) -> AbstractContextManager[None]:
     return member.disks["data"].hanging()
 
 
+@contextmanager
+def terminating(cluster: LocalCluster) -> Iterator[None]:
+    """Report the Pod of this member as being deleted, while its container goes on running."""
+    uid = cluster.get(f"/pods/{cluster.member.name}")["metadata"]["uid"]
+    cluster.deleted.add(uid)
+    try:
+        yield
+    finally:
+        cluster.deleted.remove(uid)
+
+
 def restart(member: Pod) -> None:
     member.stop()
     member.start()

@@ -5,9 +5,12 @@ The Pods are made of the objects that the collection creates. Each has a network
 
 from __future__ import annotations
 
+import base64
+import builtins
 import fcntl
 import json
 import os
+import shutil
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
@@ -44,6 +47,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.peers import parse_state
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    DISMISSED,
     GUARDED,
     OUTSIDERS,
     STOP,
@@ -127,7 +131,7 @@ class LocalCluster:
     deleted: set[str] = field(default_factory=set, compare=False)  # the UIDs of Pods
 
     @property
-    def pods(self) -> list[Pod | LocalPod]:
+    def pods(self) -> builtins.list[Pod | LocalPod]:
         return [self.member, self.etcd, self.proxy, self.writer]
 
     def execute(self, *arguments: Any) -> tuple[int, str]:
@@ -152,12 +156,35 @@ class LocalCluster:
         status = {"containerStatuses": [{"name": POSTGRESQL, "state": {state: {"reason": "Error"}}}]}
         return {**self.member.body, "metadata": metadata, "status": status}
 
+    def list(self, _path: str, labels: str) -> Sequence[Any]:
+        """Return its member if these are the labels of members. Its proxy is not listed."""
+        is_member = "app.kubernetes.io/instance=db" in labels
+        return [self.get(f"/pods/{self.member.name}")] if is_member else []
+
+    def apply(self, path: str, secret: Body) -> None:
+        """Write the Secret with the passwords. The files of its member change at once, unless that is being deleted."""
+        assert path.endswith("/secrets/db-passwords")
+        self.member.objects["Secret", "db-passwords"] = secret
+        if self.get(f"/pods/{self.member.name}")["metadata"]["deletionTimestamp"]:
+            return
+        folder = self.member.find_volume("passwords")
+        for name, text in secret["data"].items():
+            shutil.copy(folder / name, folder / "new")
+            os.chown(folder / "new", 0, (folder / name).stat().st_gid)
+            (folder / "new").write_bytes(base64.b64decode(text))
+            (folder / "new").rename(folder / name)
+
+    def patch(self, path: str, body: Body) -> None:
+        """Take an annotation for the Pod of its member, which only serves to wake a kubelet."""
+        assert path.endswith(f"/pods/{self.member.name}")
+        assert body["metadata"].keys() == {"annotations"}
+
     def delete(self, path: str, uid: str) -> None:
         """The Pod of its member. Only its container starts again, unless a test has stopped that."""
         assert self.get(path)["metadata"]["uid"] == uid
         if self.member.containers[POSTGRESQL].is_started:
             self.deleted.add(uid)
-            self.run("sh", "-c", f"rm -f {STOP}; kill 1")
+            self.run("sh", "-c", f"rm -f {STOP} {DISMISSED}; kill 1")
 
     def run(self, *command: str) -> str:
         """In the container of its member."""
@@ -196,7 +223,7 @@ class LocalCluster:
         has_replayed = f"SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '{lsn}'"
         wait_until(lambda: self.query(has_replayed) == "t", "the replay")
 
-    def list_wal(self, pattern: str) -> list[Path]:
+    def list_wal(self, pattern: str) -> builtins.list[Path]:
         return sorted(self.member.find_volume("data").glob(f"pgroot/files/pg_wal/{pattern}"))
 
     def read_log(self) -> str:

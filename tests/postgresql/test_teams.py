@@ -204,7 +204,7 @@ def test_open_transaction_keeps_no_password_and_no_right(teams: Teams) -> None:
     declare(database, {"shop": "leaked"}, users=[{"name": "shop", "databases": ["postgres"]}], databases=[SHOP])
     teams.start("shop", "shop", "BEGIN; GRANT CONNECT ON DATABASE postgres TO shop; ALTER ROLE shop PASSWORD 'mine';")
     own = {"postgres": database.passwords["postgres"]}
-    replace_passwords(database.clients[primary.context], database.database, primary.member.name, own)
+    replace_passwords(database.clients[primary.context], database.database, primary.member.name, own, is_confirmed=True)
     assert primary.query(IS_SLEEPING)
     lines = teams.declare([SHOP, BANK])
     assert {"give user shop a new password", "do not let shop connect to postgres"} <= {*lines}

@@ -103,4 +103,4 @@ def test_new_passwords_need_a_replica(database: LocalPostgreSQL, monkeypatch: py
     monkeypatch.setattr(patroni, "_WRITE_SECONDS", 5)
     first, second = (frozen_child(each.member, "walreceiver") for each in replicas)
     with first, second, pytest.raises(ApiError):
-        replace_passwords(client, database.database, primary.member.name, passwords)
+        replace_passwords(client, database.database, primary.member.name, passwords, is_confirmed=True)

@@ -7,13 +7,14 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from .._engines import dismiss_member
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import Change, Removal, collection_path, object_path, summarize_steps
 from .._kube.ownership import make_selector
 from .._kubeblocks.clusters import CLUSTERS
 from .._kubeblocks.rules.cluster_object import parse_database
-from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.database import COMPONENT_LABEL, Database
 from .rules.orphans import ADOPTED_LABEL, CLAIM_KIND, INSTANCE_SET_LABEL, KINDS, KUBEBLOCKS_LABEL, Cluster, Orphan
 
 _COMPONENTS = CLUSTERS.replace("clusters", "components")
@@ -63,7 +64,7 @@ def _make_cluster(cluster: Mapping[str, Any], components: Iterable[Mapping[str, 
     for body in components:
         labels = body["metadata"].get("labels") or {}
         if (body["metadata"]["namespace"], labels.get("app.kubernetes.io/instance")) == (namespace, name):
-            component = labels.get("apps.kubeblocks.io/component-name", "")
+            component = labels.get(COMPONENT_LABEL, "")
             components_by_name[component] = Database(
                 namespace, name, component, placement, _count_ordinals(body["spec"])
             )
@@ -147,6 +148,8 @@ def _add_label(client: Client, path: str, metadata: Mapping[str, Any]) -> None:
 
 
 def _delete_object(client: Client, path: str, metadata: Mapping[str, Any]) -> None:
+    if path.endswith(f"/pods/{metadata['name']}"):
+        dismiss_member(client, metadata)
     remove_finalizers(client, path, metadata)
     client.delete(path, uid=metadata["uid"])
 

@@ -28,7 +28,7 @@ from .._kubeblocks.clusters import Databases
 from .._kubeblocks.context_record import read_record
 from .._kubeblocks.operator import read_disabled_contexts
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.members import MemberView, get_pod_phase
+from .._kubeblocks.rules.members import MemberView, can_be_asked
 from .control_plane_probe import ControlPlaneProbe
 from .rules.member_probe import get_context_views
 from .rules.verdict import HOST, Reachability, Sample
@@ -165,7 +165,7 @@ class HealthSampler:
             (database, str(pod["metadata"]["name"]))
             for pod in (self._list_pods(context, {each.namespace for each in local}) if local else [])
             for database in local
-            if _belongs_to(pod, database) and get_pod_phase(pod, get_engine(database.definition).name) == "Running"
+            if _belongs_to(pod, database) and can_be_asked(pod, get_engine(database.definition).name)
         ]
         return _interleave_databases(random.sample(running, len(running)))
 

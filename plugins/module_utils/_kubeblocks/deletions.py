@@ -8,8 +8,10 @@ before the last Service, as with slow API servers, the Cluster stays until the o
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
+from contextlib import suppress
 from datetime import UTC, datetime
+from itertools import product
 
 from .._kube.client import Client
 from .._kube.errors import ApiError
@@ -18,6 +20,7 @@ from .._kube.wait import wait_until
 from .._module import Module
 from .._report import shorten_list
 from .clusters import list_clusters
+from .marks import connect_unmarked
 from .protection import is_protected
 from .rules.cluster_object import get_placement
 from .rules.database import OWNER_KINDS
@@ -28,11 +31,13 @@ _RECONCILE_ANNOTATION = "kubeblocks.io/reconcile"  # KubeBlocks reserves it for 
 _TIMEOUT_SECONDS, _PAUSE_SECONDS = 300.0, 3.0
 
 
-def await_deletions(module: Module) -> bool:
+def await_deletions(module: Module, dismiss: Callable[[Client, str], None]) -> bool:
     """Wait until the Clusters that somebody has deleted are gone, and return whether there were any.
 
     This deletes nothing itself. A Cluster that is still there after five minutes causes a warning and no error, so that
     it does not hold up other databases. In check mode, nothing is awaited. Raises ApiError.
+
+    ``dismiss`` lets the members of a Cluster, given as namespace/name, stop at once in one data plane.
     """
     control = module.client()
     deleted = _list_deleted(control)
@@ -40,6 +45,11 @@ def await_deletions(module: Module) -> bool:
         return False
     verb = "would wait" if module.check_mode else "wait"
     module.display(f"{shorten_list(deleted)}: {verb} until the operator has finished its deletion")
+
+    if not module.check_mode:
+        for client, key in product(connect_unmarked(module).values(), deleted):
+            with suppress(ApiError):  # the warning below says what is left
+                dismiss(client, key)
 
     def find_left() -> list[str]:
         left = _list_deleted(control)

@@ -120,7 +120,8 @@ class Parts:
     certificates that the Pods of this Cluster mount, its own first. Empty if it has no TLS. ``read_links``: of all its
     databases by their keys, from the control plane and the namespace of the operator. ``update_returned``: gives
     marked clusters the Secrets that they have missed, and returns whether there were any. ``list_exporters``: the
-    Deployments for a Cluster in one context, with this image.
+    Deployments for a Cluster in one context, with this image. ``dismiss``: lets the member with this namespace and name
+    stop at once when its Pod is deleted, if it would otherwise wait for the others.
     """
 
     backup: Callable[[Module, Database, Collection[str], Mapping[str, str]], BackupSource] | None = None
@@ -142,6 +143,7 @@ class Parts:
     list_exporters: Callable[[Body, str, str], list[dict[str, Any]]] | None = None
     inspect_member: Callable[[Client, str, str, float], MemberState | None] | None = None
     inspect: Callable[[Clients, Database, Sequence[MemberSample]], Inspection] | None = None
+    dismiss: Callable[[Client, str, str], None] | None = None
 
 
 class Engine(EngineRules):

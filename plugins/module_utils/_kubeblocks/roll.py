@@ -79,7 +79,7 @@ class Roll(ABC):
             if view.unreachable and seconds[""] >= _LOST_SECONDS and not self.is_new:
                 raise ModuleError(
                     f"{self.database.key}: stopped, because {'; '.join(view.unreachable)}. If a cluster is dead, run "
-                    "failover now: until then, a member without a Pod gets none. If it is only slow, raise "
+                    "failover now: until then, the operator creates no Pod. If it is only slow, raise "
                     "kubeblocks_request_timeout. Then run again."
                 )
             stuck = [each.pod for each in view.members if seconds[each.pod] >= STUCK_SECONDS]

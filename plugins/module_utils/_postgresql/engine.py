@@ -25,7 +25,7 @@ from .home import move_all_home
 from .leader import Switchover
 from .links import read_links
 from .passwords import find_changed_passwords
-from .patroni import inspect_member, make_probe, parse_state, read_member, read_reports, time_addresses
+from .patroni import dismiss, inspect_member, make_probe, parse_state, read_member, read_reports, time_addresses
 from .pod.election import MEMBERS
 from .pod.places import API_PORT, GUARD_PORT, POOL_PORT, PORT, get_database_name
 from .remains import delete_remains, list_etcds
@@ -128,6 +128,7 @@ class PostgreSQL(Engine):
         list_exporters=list_exporters,
         inspect_member=_inspect_member,
         inspect=_inspect,
+        dismiss=dismiss,
     )
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:

@@ -7,6 +7,7 @@ import json
 import re
 import statistics
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from .._kube.client import Client
@@ -19,7 +20,7 @@ from .._kubeblocks.rules.engine import Target, Times
 from .._kubeblocks.rules.members import MemberState, parse_sizes
 from .._report import make_line
 from .pod import commands, volume
-from .pod.places import STOP
+from .pod.places import DISMISSED, STOP
 from .rules.accounts import READ_ROLES
 from .rules.backups import READ_ARCHIVING
 from .rules.changes import READ_SETTINGS
@@ -145,6 +146,12 @@ def run_sql(client: Client, namespace: str, pod: str, statements: Sequence[str],
 def hold(client: Client, namespace: str, pod: str) -> None:
     """Let its server stop, and not start again before ``release`` or a new Pod. Raises ApiError."""
     _run(client, namespace, pod, "stop PostgreSQL", _make_command(commands.hold))
+
+
+def dismiss(client: Client, namespace: str, pod: str) -> None:
+    """Let this member stop without waiting for its turn, if its Pod is being deleted or will be within a minute."""
+    with suppress(ApiError):  # a container that does not run does not wait either
+        _run(client, namespace, pod, "dismiss PostgreSQL", ["touch", str(DISMISSED)])
 
 
 def release(client: Client, namespace: str, pod: str) -> None:

@@ -20,7 +20,7 @@ from .._kubeblocks.volumes import Volumes, get_owner_path, is_smaller
 from .._module import Module
 from .leader import Switchover
 from .members import read_members
-from .patroni import change_volume, release, send
+from .patroni import change_volume, dismiss, release, send
 from .rules.changes import (
     Member,
     Members,
@@ -126,6 +126,8 @@ class MemberRoll(Roll):
                 f"{member.pod}: will not replace its Pod, because its volume is being deleted and would go with it. "
                 f"Run repair -e kubeblocks_database={self.database.key} -e repair_new_volumes={member.pod}"
             )
+        if found.has_container:
+            dismiss(self.get_client(member.pod), self.database.namespace, member.pod)
         super().replace(member)
         self._await_successor(member)
 

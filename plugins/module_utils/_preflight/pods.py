@@ -16,8 +16,9 @@ from .._kube.errors import ApiError
 from .._kube.pod_template import make_template
 from .._kube.probe_pod import ProbePod, make_probe_template
 from .._kube.rbac import Permission
+from .._kubeblocks.rules import keepers
 from .._kubeblocks.rules.database import Database
-from .rules.pods import OPERATOR, PROXIES, TEMPORARY, is_refusal
+from .rules.pods import KEEPERS, OPERATOR, PROXIES, TEMPORARY, is_refusal
 from .rules.scheduling import OPENSHIFT_RULE
 
 _OPENSHIFT = "security.openshift.io"
@@ -64,7 +65,12 @@ def read_member_pods(
     if proxies and database.get("metrics"):  # an exporter is like one container of a proxy
         spec = proxies[0]["spec"]
         proxies.append(proxies[0] | {"spec": spec | {"containers": spec["containers"][:1]}})
-    others = {PROXIES: proxies, TEMPORARY: [make_probe_template(ProbePod(namespace, image, [], {}, settings))]}
+    keeper = make_template(keepers.make_pod_spec(image), settings, {"labels": {keepers.KEEPER_LABEL: database["name"]}})
+    others = {
+        PROXIES: proxies,
+        KEEPERS: [keeper],
+        TEMPORARY: [make_probe_template(ProbePod(namespace, image, [], {}, settings))],
+    }
     return {
         "owner": f"{namespace}/{database['name']}",
         "engine": engine.name,

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from itertools import product
 
-from .._engines import ENGINES
+from .._engines import ENGINES, dismiss_members
 from .._failover.rules.admission_policy import ALLOW_ANNOTATION, POLICY_NAME
 from .._failover.rules.orphans import KINDS, KUBEBLOCKS_LABEL
 from .._helm.releases import list_releases
@@ -38,7 +38,7 @@ from .rules.plan import CILIUM
 
 _RBAC, _ADMISSION = "rbac.authorization.k8s.io/v1", "admissionregistration.k8s.io/v1"
 _ADDON, _CREDENTIALS, _METALLB = "kb-addon-etcd", "kubeblocks-contexts", "metallb-system"
-_DATABASE_KINDS = {**OWNER_KINDS, "Deployment": "apps/v1", **KINDS}
+_DATABASE_KINDS = {**OWNER_KINDS, "Deployment": "apps/v1", "Role": _RBAC, **KINDS}
 _POLICY_KINDS = {"NetworkPolicy": "networking.k8s.io/v1"}
 _BACKUPS = "/apis/dataprotection.kubeblocks.io/v1alpha1/backups"
 _COLLECTOR_SECONDS = 60.0
@@ -74,6 +74,9 @@ def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collectio
             or (is_own_object(body) and body["metadata"]["name"] in config_maps)
         ]
 
+    if not remover.module.check_mode:
+        for key in keys:
+            dismiss_members(remover.client, key)
     remover.delete_all(lambda: [body for key in keys for body in list_objects(key, _DATABASE_KINDS)])
     remover.delete_all(
         lambda: [each | {"path": object_path(each)} for key in keys for each in list_logins(remover.client, key)]

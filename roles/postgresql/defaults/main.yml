@@ -21,6 +21,7 @@ postgresql_databases: []
 postgresql_slots: []
 postgresql_new_passwords: []
 postgresql_failover_seconds: 3
+postgresql_drain_seconds: 600
 postgresql_termination_policy: Delete
 postgresql_client_exposure: ""
 postgresql_tls_names: []

@@ -84,6 +84,10 @@ argument_specs:
         type: list
         elements: str
         default: []
+      postgresql_drain_seconds:
+        description: For how long a member that is evicted goes on working until the two others can do without it. 0 to 3600. A change restarts the members.
+        type: int
+        default: 600
       postgresql_failover_seconds:
         description: For how long both replicas must hear nothing of the primary before they replace it. 2 to 15.
         type: int

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import re
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -30,6 +31,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     get_operator_rules,
     get_pod_rules,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import keepers
 
 ROOT = Path(__file__).parents[3]
 HOSTVARS: dict[str, dict[str, Any]] = {
@@ -162,7 +164,9 @@ def test_this_collection_has_all_permissions_that_it_grants() -> None:
         for permission in without_access
         if permission.resource in ("clusterrolebindings", "persistentvolumes")
     }
+    assert {replace(each, namespace="etcd") for each in expand_rules(keepers.make_rules())} <= without_access
     assert {permission for permission in without_access if permission.resource == "serviceaccounts"} == {
+        *(Permission(verb, "", "serviceaccounts", namespace="etcd") for verb in ("get", "create", "patch", "delete")),
         Permission("create", "", "serviceaccounts", "token", namespace="kb-system"),
         Permission("get", "", "serviceaccounts", namespace="kb-system"),
     }

@@ -11,7 +11,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..._kubeblocks.rules.database import PLACEMENT_ANNOTATION, POD_NAME_LABEL, Database, get_pod_of_claim
+from ..._kubeblocks.rules.database import (
+    COMPONENT_LABEL,
+    PLACEMENT_ANNOTATION,
+    POD_NAME_LABEL,
+    Database,
+    get_pod_of_claim,
+)
 from ..._kubeblocks.rules.services import DATABASE_LABEL
 
 # Objects with this label are kept.
@@ -35,7 +41,7 @@ _NO_MEMBERS = "its database was deleted"
 # KubeBlocks creates one of these for all Clusters of a definition in a namespace. It has the labels of the Cluster that
 # updated it last.
 SHARED_KINDS = ("RoleBinding", "ServiceAccount")
-_INSTANCE, _COMPONENT = "app.kubernetes.io/instance", "apps.kubeblocks.io/component-name"
+_INSTANCE = "app.kubernetes.io/instance"
 _WORKLOAD = "workloads.kubeblocks.io/instance"
 
 
@@ -115,7 +121,7 @@ def _get_served(body: Mapping[str, Any]) -> str:
 
 def _get_workload(body: Mapping[str, Any]) -> str:
     """Namespace/name of the workload of a Pod or volume."""
-    return f"{_get_cluster(body)}-{(body['metadata'].get('labels') or {}).get(_COMPONENT, '')}"
+    return f"{_get_cluster(body)}-{(body['metadata'].get('labels') or {}).get(COMPONENT_LABEL, '')}"
 
 
 def _get_cluster(body: Mapping[str, Any]) -> str:
@@ -146,7 +152,7 @@ def _find_reason(body: Mapping[str, Any], clusters: Mapping[str, Cluster], conte
         return f"its Cluster {name} was deleted"
     if context not in cluster.placement:
         return f"its Cluster {name} has no member here"
-    return _find_component_reason(body, labels.get(_COMPONENT, ""), cluster)
+    return _find_component_reason(body, labels.get(COMPONENT_LABEL, ""), cluster)
 
 
 def _select_namespace(clusters: Mapping[str, Cluster], namespace: str) -> list[Cluster]:

@@ -46,6 +46,7 @@ WHERE NOT rolsuper AND p.transaction IN (
   JOIN pg_locks own ON own.virtualtransaction = held.virtualtransaction
   WHERE waiting.pid = %s AND NOT waiting.granted)
 """
+_LIST_REPLAYED = "SELECT application_name FROM pg_stat_replication WHERE usename = 'replicator' AND replay_lsn >= %s"
 # Each user can take that lock, and all clients would wait for it.
 _END_STRANGERS = (
     "SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) "  # noqa: S608 - constants
@@ -336,13 +337,38 @@ def make_hold_command(*last: str) -> list[str]:
     return ["timeout", str(HOLD_SECONDS + 1), *psql]
 
 
-def stop_primary(method: str, path: str, seconds: str) -> None:
-    """As ``send``. Patroni holds the poolers too, but the proxies may end sessions before that."""
+def await_replay(seconds: float) -> bool:
+    """Wait until both other members have replayed what this primary has now, and return whether they did in time."""
     import psycopg2
 
-    with suppress(psycopg2.Error), closing(_connect(int(float(seconds)))) as connection:
+    end, peers = time.monotonic() + seconds, {*places.list_siblings(places.get_name())} - {places.get_name()}
+    with suppress(psycopg2.Error), closing(_connect(2)) as connection:
+        cursor = connection.cursor()
+        cursor.execute("SELECT pg_current_wal_flush_lsn()")
+        position = cursor.fetchone()
+        while time.monotonic() < end:
+            cursor.execute(_LIST_REPLAYED, position)
+            if peers <= {name for (name,) in cursor.fetchall()}:
+                return True
+            time.sleep(0.1)
+    return False
+
+
+def prepare_stop(seconds: int) -> None:
+    """Make a checkpoint within this time, and let the poolers pause.
+
+    Patroni holds the poolers too, but the proxies may end sessions before that.
+    """
+    import psycopg2
+
+    with suppress(psycopg2.Error), closing(_connect(seconds)) as connection:
         connection.cursor().execute("CHECKPOINT")  # or it would be made while the poolers wait
     subprocess.run(make_hold_command(), stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
+
+
+def stop_primary(method: str, path: str, seconds: str) -> None:
+    """Do what ``send`` does, for a request that stops the primary."""
+    prepare_stop(int(float(seconds)))
     send(method, path, seconds)
 
 

@@ -66,6 +66,7 @@ class State(NamedTuple):
     has_primary: bool = False  # the member that it has voted for works as the primary
     progress: Progress = Progress()
     oldest_lsn: int = 0  # from where on a primary still has its WAL
+    is_leaving: bool = False  # it has announced that it will stop: see turns.py
 
     @property
     def number(self) -> int:

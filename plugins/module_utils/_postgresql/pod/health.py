@@ -18,6 +18,7 @@ from .places import DEFAULT_FAILOVER_SECONDS, READ, WRITE
 STALL_SECONDS = 10.0  # without progress, after which a primary is given up and does not count as writable
 # With the time that the proxies need, this must stay below the 2 s after which a driver may cancel a commit.
 CONFIRM_SECONDS = 0.7
+MAX_LAG = 2**24  # bytes. With more, commits would wait for it if the other replica failed, and so would an election
 _GUARD_SECONDS = 20.0  # after which a primary is given up if only its guard is lost, as Patroni's key expires then
 _START_CHECKS = 4  # within this many checks, a Patroni that works begins to start its server
 # Patroni gets more checks while a primary works, because it queries that primary before it starts its server.

@@ -19,11 +19,10 @@ import sys
 import time
 from contextlib import suppress
 
-from .places import COPY_PASSWORD, MEMBER_VARIABLE, VERIFIED
+from .places import COPY_PASSWORD, LEAVING, MEMBER_VARIABLE, STOP_SECONDS, VERIFIED
 from .volume import make_reserve
 
 _PAUSE = 0.5  # seconds until an ended program is started again, and for Patroni to log its threads
-_STOP_SECONDS = 60
 _RESTARTS = {signal.SIGUSR1, signal.SIGUSR2}
 
 
@@ -38,6 +37,7 @@ def _start(module: str) -> int:
 
 
 def main() -> int:
+    LEAVING.unlink(missing_ok=True)  # a probe has restarted this container
     make_reserve()
     patroni, received = _start("start_patroni"), set[int]()
     others = {_start(name): name for name in (["guard", "backups"] if MEMBER_VARIABLE in os.environ else ["guard"])}
@@ -46,7 +46,7 @@ def main() -> int:
         if number != signal.SIGHUP:
             received.add(number)
             if not signal.getitimer(signal.ITIMER_REAL)[0]:
-                signal.alarm(_STOP_SECONDS)
+                signal.alarm(STOP_SECONDS)
         with suppress(ProcessLookupError):
             if number == signal.SIGUSR2:
                 os.killpg(patroni, signal.SIGKILL)  # PostgreSQL has a group of its own
@@ -57,7 +57,7 @@ def main() -> int:
         with suppress(ProcessLookupError):
             os.kill(patroni, signal.SIGQUIT)
         time.sleep(_PAUSE)
-        raise SystemExit(f"Patroni and PostgreSQL have not stopped within {_STOP_SECONDS} s, and are killed")
+        raise SystemExit(f"Patroni and PostgreSQL have not stopped within {STOP_SECONDS} s, and are killed")
 
     signal.signal(signal.SIGALRM, give_up)
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, *_RESTARTS):

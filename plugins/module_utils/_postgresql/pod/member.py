@@ -19,6 +19,7 @@ from .places import (
     COPY_PASSWORD,
     DATA,
     DEFAULT_FAILOVER_SECONDS,
+    LEAVING,
     STREAM_PASSWORD,
     TEMPORARY,
     find_startup_segment,
@@ -92,6 +93,7 @@ class Member:
             has_primary=has_primary,
             progress=self.server.measure_progress() if seen.role == PRIMARY else Progress(),
             oldest_lsn=self._oldest_lsn,
+            is_leaving=LEAVING.exists(),
         )
 
     def _get_role(self) -> str:

@@ -60,6 +60,12 @@ def is_starting_server() -> bool:
     return bool(json.loads(send(_API, "/patroni")[1]).get("state") == "starting")
 
 
+def count_streaming() -> int:
+    """Ask Patroni how many members stream, as far as it has learned that from etcd. Raises OSError and ValueError."""
+    members = json.loads(send(_API, "/cluster")[1]).get("members", [])
+    return sum(each.get("state") == "streaming" for each in members)
+
+
 def make_authorization() -> str:
     account = f"{API_USER}:{get_password(API_USER)}"
     return f"Basic {base64.b64encode(account.encode()).decode()}"
@@ -68,6 +74,11 @@ def make_authorization() -> str:
 def reinitialize() -> None:
     """Patroni replaces the data by a new copy. Raises OSError."""
     send(_API, "/reinitialize", {"force": True}, make_authorization())
+
+
+def switch_over(primary: str, seconds: float) -> None:
+    """Let Patroni move the primary to a replica of its choice, and wait for that. Raises OSError."""
+    send(_API, "/switchover", {"leader": primary}, make_authorization(), seconds)
 
 
 def reload() -> int:

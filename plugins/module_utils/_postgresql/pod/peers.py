@@ -64,6 +64,7 @@ def parse_state(content: Mapping[str, Any]) -> State:
         has_primary=bool(content["has_primary"]),
         progress=Progress(float(stalled), float(waiting), bool(is_confirmed)),
         oldest_lsn=int(content["oldest_lsn"]),
+        is_leaving=bool(content["is_leaving"]),
     )
 
 
@@ -123,6 +124,18 @@ def ask_own_guard() -> tuple[State | None, list[State]]:
     except (OSError, HTTPException):
         return None, []
     return parse_state(answer), [parse_state(each) for each in answer["others"]]
+
+
+def ask_others() -> list[State]:
+    """Ask both other guards now, and return the states of those that answer."""
+
+    def ask(member: str) -> Any:
+        with closing(Link(member)) as link:
+            return link.ask("state")
+
+    members = [name for name in list_siblings(get_name()) if name != get_name()]
+    with ThreadPoolExecutor(len(members)) as pool:
+        return [parse_state(answer) for answer in pool.map(ask, members) if answer]
 
 
 def ask_for_votes(voters: Sequence[str], number: int) -> Iterator[tuple[str, Position]]:

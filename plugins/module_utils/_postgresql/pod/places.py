@@ -29,6 +29,9 @@ CONFIGURATION = PROGRAMS / "patroni.json"
 BOOTSTRAP, RESERVE_BYTES, POOL_SIZE = SETTINGS / "bootstrap.json", SETTINGS / "reserve-bytes", SETTINGS / "pool-size"
 SHARED_MEMORY = Path("/dev/shm")  # noqa: S108 - a volume of the Pod
 STOP = SHARED_MEMORY / "stop"  # PostgreSQL does not start while it exists. It outlives the container, and not the Pod
+# The first exists while this member says that it will stop. A playbook touches the second before it deletes the Pod.
+LEAVING, DISMISSED = SHARED_MEMORY / "leaving", SHARED_MEMORY / "dismissed"
+STOP_SECONDS = 60  # in which Patroni and PostgreSQL must stop
 COPY_ERROR = TEMPORARY / "copy-error"  # why the last copy has failed
 # With backups. The second can change while the Pod runs.
 RCLONE, STORE_SETTINGS = Path("/opt/kubeblocks/tools/rclone"), Path("/opt/kubeblocks/store/settings.json")

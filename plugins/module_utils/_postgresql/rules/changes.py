@@ -12,8 +12,9 @@ from typing import Any
 from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
 from ..._kubeblocks.rules.roll import RollMember, RollView
 from ..pod.election import EMPTY, MEMBERS, STOPPED, WARM
+from ..pod.health import MAX_LAG
 from ..pod.places import DEFINITION_VARIABLE
-from .members import BAD_SOURCE, MAX_LAG, Report, find_dangers, find_member_problems, split_output
+from .members import BAD_SOURCE, Report, find_dangers, find_member_problems, split_output
 from .parameters import LOADED, Differences, Setting, compare, get_memory, select_too_large
 from .settings import POSTGRESQL, get_parameters
 from .setup import Setup
@@ -65,7 +66,12 @@ class Member:
 
     @property
     def has_container(self) -> bool:
-        return self.body is not None and get_pod_phase(self.body, POSTGRESQL) == "Running"
+        return self.is_evicted or (self.body is not None and get_pod_phase(self.body, POSTGRESQL) == "Running")
+
+    @property
+    def is_evicted(self) -> bool:
+        """Check whether its Pod is being deleted, and it still answers."""
+        return self.sample is not None and self.sample.get("is_evicted", False)
 
     @property
     def role(self) -> str:

@@ -29,6 +29,7 @@ _STRICT_ETCD, _PATRONI_FOR_STRICT_ETCD = {(3, 5): 28, (3, 6): 9}, (4, 1, 1)
 _NAME = re.compile(r"[a-z]([-a-z0-9]{0,28}[a-z0-9])?")
 _RESOURCE = re.compile(r"cpu|memory|ephemeral-storage|hugepages-.+|.+/.+")
 # Above, Patroni's leader key ends first. Below, a few lost packets would be a failover.
+_MOST_DRAIN_SECONDS = 3600
 _FAILOVER_SECONDS = range(2, 16)
 _LEAST_MEMORY, _LEAST_PROXY_MEMORY = 2**28, 2**26
 _MOVE = (
@@ -62,6 +63,9 @@ def check_options(name: str, setup: Setup) -> list[Finding]:
         cure = f"Use {_FAILOVER_SECONDS[0]} to {_FAILOVER_SECONDS[-1]}"
         impact = "a failover would come too early, or no later than without it"
         problems.append((f"postgresql_failover_seconds is {setup.failover_seconds}", impact, cure))
+    if not 0 <= setup.drain_seconds <= _MOST_DRAIN_SECONDS:
+        impact, cure = "a drain could not wait for that long", f"Choose 0 to {_MOST_DRAIN_SECONDS} seconds, such as 600"
+        problems.append((f"postgresql_drain_seconds is {setup.drain_seconds}", impact, cure))
     return [FatalFinding("postgresql.option", name, *texts) for texts in problems]
 
 

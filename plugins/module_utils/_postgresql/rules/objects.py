@@ -17,7 +17,7 @@ from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.services import make_ports
 from ..._kubeblocks.rules.tls import get_files_name
-from ..pod import launcher, places
+from ..pod import launcher, places, pre_stop
 from ..pod.election import MEMBERS
 from ..pod.places import (
     API_PORT,
@@ -68,7 +68,7 @@ def render(database: Database, setup: Setup, policy: str) -> Rendering:
         _make_secret_volume("etcd", get_etcd_secret_name(database)),
         make_passwords_volume(database, OF_MEMBERS),
     ]
-    spec = _make_definition_spec(setup.version, _make_container(database, setup), volumes)
+    spec = _make_definition_spec(setup, _make_container(database, setup), volumes)
     template = make_template(spec["runtime"], setup.pod_settings)
     spec["runtime"] = template["spec"]
     if setup.backup_image:
@@ -100,14 +100,14 @@ def _make_settings(database: Database, setup: Setup) -> dict[str, Any]:
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
 
 
-def _make_definition_spec(version: int, container: Mapping[str, Any], volumes: list[dict[str, Any]]) -> dict[str, Any]:
+def _make_definition_spec(setup: Setup, container: Mapping[str, Any], volumes: list[dict[str, Any]]) -> dict[str, Any]:
     """Without roles and actions. With them, KubeBlocks would add an agent that runs them for anybody who reaches it."""
     service = {"publishNotReadyAddresses": True, "ports": make_ports(PORTS)}
     return {
         "provider": "kubeblocks.multicluster",
         "description": "PostgreSQL with Patroni, with a member in each of three Kubernetes clusters",
         "serviceKind": POSTGRESQL,
-        "serviceVersion": f"{version}.0.0",  # required. The image decides the minor version
+        "serviceVersion": f"{setup.version}.0.0",  # required. The image decides the minor version
         "podManagementPolicy": "Parallel",
         "volumes": [{"name": "data"}],
         "services": [{"name": "member", "podService": True, "disableAutoProvision": True, "spec": service}],
@@ -115,7 +115,7 @@ def _make_definition_spec(version: int, container: Mapping[str, Any], volumes: l
             "securityContext": {**POD_SECURITY, "fsGroup": 103, "fsGroupChangePolicy": "OnRootMismatch"},
             "automountServiceAccountToken": False,
             "enableServiceLinks": False,  # those of a Service named patroni would look like settings
-            "terminationGracePeriodSeconds": 60,
+            "terminationGracePeriodSeconds": setup.drain_seconds + places.STOP_SECONDS,
             "containers": [container],
             "volumes": [{"name": "shared-memory", "emptyDir": {"medium": "Memory"}}, *volumes],
         },
@@ -172,6 +172,7 @@ def _make_environment(database: Database, setup: Setup) -> list[dict[str, Any]]:
 
 
 def _make_container(database: Database, setup: Setup) -> dict[str, Any]:
+    restart = {"terminationGracePeriodSeconds": places.STOP_SECONDS}  # a probe does not wait for a turn
     return {
         "name": POSTGRESQL,
         "image": setup.image,
@@ -179,17 +180,19 @@ def _make_container(database: Database, setup: Setup) -> dict[str, Any]:
         "env": _make_environment(database, setup),
         "ports": CONTAINER_PORTS,
         "securityContext": CONTAINER_SECURITY,
+        "lifecycle": {"preStop": {"exec": {"command": make_command(pre_stop, str(setup.drain_seconds))}}},
         "readinessProbe": {
             "httpGet": {"path": "/readiness", "port": API_PORT, "scheme": "HTTPS"},
             "periodSeconds": 5,
             "timeoutSeconds": 3,
         },
         # Patroni opens its port only when it has etcd, and data or a source for it. Restarts would not help.
-        "startupProbe": {"tcpSocket": {"port": API_PORT}, "periodSeconds": 2, "failureThreshold": 1800},
+        "startupProbe": {"tcpSocket": {"port": API_PORT}, "periodSeconds": 2, "failureThreshold": 1800, **restart},
         "livenessProbe": {
             "httpGet": {"path": "/liveness", "port": API_PORT, "scheme": "HTTPS"},
             "timeoutSeconds": 5,
             "failureThreshold": 6,
+            **restart,
         },
         "volumeMounts": [
             {"name": "data", "mountPath": str(VOLUME)},

@@ -32,6 +32,7 @@ from ..pod import (
     peers,
     places,
     pooler,
+    pre_stop,
     recovery,
     server,
     session,
@@ -41,6 +42,7 @@ from ..pod import (
     store,
     tls,
     trial,
+    turns,
     volume,
     wal,
     wal_files,
@@ -50,7 +52,7 @@ from ..pod import (
 # Ansible only takes files along that a module imports.
 _MODULES = (
     *(candidacy, election, files, guard, keys, member, passwords, patroni_api, peers, places, server, tls),
-    *(access, health, locks, session, wal_files),
+    *(access, health, locks, pre_stop, session, turns, wal_files),
     *(commands, launcher, metrics, patches, start_patroni, start_patronictl, volume, wrappers),
     *(archive, backup_commands, backups, recovery, stop_point, store, wal),
 )

@@ -10,6 +10,7 @@ from typing import Any
 
 from ..._kube.exposure import LOAD_BALANCER, NODE_PORT
 from ..._kube.networks import format_host_port
+from ..._kube.ownership import OWN_LABELS
 from ..._kube.pod_template import make_template
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.database import Database
@@ -76,6 +77,25 @@ def make_proxy(database: Database, setup: Setup, context: str, trusted: str) -> 
     config_map = make_files(database, "proxy", files)
     volumes.append(make_volume("programs", config_map))
     return [*services, config_map, _make_deployment(database, containers, volumes, setup)]
+
+
+def make_budget(deployment: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the PodDisruptionBudget of the proxies. It belongs to their Deployment, and is deleted with it."""
+    metadata = deployment["metadata"]
+    owner = {"apiVersion": "apps/v1", "kind": "Deployment", "name": metadata["name"], "uid": metadata["uid"]}
+    names = {key: metadata[key] for key in ("namespace", "name")}
+    # A proxy that does not work must not block a drain.
+    spec = {
+        "maxUnavailable": 1,
+        "unhealthyPodEvictionPolicy": "AlwaysAllow",
+        "selector": deployment["spec"]["selector"],
+    }
+    return {
+        "apiVersion": "policy/v1",
+        "kind": "PodDisruptionBudget",
+        "metadata": {**names, "labels": dict(OWN_LABELS), "ownerReferences": [owner]},
+        "spec": spec,
+    }
 
 
 def make_external_services(database: Database, context: str, exposure: Exposure) -> list[dict[str, Any]]:

@@ -22,7 +22,7 @@ ANNOTATION = "kubeblocks.multicluster/postgresql"
 OPTIONS = (
     *("etcd", "version", "storage_class", "storage", "resources"),
     *("image", "proxy_image", "proxy_resources", "parameters", "failover_seconds", "primary", "pool_size"),
-    *POD_OPTIONS,
+    *("drain_seconds", *POD_OPTIONS),
 )
 
 
@@ -62,6 +62,9 @@ class Setup:
     backup_changes: int = 0  # how often the place or the days have changed, or backups were turned on or off
     primary: str = ""
     pool_size: int = 0  # as it was requested, 0 for the default
+    drain_seconds: int = 600  # for which a member that is evicted may wait for its turn
+    # Context → UID of the cluster that has got the passwords for its member. See rules/fence.py.
+    cluster_uids: Mapping[str, str] = field(default_factory=dict)
     user_count: int = 0  # of the inventory, without our own accounts
     proxy_resources: Mapping[str, Any] = field(default_factory=dict)
     tolerations: Sequence[Mapping[str, Any]] = field(default_factory=list)

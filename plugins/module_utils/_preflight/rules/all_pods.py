@@ -10,7 +10,7 @@ from ..._kube.networks import split_server
 from ..._report import Finding
 from .context_facts import ContextFacts
 from .dependents import rename_variables
-from .pods import OPERATOR, TEMPORARY, check_network_policies, check_pod_refusal
+from .pods import KEEPERS, OPERATOR, TEMPORARY, check_network_policies, check_pod_refusal
 from .scheduling import Demand, check_openshift, check_priority_class, check_quotas, check_room
 
 
@@ -56,8 +56,8 @@ def _list_demands(pods: Mapping[str, Any], members: int) -> list[Demand]:
     owner, namespace = pods["owner"], pods["namespace"]
     demands = [Demand(f"the members of {owner}", namespace, members, pods["spec"])] if members else []
     for each in pods["others"]:
-        if each["kind"] != TEMPORARY:
-            demands.append(Demand(f"the {each['kind']} of {owner}", namespace, len(each["specs"]), each["specs"][0]))
-        elif members:
-            demands.append(Demand(TEMPORARY, namespace, 1, each["specs"][0]))
+        if each["kind"] in (KEEPERS, TEMPORARY) and not members:
+            continue
+        kind = TEMPORARY if each["kind"] == TEMPORARY else f"the {each['kind']} of {owner}"
+        demands.append(Demand(kind, namespace, len(each["specs"]), each["specs"][0]))
     return demands

@@ -11,7 +11,7 @@ from typing import Any
 from ..._kube.network_policies import has_port, select_isolating
 from ..._report import WARN, Finding
 
-OPERATOR, PROXIES, TEMPORARY = "the operator", "proxies", "temporary Pods"
+OPERATOR, PROXIES, KEEPERS, TEMPORARY = "the operator", "proxies", "keepers", "temporary Pods"
 # Ports that must be open: etcd's clients and peers, DNS and API servers.
 _CLIENT, _PEER, _DNS = 2379, 2380, 53
 _PORT_NAMES = {"client": _CLIENT, "peer": _PEER}
@@ -61,7 +61,7 @@ def check_pod_refusal(name: str, pods: Mapping[str, Any], *, running: bool) -> l
         return []
     kind = pods.get("kind", "Pods")
     resources = "control_plane_values.resources" if pods["owner"] == OPERATOR else "etcd_resources"
-    other = {PROXIES: ", or set etcd_proxy_resources", TEMPORARY: ""}.get(kind, f", or set {resources}")
+    other = {PROXIES: ", or set etcd_proxy_resources", KEEPERS: "", TEMPORARY: ""}.get(kind, f", or set {resources}")
     words = refusal.rpartition("is forbidden: ")[2].rstrip(".")
     remediation = (
         f"Run in this cluster: kubectl label namespace {namespace} --overwrite "
@@ -97,6 +97,10 @@ def check_network_policies(name: str, pods: Mapping[str, Any], api_ports: Sequen
         incoming = _Traffic(f"the proxies of {owner}", proxies["labels"], "ingress", needed["ingress"], impact, {})
         outgoing = replace(incoming, direction="egress", ports=[_DNS, *needed["egress"]], port_names=own)
         findings += _check_traffic(name, pods, replace(incoming, is_local=True)) + _check_traffic(name, pods, outgoing)
+    for keepers in (each for each in pods.get("others", []) if each["kind"] == KEEPERS):
+        impact = "they could not replace the Pod of a member"
+        to_api = _Traffic(f"the keepers of {owner}", keepers["labels"], "egress", api_ports, impact, {})
+        findings += _check_traffic(name, pods, to_api)
     return findings
 
 

@@ -9,11 +9,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._kube.nodes import is_tolerated
 from ..._kube.quantities import parse_quantity
 from ..._report import FAIL, WARN, Finding, format_size, shorten_list
 
-# Kubernetes and network plugins set them for a while: on a new node, and during a drain.
-_PASSING_TAINTS = ("node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "node.cilium.io/", "ToBeDeletedBy")
 _RESOURCES = ("cpu", "memory")
 OPENSHIFT_RULE = "nonroot-v2"  # the SecurityContextConstraints that allow any user but root
 
@@ -55,21 +54,6 @@ def _add_up(demands: Iterable[Demand]) -> Counter[str]:
 
 def _format(name: str, thousandths: int) -> str:
     return format_size(thousandths // 1000) if name.endswith("memory") else f"{thousandths / 1000:g}"
-
-
-def is_tolerated(taint: Mapping[str, Any], tolerations: Iterable[Mapping[str, Any]]) -> bool:
-    def matches(each: Mapping[str, Any]) -> bool:
-        if each.get("effect") not in (None, "", taint["effect"]):
-            return False
-        if each.get("operator") == "Exists":
-            return each.get("key") in (None, "", taint["key"])
-        return bool(each.get("key") == taint["key"] and each.get("value", "") == taint.get("value", ""))
-
-    return (
-        taint["effect"] == "PreferNoSchedule"
-        or taint["key"].startswith(_PASSING_TAINTS)
-        or any(map(matches, tolerations))
-    )
 
 
 def _list_taints(node: Mapping[str, Any], spec: Mapping[str, Any]) -> list[str]:
@@ -126,8 +110,8 @@ def check_quotas(
         Finding(
             "pods.quota",
             name,
-            f"ResourceQuota {namespace}/{quota['metadata']['name']} allows {limit} of {resource}, but members, proxies "
-            f"and one temporary Pod need {_format(resource, needed)}",
+            f"ResourceQuota {namespace}/{quota['metadata']['name']} allows {limit} of {resource}, but members, "
+            f"keepers, proxies and one temporary Pod need {_format(resource, needed)}",
             "some of them would not start",
             "Raise it, or request less",
             severity=WARN if is_running else FAIL,

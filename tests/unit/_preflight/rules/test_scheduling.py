@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.nodes import is_tolerated
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.scheduling import (
     Demand,
     check_quotas,
     check_room,
-    is_tolerated,
 )
 
 TAINT = {"key": "dedicated", "value": "database", "effect": "NoSchedule"}

@@ -1,0 +1,109 @@
+"""Members are evicted. As a kubelet does, the tests run the hook preStop and then stop the container."""
+
+from __future__ import annotations
+
+import time
+from concurrent.futures import ThreadPoolExecutor, wait
+from itertools import pairwise
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import describe_member
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import EVICTED
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import dismiss
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import DISMISSED, LEAVING
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
+from helpers.local_faults import cut, cut_off, frozen, frozen_child, restart, stopped, terminating
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.waiting import TIMEOUT, wait_until
+from helpers.written_rows import NAMESPACE, POOL, count_failures
+
+
+def run_hook(cluster: LocalCluster, seconds: float = TIMEOUT) -> str:
+    """Run the hook with this limit, and return why it has let the member stop."""
+    (container,) = cluster.member.body["spec"]["containers"]
+    *command, _limit = container["lifecycle"]["preStop"]["exec"]["command"]
+    begin = len(cluster.read_log())
+    cluster.run(*command, str(seconds))
+    return cluster.read_log()[begin:].partition("this member stops, because ")[2].partition("\n")[0]
+
+
+def evict(cluster: LocalCluster) -> tuple[float, float]:
+    """Give this member a new container when it has had its turn. Return from when until when it was away."""
+    assert run_hook(cluster) == "the others can do without it"
+    began, container = time.time(), cluster.member.containers[POSTGRESQL]
+    container.end_restarts()
+    cluster.run("sh", "-c", "kill 1")
+    wait_until(lambda: not container.is_started, "the end of the container")
+    ended = time.time()
+    container.start()
+    return began, ended
+
+
+def test_members_that_are_evicted_together_take_turns(database: LocalPostgreSQL) -> None:
+    since = time.time()
+    with ThreadPoolExecutor(len(database.clusters)) as pool:
+        absences = sorted(pool.map(evict, database.clusters))
+    assert all(earlier[1] < later[0] for earlier, later in pairwise(absences))
+    database.await_healthy()
+    database.await_writes()
+    assert count_failures(database.read_rows(), since, POOL) == 0
+    database.check_rows()
+
+
+def test_member_waits_while_another_is_lost(database: LocalPostgreSQL) -> None:
+    primary, evicted, lost = database.await_healthy()
+    with ThreadPoolExecutor(1) as pool, cut_off(database, lost):
+        hook = pool.submit(run_hook, evicted)
+        assert run_hook(primary, 8) == "its turn has not come within 8 s"
+        database.await_writes(primary, evicted)
+        assert not wait([hook], timeout=0).done
+        dismiss(database.clients[evicted.context], NAMESPACE, evicted.member.name)
+        assert hook.result() == "a playbook has asked for that"
+    for each in (primary, evicted):
+        each.run("rm", "-f", str(LEAVING), str(DISMISSED))
+
+
+def test_playbooks_count_a_member_that_waits_and_restart_no_other(database: LocalPostgreSQL) -> None:
+    primary = database.await_healthy()[0]
+    with terminating(primary):
+        members = read_members(database.clients, database.database)
+    member = members.by_pod[primary.member.name]
+    assert members.primary is member
+    assert member.has_container
+    assert member.sample
+    assert describe_member(member.sample).endswith(", being evicted")
+    assert members.find_problems() == [f"{primary.context} {member.pod}: {EVICTED}"]
+
+
+def test_primary_stays_while_a_replica_does_not_replay(database: LocalPostgreSQL) -> None:
+    primary, stuck, other = database.await_healthy()
+    count_attempts = primary.watch_log("handing over")
+    with frozen_child(stuck.member, ": startup"):
+        database.await_writes(primary, other)
+        assert run_hook(primary, 10) == "its turn has not come within 10 s"
+    assert count_attempts() == 0
+    primary.run("rm", "-f", str(LEAVING))
+
+
+def test_member_that_is_cut_off_leaves(database: LocalPostgreSQL) -> None:
+    lone = database.await_healthy()[2]
+    with cut_off(database, lone):
+        wait_until(lambda: not lone.is_serving(), "the end of its replication")
+        assert run_hook(lone) == "it does not serve"
+    restart(lone.member)
+
+
+def test_member_that_does_not_serve_leaves_although_another_is_lost(database: LocalPostgreSQL) -> None:
+    primary, evicted, lost = database.await_healthy()
+    with stopped(lost.member), cut([evicted.member], [primary.member]), frozen(evicted.member, "guard"):
+        assert run_hook(evicted) == "it does not serve"
+    restart(evicted.member)
+
+
+def test_restart_by_a_probe_waits_for_nobody_and_blocks_nobody(database: LocalPostgreSQL) -> None:
+    _primary, probed, other = database.await_healthy()
+    with stopped(other.member), frozen(probed.member, "patroni"):
+        assert run_hook(probed) == "its Patroni does not work"
+    restart(probed.member)
+    database.await_healthy()
+    evict(other)
