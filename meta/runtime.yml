@@ -10,6 +10,7 @@ action_groups:
     - context_mark
     - crd_bundle
     - database_backup
+    - database_keepers
     - database_leader
     - database_members_info
     - database_metrics

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 ROOT = Path(__file__).parent.parent
-# Names are split at underscores and capitals, so ControlKeeper and control_keeper are found too.
+# Names are split at underscores and capitals, so WriteSentinel and write_sentinel are found too.
 WORDS = {
     "anew": "again",
     "askable": "applicable",
@@ -21,7 +21,6 @@ WORDS = {
     "fate": "failure domain",
     "hypothetical": "simulated",
     "judge": "check, decide",
-    "keeper": "control plane",
     "leftover": "orphan",
     "lying": "orphaned",
     "mend": "repair, fix",
@@ -48,6 +47,7 @@ NAMES = {
 # File and word → why it is right there.
 EXCEPTIONS = {
     ("lab/cluster/supervisor.py", "silent"): "an option of supervisord",
+    ("docs/how-to/schedule.md", "wanted"): "an option of systemd",
     ("tests/stock_machine.sh", "wanted"): "an option of systemd",
 }
 _SKIPPED = {

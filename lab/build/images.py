@@ -31,7 +31,10 @@ def _etcd(module: str) -> dict[str, Path | str]:
     return {f"usr/local/bin/{name}": program(module, name) for name in ("etcd", "etcdctl", "etcdutl")}
 
 
+# For the keepers, and for the connectivity test of the mesh: Debian's Python under the name of the default image.
+PYTHON = Image("library/python:3.13.7-alpine", python, NOBODY)
 ALL = (
+    PYTHON,
     Image("lab/pause:1", lambda: {"node": program("node")}, NOBODY, ("/node", "pause")),
     Image("lab/busybox:1", busybox),
     Image(f"coreos/etcd:v{ETCD_VERSION}", lambda: _etcd("etcd")),
@@ -68,14 +71,10 @@ _NOT_IN_DEMO = (
 )
 
 
-# Used by the connectivity test of the mesh: Debian's Python under the name of the default image.
-PYTHON = Image("library/python:3.13.7-alpine", python, NOBODY)
-
-
 def for_network(network: str) -> tuple[Image, ...]:
     """All images for the nodes of a lab with this network, or those of the demo if nothing else was built."""
     more = () if has_only_demo() else _NOT_IN_DEMO
-    return (*ALL, *more, *((*cilium.IMAGES, PYTHON) if network == CILIUM else ()))
+    return (*ALL, *more, *(cilium.IMAGES if network == CILIUM else ()))
 
 
 def archives(network: str = ROUTES) -> list[Path]:

@@ -55,6 +55,7 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import delete_remains
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import dismiss_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.orphans import (
     delete_orphans,
@@ -80,7 +81,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     CREDENTIALS_SECRET_OPTION,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.deletions import await_deletions
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keepers import (
+    delete_keeper,
+    list_keepers,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import has_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import DATABASE_LABEL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.stubs import delete_stubs
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
@@ -104,11 +110,12 @@ def run(module: Module) -> dict[str, Any]:
     if control.get(CLUSTERS) is None or read_unavailable_contexts(control, module.params["operator_namespace"]):
         return {"changed": False, "deleted": {}}
     verb = "would delete" if module.check_mode else "delete"
-    has_waited = await_deletions(module)
+    has_waited = await_deletions(module, dismiss_members)
     remains = _read_remains(module, contexts)
     for name, orphans in remains.items():
         module.display(f"{name}: {verb} what deleted Clusters have left: {', '.join(map(str, orphans))}")
         if not module.check_mode:
+            _delete_keepers(control, contexts.client(name))
             delete_orphans(contexts.client(name), orphans, ())
     stubs = _delete_stubs(module, contexts) if control.line.needs_stubs else []
     module.display(*(f"{name}: {verb} {stub}" for name, stub in stubs))
@@ -116,6 +123,13 @@ def run(module: Module) -> dict[str, Any]:
     module.display(*(f"{key}: {verb} what else it has left" for key in others))
     deleted = {name: list(map(str, orphans)) for name, orphans in remains.items()}
     return {"changed": bool(has_waited or remains or stubs or others), "deleted": deleted}
+
+
+def _delete_keepers(control: Client, client: Client) -> None:
+    """Delete the keepers of deleted Clusters. Members without a Cluster may be waiting for a new control plane."""
+    for kept in list_keepers(client):
+        if not (control.get(cluster_path(kept.namespace, kept.name)) or has_members(client, kept)):
+            delete_keeper(client, kept)
 
 
 def _delete_stubs(module: Module, contexts: Contexts) -> list[tuple[str, str]]:

@@ -100,6 +100,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules import peers as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    dismiss_member,
     prepare_return,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
@@ -178,7 +179,7 @@ def run(module: Module) -> dict[str, Any]:
     if is_connecting:
         # Before members are connected again: otherwise they would respond to clients with old data.
         clients = Contexts(params).clients()
-        stop_former_members(module, control_plane, clients)
+        stop_former_members(module, control_plane, clients, dismiss_member)
         aside = prepare_return(module, control_plane, clients)
     disconnected, returned = find_disconnected(
         control_plane, params["operator_namespace"], contexts, names, assume_dead

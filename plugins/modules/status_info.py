@@ -108,6 +108,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
     find_failures,
     find_filling_volumes,
     find_shared_leaders,
+    get_control_plane,
     list_actions,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
@@ -128,6 +129,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.former_members import (
     check_former_members,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keepers import check_keeper
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.links import check_links
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_mark_state
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import (
@@ -150,6 +152,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tokens import (
     check_operator_tokens,
     check_token_renewal,
+    find_overdue_tokens,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tls import read_expiry
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tokens import (
@@ -225,18 +228,19 @@ def _describe(
     """``unknown``: the databases that are not in the inventory."""
     now, backups = time.time(), _describe_backups(states, statuses)
     findings = _check_marks(contexts, states) + _check_former_members(contexts, states) + _check_tokens(states)
-    expired, expiring = find_expiring(statuses, now)
-    actions = expired + list_actions(statuses, states)
+    late, expiring = find_expiring(statuses, now)
+    late += find_overdue_tokens(get_control_plane(states).get("tokens", {}), statuses[0].marked)
+    actions = late + list_actions(statuses, states)
     clusters = overview.list_clusters(states, statuses)
     databases = overview.list_databases(statuses, contexts.failure_domains, backups, now)
     summary = actions + overview.summarize_databases(databases)
-    problems = _find_problems(states, statuses, params) + refused + expired + expiring
+    problems = _find_problems(states, statuses, params) + refused + late + expiring
     details = [line for line in problems if not any(line.partition(" ")[2] in each for each in summary)]
     warnings = overview.join_lines([*map(str, findings), *details, *find_filling_volumes(statuses)], statuses)
     notes = [f"{status.name}: {line}" for status in statuses for line in status.notes]
     hints = overview.join_lines(notes, statuses) + find_shared_leaders(statuses)
     hints += [_NOT_IN_INVENTORY.format(key=key) for key in unknown]
-    failures = find_failures(statuses, states) + [line.partition(". ")[0] for line in expired]
+    failures = find_failures(statuses, states) + [line.partition(". ")[0] for line in late]
     is_well = not (actions or warnings) and all(each["has_spare"] for each in databases)
     shown = {
         "time": f"{datetime.fromtimestamp(now, UTC):%Y-%m-%dT%H:%M:%SZ}",
@@ -312,7 +316,7 @@ def _add_failures(contexts: Contexts, states: States, status: DatabaseStatus) ->
     if status.samples and status.phase not in ("", ABSENT) and not status.can_write:
         with suppress(ApiError):  # the credential may not read the Secret
             # Members whose certificates have expired may not start, and so cannot say that.
-            return replace(status, expires=read_expiry(contexts.client(contexts.control), status.database))
+            return replace(status, expiry=read_expiry(contexts.client(contexts.control), status.database))
     inspect = get_engine(status.database.definition).parts.inspect
     if not (status.can_write and inspect):
         return status
@@ -385,6 +389,10 @@ def _check_cluster(
 ) -> list[str]:
     clients = {context: contexts.client(context) for context in contexts.data if context in available}
     lines = [f"{status.name}: {line}" for line in status.engine.find_unfinished_change(cluster, status.samples)]
+    for context in (each for each in contexts.data if each not in status.unreachable):
+        with suppress(ApiError):  # the credential may not read it
+            found = check_keeper(contexts.client(context), status.database, is_marked=context in status.marked)
+            lines += [f"{status.name}: {line}" for line in found]
     with suppress(ApiError):  # the credential may not read them
         lines += list_refused(contexts.client(contexts.control), clients, cluster, status.database)
     return lines

@@ -90,7 +90,7 @@ def _delete_pod(testbed: Testbed, _state: State, context: str) -> None:
     pod = testbed.list_pods([context])[0]
     kubectl(testbed.lab, context, "delete", "pod", "-n", ETCD["namespace"], pod)
     if testbed.has_postgresql:
-        kubectl(testbed.lab, context, "delete", "pod", "-n", NAMESPACE, MEMBERS[context])
+        kubectl(testbed.lab, context, "delete", "pod", "-n", NAMESPACE, MEMBERS[context], "--grace-period=60")
 
 
 def _restart_operator(testbed: Testbed, _state: State, _context: str) -> None:

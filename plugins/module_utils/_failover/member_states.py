@@ -9,10 +9,10 @@ from typing import Any
 from .._engines import get_engine
 from .._kube.errors import ApiError
 from .._kubeblocks.clusters import get_volume_templates
+from .._kubeblocks.keeper_pod import has_ended
 from .._kubeblocks.restores import list_old_members, read_restores
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.former_members import find_former_clusters
-from .._kubeblocks.rules.members import has_ended
 from .plan import FailoverPlan
 from .rules.unmark import BEHIND, EMPTY, NEVER_MADE, STATE_UNKNOWN, MemberState, MemberTraces, get_member_state
 

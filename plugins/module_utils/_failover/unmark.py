@@ -4,12 +4,12 @@ members vote."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from .._contexts import Contexts
-from .._engines import ENGINES, prepare_return
+from .._engines import ENGINES, dismiss_member, prepare_return
 from .._health.control_plane_probe import ControlPlaneProbe
 from .._health.observe import format_verdicts
 from .._health.rules.member_probe import merge_member_views
@@ -17,7 +17,9 @@ from .._health.sample import HealthSampler
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.wait import wait_until
+from .._kubeblocks.clusters import Databases
 from .._kubeblocks.former_members import stop_former_members
+from .._kubeblocks.keepers import delete_keeper, list_keepers
 from .._kubeblocks.marks import read_unavailable_contexts, write_marks
 from .._kubeblocks.rules.marks import STATE_UNMARKING
 from .._module import Module
@@ -50,7 +52,15 @@ from .stand_in_services import StandInPlan, apply_stand_ins, plan_stand_ins
 _PAUSE, _ANSWER_SECONDS = 2.0, 20.0
 _NO_ANSWER = " (unknown, because it has not answered)"
 _ADVICE = "Check the operator's log, and whether Pods of the control plane can reach the clusters that have returned."
+# After a long cut, TCP only tries the old connections of the members again every two minutes.
+_RECONNECT_SECONDS = 150
 OrphansByContext = Mapping[str, Sequence[Orphan]]
+
+
+class _AbsentVoter(NamedTuple):
+    name: str  # of its database and its Pod
+    has_answered: bool  # it runs, and has no quorum
+    is_unknown: bool  # its cluster has not answered
 
 
 def unmark_contexts(module: Module) -> dict[str, Any]:
@@ -59,14 +69,16 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
     control_plane, names = make_control_plane_client(module), module.params["names"]
     # Before anything else, because former members may give old data to clients of the new ones.
     clients = Contexts(module.params).clients()
-    stopped = stop_former_members(module, control_plane, clients, names)
+    stopped = stop_former_members(module, control_plane, clients, dismiss_member, names)
     returning = names or read_unavailable_contexts(control_plane, module.params["operator_namespace"])
     set_aside = prepare_return(module, control_plane, clients, returning)
     is_reconnected = reconnect(module, control_plane, clients, returning)
+    if returning and not module.check_mode:
+        _await_running_members(module, returning)
     health = collect_health(module)
     with open_plan(module, health) as plan:
-        # Again, for contexts that did not respond the first time.
-        stopped += stop_former_members(module, control_plane, plan.clients, plan.to_unmark) if plan.to_unmark else []
+        if plan.to_unmark:  # again, for contexts that did not respond the first time
+            stopped += stop_former_members(module, control_plane, plan.clients, dismiss_member, plan.to_unmark)
         stopped = list(dict.fromkeys(stopped))
         reachable = select_reachable(plan.clients, list(plan.state.servers))
         orphans = {name: _find_orphans(plan, name) for name in plan.to_unmark if name in reachable}
@@ -163,18 +175,40 @@ def _apply(
 
 def _handle_orphans(plan: FailoverPlan, orphans: OrphansByContext) -> None:
     params = plan.module.params
+    clusters = read_clusters(plan.control_plane)
     for context, context_orphans in orphans.items():
+        for kept in list_keepers(plan.clients[context]):
+            cluster = clusters.get(f"{kept.namespace}/{kept.name}")
+            if cluster is None or context not in cluster.placement:
+                delete_keeper(plan.clients[context], kept)
         if context_orphans and params["orphans"] == DELETE:
             delete_orphans(plan.clients[context], context_orphans, params["delete_claims"])
         elif context_orphans and params["orphans"] == ADOPT:
             adopt_orphans(plan.clients[context], context_orphans)
 
 
+def _await_running_members(module: Module, contexts: Sequence[str]) -> None:
+    """Give the members that run in these contexts time to find the others again. The checks decide afterwards."""
+    sampler = _make_patient_sampler(module)
+    databases = sampler.read_databases()
+
+    def list_waiting() -> list[str]:
+        return [each.name for each in _find_absent_voters(sampler, databases, contexts) if each.has_answered]
+
+    _await_members(module, list_waiting, min(_RECONNECT_SECONDS, module.params["members_timeout"]))
+
+
 def _require_voting_members(plan: FailoverPlan) -> None:
     """Wait until every member in the returned contexts votes. Raises ModuleError with those that do not."""
-    timeout = plan.module.params["members_timeout"]
-    if waiting := _wait_for_members(plan, timeout):
-        is_known = not all(line.endswith(_NO_ANSWER) for line in waiting)
+    timeout, sampler = plan.module.params["members_timeout"], _make_patient_sampler(plan.module)
+    absent = list[_AbsentVoter]()
+
+    def list_waiting() -> list[str]:
+        absent[:] = _find_absent_voters(sampler, plan.health.databases, plan.to_unmark)
+        return [each.name + (_NO_ANSWER if each.is_unknown else "") for each in absent]
+
+    if waiting := _await_members(plan.module, list_waiting, timeout):
+        is_known = not all(each.is_unknown for each in absent)
         cure = "If one has lost its disk, run repair" if is_known else "Check the load of their nodes, and run status"
         raise ModuleError(
             f"{', '.join(plan.to_unmark)}: unmarked, but after {timeout} s these members are not seen to vote in a "
@@ -182,34 +216,32 @@ def _require_voting_members(plan: FailoverPlan) -> None:
         )
 
 
-def _wait_for_members(plan: FailoverPlan, timeout: float) -> list[str]:
-    """Return a line for each member in the returned contexts that does not vote in the end.
+def _make_patient_sampler(module: Module) -> HealthSampler:
+    """Return a sampler for members that are catching up, and whose nodes are therefore busy.
 
-    These members are catching up, so their nodes are busy. Questions that were given up would go on running there, and
-    delay the next ones. So each round asks little, waits long for its answers, and is followed by a pause as long.
+    Questions that were given up would go on running there, and delay the next ones. So it asks little, and waits long.
     """
-    params = plan.module.params
-    patient = {**params, "request_timeout": max(params["request_timeout"], _ANSWER_SECONDS)}
-    sampler = replace(HealthSampler.of(patient), checks_api_servers=False)
-    returned = [
-        database for database in plan.health.databases.supported if any(map(database.members_in, plan.to_unmark))
-    ]
+    patient = {**module.params, "request_timeout": max(module.params["request_timeout"], _ANSWER_SECONDS)}
+    return replace(HealthSampler.of(patient), checks_api_servers=False)
 
-    def list_waiting() -> list[str]:
-        sample = sampler.sample(0.0, plan.health.databases, ControlPlaneProbe("not needed"))
-        waiting = []
-        for database in returned:
-            views = sample["members"].get(database.key, {})
-            voting = {each["name"] for each in merge_member_views(views, database) if each["voter"] and each["healthy"]}
-            for pod in database.pods:
-                context = database.get_context(pod)
+
+def _await_members(module: Module, list_waiting: Callable[[], list[str]], timeout: float) -> list[str]:
+    return wait_until(list_waiting, timeout, module.display, subject="waiting for members", pause=_PAUSE, back_off=True)
+
+
+def _find_absent_voters(sampler: HealthSampler, databases: Databases, contexts: Sequence[str]) -> list[_AbsentVoter]:
+    """Ask all members once, and return those in these contexts that do not vote in a quorum."""
+    sample = sampler.sample(0.0, databases, ControlPlaneProbe("not needed"))
+    absent = []
+    for database in databases.supported:
+        views = sample["members"].get(database.key, {})
+        voting = {each["name"] for each in merge_member_views(views, database) if each["voter"] and each["healthy"]}
+        for pod in database.pods:
+            context = database.get_context(pod)
+            if context in contexts and pod not in voting:
                 is_unknown = pod not in views and context in sample["problems"]
-                if context in plan.to_unmark and pod not in voting:
-                    waiting.append(f"{database.key} {pod}{_NO_ANSWER if is_unknown else ''}")
-        return waiting
-
-    subject = "waiting for members"
-    return wait_until(list_waiting, timeout, plan.module.display, subject=subject, pause=_PAUSE, back_off=True)
+                absent.append(_AbsentVoter(f"{database.key} {pod}", has_answered=pod in views, is_unknown=is_unknown))
+    return absent
 
 
 def _report(plan: FailoverPlan, refusals: Sequence[Finding], orphans: OrphansByContext) -> dict[str, Any]:

@@ -4,7 +4,7 @@ name."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
 from .._contexts import Contexts
@@ -14,12 +14,14 @@ from .._kube.parallel import query_with_retry
 from .._module import Module
 from .._report import Finding
 from .clusters import list_clusters
+from .keepers import delete_keeper, list_keepers
 from .marks import read_marks
 from .rules.cluster_object import get_placement
 from .rules.former_members import check_former_pods, find_former_clusters
 
 _SECONDS = 6.0
-_LABELS = "app.kubernetes.io/managed-by=kubeblocks,app.kubernetes.io/instance={}"
+_INSTANCE = "app.kubernetes.io/instance"
+_LABELS = f"app.kubernetes.io/managed-by=kubeblocks,{_INSTANCE}={{}}"
 PodsByContext = Mapping[str, Sequence[Mapping[str, Any]]]  # context → metadata of each Pod
 
 
@@ -55,12 +57,16 @@ def get_pod_names(pods: Sequence[Mapping[str, Any]]) -> list[str]:
 
 
 def stop_former_members(
-    module: Module, control: Client, clients: Mapping[str, Client], contexts: Collection[str] = ()
+    module: Module,
+    control: Client,
+    clients: Mapping[str, Client],
+    dismiss: Callable[[Client, Mapping[str, Any]], None],
+    contexts: Collection[str] = (),
 ) -> list[str]:
     """Delete these Pods in the given contexts, or in all marked ones. Returns "context namespace/name" for each.
 
-    The operator does not create them again while the mark exists, and their volumes are kept. In check mode nothing is
-    deleted.
+    Their keepers are deleted first, and the operator does not create the Pods again while the mark exists. Their
+    volumes are kept. In check mode nothing is deleted. ``dismiss``: lets the Pod with this metadata stop at once.
     """
     marks = read_marks(control, module.params["operator_namespace"])
     selected_marks = {context: entry for context, entry in marks.items() if context in contexts or not contexts}
@@ -68,9 +74,14 @@ def stop_former_members(
         return []
     stopped = []
     for context, pods in find_former_pods(clients, selected_marks, list_clusters(control)).items():
+        former = {(pod["namespace"], pod["labels"][_INSTANCE]) for pod in pods}
+        for kept in list_keepers(clients[context]):
+            if (kept.namespace, kept.name) in former and not module.check_mode:
+                delete_keeper(clients[context], kept)
         for pod in pods:
             path = f"/api/v1/namespaces/{pod['namespace']}/pods/{pod['name']}"
             if not module.check_mode:
+                dismiss(clients[context], pod)
                 clients[context].delete(path, uid=pod["uid"])
             stopped.append(f"{context} {pod['namespace']}/{pod['name']}")
     verb = "would stop" if module.check_mode else "stopped"

@@ -7,9 +7,11 @@ Source of the operator's table: the call sites of KubeBlocks 1.0.x, tested with 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from .._kube.lines import CURRENT, OPERATIONS, Line
+from .._kube.objects import KINDS
 from .._kube.rbac import (
     RBAC_GROUP,
     Permission,
@@ -19,6 +21,7 @@ from .._kube.rbac import (
     get_chart_permissions,
     make_permissions,
 )
+from .rules import keepers
 
 POD_ROLE = "kubeblocks-cluster-pod-role"
 _ALL_VERBS = ("get", "list", "watch", "create", "update", "patch", "delete")
@@ -134,6 +137,7 @@ def get_data_plane_permissions(
         for_policies = ("list", "get", "create", "patch")
         needed += make_permissions("networking.k8s.io", "networkpolicies", for_policies, namespace=namespace)
         needed += make_permissions("batch", "jobs", ("create", "delete"), namespace=namespace)
+        needed += _get_keeper_permissions(namespace)
     needed.append(Permission("create", "", "serviceaccounts", "token", namespace=operator_namespace))
     needed += make_permissions("", "serviceaccounts", ("get",), namespace=operator_namespace)
     if may_be_control_plane:
@@ -145,6 +149,15 @@ def get_data_plane_permissions(
         needed += make_permissions(RBAC_GROUP, "rolebindings", ("patch",), namespace=operator_namespace)
         needed += expand_rules(get_operator_rules(line))
     return deduplicate(needed)
+
+
+def _get_keeper_permissions(namespace: str) -> list[Permission]:
+    """Return what it takes to write the objects of keepers in this namespace, and to grant them their rights."""
+    needed = [replace(each, namespace=namespace) for each in expand_rules(keepers.make_rules())]
+    for kind, api_version in keepers.KINDS.items():
+        group, resource = api_version.rpartition("/")[0], KINDS[api_version, kind][0]
+        needed += make_permissions(group, resource, ("get", "create", "patch", "delete"), namespace=namespace)
+    return needed
 
 
 def get_control_plane_permissions(
@@ -186,6 +199,7 @@ def get_dependent_permissions(namespaces: Iterable[str], *, in_data_plane: bool)
     if in_data_plane:
         needed += [("", "configmaps", verbs), ("apps", "deployments", verbs), ("batch", "jobs", verbs)]
         needed += [("", "pods", ("get", "delete")), ("", "persistentvolumeclaims", verbs)]
+        needed += [("policy", "poddisruptionbudgets", ("get", "create", "patch", "delete"))]
     else:
         needed += [("workloads.kubeblocks.io", "instancesets", ("get", "patch"))]
     return [each for name in namespaces for kind in needed for each in make_permissions(*kind, namespace=name)]

@@ -17,6 +17,7 @@ from .._kube.quantities import parse_size
 from .._kube.wait import wait_until
 from .._module import Module
 from .clusters import cluster_path
+from .keeper_pod import get_claim_name
 from .roll import get_pod_path
 from .rules.cluster_object import get_storage
 from .rules.database import OWNER_KINDS, PLACEMENT_ANNOTATION, Database
@@ -27,7 +28,7 @@ _NODE_SECONDS = 45.0  # longer than a Pod of etcd may take to end
 
 
 def get_claim_path(database: Database, pod: str) -> str:
-    return f"{collection_path('v1', 'PersistentVolumeClaim', database.namespace)}/data-{pod}"
+    return f"{collection_path('v1', 'PersistentVolumeClaim', database.namespace)}/{get_claim_name(pod)}"
 
 
 def get_owner_path(database: Database, kind: str) -> str:
@@ -136,7 +137,7 @@ class Volumes:
         """The operator adopts it."""
         database, context = self.database, self.database.get_context(pod)
         labels = {**database.labels, _WORKLOAD_LABEL: database.workload, _KIND_LABEL: "InstanceSet"}
-        metadata = {"name": f"data-{pod}", "labels": labels, "annotations": {PLACEMENT_ANNOTATION: context}}
+        metadata = {"name": get_claim_name(pod), "labels": labels, "annotations": {PLACEMENT_ANNOTATION: context}}
         spec = {**self._read_template("InstanceSet"), "resources": {"requests": {"storage": self.size}}}
         path = collection_path("v1", "PersistentVolumeClaim", database.namespace)
         try:

@@ -81,9 +81,14 @@ def set_passwords(
     run_sql(client, database.namespace, primary, make_statements(verifiers, first, is_confirmed=False))
 
 
-def replace_passwords(client: Client, database: Database, primary: str, passwords: Mapping[str, str]) -> None:
-    """Set these passwords in two members at least, so that the old ones can be forgotten. Raises ApiError."""
-    statements = make_statements(_make_verifiers(database, passwords), is_confirmed=True)
+def replace_passwords(
+    client: Client, database: Database, primary: str, passwords: Mapping[str, str], *, is_confirmed: bool
+) -> None:
+    """Set these passwords. Raises ApiError.
+
+    ``is_confirmed``: wait until two members have them, so that no failover can restore the old ones.
+    """
+    statements = make_statements(_make_verifiers(database, passwords), is_confirmed=is_confirmed)
     run_sql(client, database.namespace, primary, statements)
 
 

@@ -16,6 +16,8 @@ from .._kube.ownership import OWN_LABELS, is_own_object, make_selector
 from .._kubeblocks.cluster_copies import delete_copy
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.credentials import list_logins, read_credentials
+from .._kubeblocks.keepers import delete_keeper
+from .._kubeblocks.members import has_members
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.tls import TRUSTED, get_ca_name, get_files_name, make_labels
 from .._kubeblocks.store import OpenStore
@@ -85,12 +87,6 @@ def delete_remains(
     return deleted
 
 
-def has_members(client: Client, database: Database) -> bool:
-    """Whether this cluster has a Pod or a volume of it."""
-    paths = [collection_path("v1", kind, database.namespace) for kind in ("Pod", "PersistentVolumeClaim")]
-    return any(client.list(path, metadata_only=True, labels=make_selector(database.labels)) for path in paths)
-
-
 def _delete(
     module: Module, control: Client, clients: Sequence[Client], database: Database, open_store: OpenStore
 ) -> None:
@@ -105,6 +101,7 @@ def _delete(
     record_path = object_path(logins.make_record(database, {}))
     has_logins = control.get(record_path)
     for client in clients:
+        delete_keeper(client, database)
         accounts = collection_path("v1", "ServiceAccount", database.namespace)
         for path in _list_named(client, accounts, f"kb-{setup.definitions}"):
             client.delete(path)

@@ -22,7 +22,7 @@ from .._report import shorten_list
 from .._run_lock import LEASE, read_lease, wait_for_helm
 from .rules.objects import Body, describe_object
 
-_LOST_NODE_SECONDS = 30.0  # after the time that a Pod has to end
+_LOST_NODE_SECONDS = 90.0  # a member that does not wait for the others ends within a minute
 Lister = Callable[[], Sequence[Body]]
 
 
@@ -98,18 +98,18 @@ class Remover:
             # First, because the operator adds its finalizer again to what is not being deleted.
             if body["metadata"].get("deletionTimestamp"):
                 remove_finalizers(self.client, body["path"], body["metadata"])
-                overdue = (
-                    time.time()
-                    + (self.client.clock_offset or 0)
-                    - datetime.fromisoformat(body["metadata"]["deletionTimestamp"]).timestamp()
-                )
-                if body["kind"] == "Pod" and overdue > _LOST_NODE_SECONDS:
+                if body["kind"] == "Pod" and self._count_seconds_since_deletion(body) > _LOST_NODE_SECONDS:
                     self.client.delete(body["path"], uid=body["metadata"]["uid"], is_forced=True)
             else:
                 self.client.delete(body["path"], uid=body["metadata"]["uid"], propagation="Background")
         except ApiError as problem:
             if problem.status not in (404, 409):
                 raise
+
+    def _count_seconds_since_deletion(self, body: Body) -> float:
+        metadata = body["metadata"]
+        deadline = datetime.fromisoformat(metadata["deletionTimestamp"]).timestamp()
+        return time.time() + (self.client.clock_offset or 0) - deadline + int(metadata["deletionGracePeriodSeconds"])
 
     def has_earlier_release(self, namespace: str, release: str) -> bool:
         """Whether it was there before site, which creates its Lease before it runs Helm."""

@@ -30,3 +30,4 @@ kubeblocks_pod_labels: {}
 kubeblocks_pod_annotations: {}
 kubeblocks_probe_image: "{{ __common_docker }}/apecloud/kubeblocks-tools:{{ kubeblocks_version }}"
 kubeblocks_bash_image: "{{ __common_docker }}/apecloud/bash-busybox:1.37.0-musl-curl"
+kubeblocks_python_image: "{{ __common_docker }}/library/python:3.13.7-alpine"

@@ -156,3 +156,7 @@ argument_specs:
         description: Image of temporary Pods that test connections. It needs Bash 5 and C(timeout).
         type: str
         default: docker.io/apecloud/bash-busybox:1.37.0-musl-curl
+      kubeblocks_python_image:
+        description: Image of the keepers, and of the Pods that test a mesh. It needs Python 3.10 or newer as C(python3).
+        type: str
+        default: docker.io/library/python:3.13.7-alpine

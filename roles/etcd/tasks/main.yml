@@ -53,3 +53,9 @@
   register: etcd_result
   ignore_errors: "{{ __common_goes_on }}"
   tags: [etcd]
+
+- name: Let each data plane replace the Pods of its members
+  kubeblocks.multicluster.database_keepers:
+    databases: "{{ __common_chosen_etcds | map(attribute='key') | difference(__common_failed_etcds) }}"
+    image: "{{ kubeblocks_python_image }}"
+  tags: [etcd]

@@ -19,6 +19,7 @@
     slots: "{{ item.slots | default(postgresql_slots) }}"
     new_passwords: "{{ postgresql_new_passwords }}"
     failover_seconds: "{{ item.failover_seconds | default(postgresql_failover_seconds) }}"
+    drain_seconds: "{{ item.drain_seconds | default(postgresql_drain_seconds) }}"
     termination_policy: "{{ item.termination_policy | default(postgresql_termination_policy) }}"
     image: "{{ item.image | default(postgresql_image) }}"
     proxy_image: "{{ item.proxy_image | default(postgresql_proxy_image) }}"
@@ -42,4 +43,11 @@
     label: "{{ item.key }}"
   register: postgresql_result
   ignore_errors: "{{ __common_goes_on }}"
+  tags: [postgresql]
+
+- name: Let each data plane replace the Pods of its members
+  kubeblocks.multicluster.database_keepers:
+    databases: "{{ postgresql_result.results | reject('failed') | map(attribute='item.key') }}"
+    image: "{{ kubeblocks_python_image }}"
+  when: __postgresql_preflight is not defined
   tags: [postgresql]

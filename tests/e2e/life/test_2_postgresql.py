@@ -13,6 +13,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import SIGNERS
 from demo import failover as demo
 from helpers.certificates import BOTH, apply_both, find_ca_risks, read_secret
+from helpers.drains import list_members
 from helpers.etcd_repairs import MESH, run
 from helpers.failover import (
     get_marks,
@@ -23,7 +24,7 @@ from helpers.failover import (
     run_with_short_window,
 )
 from helpers.labs import inject_faults
-from helpers.playbooks import get_control_plane_uid
+from helpers.playbooks import get_control_plane_uid, kubectl
 from helpers.postgresql import (
     MEMBERS,
     NAMESPACE,
@@ -55,6 +56,9 @@ def test_cluster_of_the_primary_is_lost_and_returns(lab: Lab, tmp_path: Path) ->
     lost = await_leader(lab)
     others = sorted(MEMBERS.keys() - {lost})
     with inject_faults(lab, faults.Fault(lost, "partition"), faults.Fault("control", "partition")):
+        await_writes(lab, others)
+        for pod in list_members(others[0]):  # only the keepers can give these new Pods
+            kubectl(lab, pod.context, "delete", "pod", "-n", pod.namespace, pod.name, "--grace-period=5")
         await_writes(lab, others)
         faults.heal(lab, "control", print)
         wait_for(

@@ -6,6 +6,7 @@ import pytest
 
 from helpers.etcd_repairs import run
 from helpers.labs import inject_faults
+from helpers.nights import evict_primary_while_a_replica_is_away
 from helpers.playbooks import kubectl
 from helpers.postgresql import MEMBERS, await_leader, await_writes, check_rows, start_writers, stop_writers
 from lab import faults
@@ -20,6 +21,12 @@ def test_postgresql_in_a_real_mesh(lab: Lab) -> None:
     with inject_faults(lab, faults.Fault(lost, "partition")):
         await_writes(lab, MEMBERS.keys() - {lost})
     check_rows(lab)
+    stop_writers(lab)
+
+
+def test_evicted_primary_is_reached_through_the_mesh(lab: Lab) -> None:
+    start_writers(lab)
+    evict_primary_while_a_replica_is_away(lab)
     stop_writers(lab)
 
 

@@ -45,6 +45,7 @@ SETTINGS: dict[str, Any] = {
     "etcd_storage_class": "database",
     "postgresql_storage_class": "database",
 }
+PODS = 6  # in each data plane: two members, their keepers and two proxies
 LABEL_POLICY = Path(__file__).with_name("label_policy.yml")
 VARIABLES = "group_vars/all/postgresql.yml"
 
@@ -151,7 +152,7 @@ def check_databases(lab: Lab, priority_class: str) -> None:
             each for each in list_lasting_pods(lab, context) if each["metadata"]["namespace"] in ("etcd", NAMESPACE)
         ]
         specs = [each["spec"] for each in pods]
-        assert [(each["nodeSelector"], each["priorityClassName"]) for each in specs] == 4 * [
+        assert [(each["nodeSelector"], each["priorityClassName"]) for each in specs] == PODS * [
             ({"pool": "database"}, priority_class)
         ]
         (limits,) = {
@@ -164,10 +165,10 @@ def check_databases(lab: Lab, priority_class: str) -> None:
 
 
 def check_metadata(lab: Lab, labels: dict[str, str], annotations: dict[str, str]) -> None:
-    """Assert that of the keys in SETTINGS, members and proxies have exactly these, and the CronJob these labels."""
+    """Assert that of the keys in SETTINGS, the Pods of databases have exactly these, and the CronJob these labels."""
     pods = [each for context in MEMBERS for each in list_lasting_pods(lab, context)]
     found = [each["metadata"] for each in pods if each["metadata"]["namespace"] in ("etcd", NAMESPACE)]
-    assert len(found) == 4 * len(MEMBERS)
+    assert len(found) == PODS * len(MEMBERS)
 
     def select(metadata: dict[str, Any], kind: str) -> dict[str, str]:
         return {

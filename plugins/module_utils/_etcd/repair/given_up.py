@@ -19,6 +19,8 @@ from ..._kube.parallel import query_all
 from ..._kube.wait import wait_until
 from ..._kubeblocks.clusters import list_clusters, split_databases
 from ..._kubeblocks.context_record import read_record
+from ..._kubeblocks.keeper_pod import has_ended
+from ..._kubeblocks.keepers import update_pauses
 from ..._kubeblocks.marks import read_unavailable_contexts
 from ..._kubeblocks.restores import (
     Restore,
@@ -30,7 +32,6 @@ from ..._kubeblocks.restores import (
     write_restore,
 )
 from ..._kubeblocks.rules.database import Database, get_pod_of_claim
-from ..._kubeblocks.rules.members import has_ended
 from ..._module import Module
 from ..._run_lock import hold_lock
 from ..etcdctl import AGENT_CONTAINER, ETCD_CONTAINER, SHORT_GRACE, MemberPod, choose_container
@@ -96,15 +97,37 @@ def _set_aside_all(
     if not restores:
         return []
     recorded = {context: entry["uid"] for context, entry in (read_record(control_plane, namespace) or {}).items()}
-    found = _find_members([database for database in databases if database.key in restores], clients, recorded)
+    restored = [database for database in databases if database.key in restores]
+    # First, or a keeper could start a member with its old data after it was found without a Pod.
+    _update_pauses(module, restored, clients, recorded, records)
+    found = _find_members(restored, clients, recorded)
     states = _find_states(found, restores, read_unavailable_contexts(control_plane, namespace))
     old = [member for member, state in states.items() if state == OLD]
     if not module.check_mode:
         _started, failed = query_all(old, lambda member: _start_without_data(found[member]), _SECONDS)
         states |= dict.fromkeys(failed, UNCLEAR)
         _update_record(control_plane, namespace, states)
+        responding = {member.context: clients[member.context] for member in found}
+        _update_pauses(module, restored, responding, recorded, read_restores(control_plane, namespace))
     _report(module, found, states, returning)
     return [str(member) for member, state in states.items() if state == OLD]
+
+
+def _update_pauses(
+    module: Module,
+    databases: Sequence[Database],
+    clients: Mapping[str, Client],
+    recorded: Mapping[str, str],
+    restores: Restores,
+) -> None:
+    """Pause or resume the keepers in the clusters that respond. ``recorded``: context → UID of its cluster."""
+
+    def update(context: str) -> None:
+        if read_cluster_uid(clients[context]) == recorded.get(context):
+            for database in databases:
+                update_pauses(module, clients[context], database, restores)
+
+    query_all([name for name in clients if any(each.members_in(name) for each in databases)], update, _SECONDS)
 
 
 def _read_present(control_plane: Client, namespace: str) -> tuple[Sequence[Database], Restores, list[str]]:

@@ -1,0 +1,233 @@
+# Private to this collection.
+"""The keeper: a program in a data plane that gives the members of one database their Pods back.
+
+The operator cannot create a Pod while the control plane is down, or while another data plane is dead and not marked.
+And it never replaces a Pod that has ended. So the keeper saves the Pod of each member in a ConfigMap, deletes a Pod
+that has ended, and creates the saved one if the operator does not create any.
+
+Kubernetes allows only one Pod of a name, and the keeper never forces a deletion. So no member can run twice.
+
+This file is the whole program, and may only import the standard library. Its arguments are the name of the ConfigMap,
+and the names of the members.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import signal
+import ssl
+import sys
+import time
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from enum import Enum
+from http import HTTPStatus
+from http.client import HTTPException, HTTPSConnection
+from pathlib import Path
+from typing import Any, NamedTuple
+
+Body = dict[str, Any]  # an object of Kubernetes
+# The keys of the ConfigMap are the name of a member and one of these. Playbooks write the second, with their reason.
+SAVED, PAUSED = ".json", ".paused"
+OPERATOR_SECONDS = 15.0  # in which the operator can create a Pod first
+_LONGEST_WAIT_SECONDS = 900.0
+_ROUND_SECONDS, _REQUEST_SECONDS = 3.0, 10.0
+_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+_ROLE_LABEL = "kubeblocks.io/role"  # it says whether the member led when the Pod was saved
+# These belong to one run of a Pod. The API server refuses them in a new one, or they would tie it to its old node.
+_FIELDS_OF_A_RUN = ("nodeName", "activeDeadlineSeconds", "ephemeralContainers", "priority", "preemptionPolicy")
+_logger = logging.getLogger(__name__)
+
+
+class Saved(NamedTuple):
+    """What the keeper has last seen of a member."""
+
+    claim_uid: str
+    pod_uid: str
+    pod: Body  # as it can be created again
+
+
+class Seen(NamedTuple):
+    """What exists of a member now."""
+
+    claim: Body | None
+    pod: Body | None
+    saved: Saved | None
+    is_paused: bool
+
+
+class Step(Enum):
+    NOTHING = "nothing"
+    SAVE = "save"
+    DELETE = "delete"
+    CREATE = "create"
+
+
+def get_claim_name(member: str) -> str:
+    return f"data-{member}"
+
+
+def has_ended(pod: Mapping[str, Any]) -> bool:
+    """Check whether a Pod will never run again, for example after the shutdown of its node."""
+    return (pod.get("status") or {}).get("phase") in ("Failed", "Succeeded")
+
+
+def _is_being_deleted(body: Body) -> bool:
+    return "deletionTimestamp" in body["metadata"]
+
+
+def is_ready(pod: Body) -> bool:
+    conditions = (pod.get("status") or {}).get("conditions") or []
+    return any(each["type"] == "Ready" and each["status"] == "True" for each in conditions)
+
+
+def make_saved(claim: Body, pod: Body) -> Saved:
+    """Return the record of a Pod, with only the fields that a new Pod may have."""
+    metadata = pod["metadata"]
+    labels = {key: value for key, value in metadata.get("labels", {}).items() if key != _ROLE_LABEL}
+    # With blockOwnerDeletion, some API servers demand a right on the owner, whose kind a data plane does not know.
+    owners = [
+        {key: value for key, value in owner.items() if key != "blockOwnerDeletion"}
+        for owner in metadata.get("ownerReferences", [])
+    ]
+    kept = {"name": metadata["name"], "labels": labels, "ownerReferences": owners}
+    kept["annotations"] = metadata.get("annotations", {})
+    spec = {key: value for key, value in pod["spec"].items() if key not in _FIELDS_OF_A_RUN}
+    body = {"apiVersion": "v1", "kind": "Pod", "metadata": kept, "spec": spec}
+    return Saved(claim["metadata"]["uid"], metadata["uid"], body)
+
+
+def parse_saved(data: Mapping[str, str], member: str) -> Saved | None:
+    """Return the record of this member in the data of the ConfigMap, or None if it has no valid one."""
+    try:
+        saved = Saved(**json.loads(data[member + SAVED]))
+        return saved if saved.pod["metadata"]["name"] == member else None
+    except (LookupError, TypeError, ValueError):
+        return None
+
+
+def choose_step(seen: Seen) -> Step:
+    """Decide what to do for one member."""
+    # A claim that is being deleted lasts as long as its Pod, so even a Pod that has ended may be keeping the last copy.
+    if seen.claim is None or _is_being_deleted(seen.claim):
+        return Step.NOTHING
+    if seen.pod is None:
+        is_same_volume = seen.saved is not None and seen.saved.claim_uid == seen.claim["metadata"]["uid"]
+        return Step.CREATE if is_same_volume and not seen.is_paused else Step.NOTHING
+    if _is_being_deleted(seen.pod):
+        return Step.NOTHING
+    if seen.saved != make_saved(seen.claim, seen.pod):
+        return Step.SAVE
+    return Step.DELETE if has_ended(seen.pod) and not seen.is_paused else Step.NOTHING
+
+
+def choose_wait(attempts: int) -> float:
+    """Return the seconds for which a Pod must be missing before the keeper creates it.
+
+    ``attempts`` is the number of Pods that it has created since one was last ready. The operator deletes such a Pod at
+    once if somebody has stopped the database, and the keeper should not fight with it.
+    """
+    return min(_LONGEST_WAIT_SECONDS, OPERATOR_SECONDS * 2.0 ** min(max(0, attempts - 2), 10))
+
+
+class Api:
+    """The API server of this cluster, for the objects in the namespace of this Pod."""
+
+    def __init__(self) -> None:
+        self._root = f"/api/v1/namespaces/{(_ACCOUNT / 'namespace').read_text()}"
+        self._connection: HTTPSConnection | None = None
+
+    def call(self, method: str, path: str, body: Body | None = None) -> Body | None:
+        """Return the answer, or None if there is no such object or somebody else was first. Raises OSError."""
+        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        headers = {"Authorization": f"Bearer {(_ACCOUNT / 'token').read_text()}", "Content-Type": kind}
+        connection, self._connection = self._connection or self._connect(), None
+        try:
+            connection.request(method, f"{self._root}/{path}", json.dumps(body) if body else None, headers)
+            response = connection.getresponse()
+            answer = response.read()
+        except (OSError, HTTPException) as problem:
+            connection.close()
+            raise ConnectionError(f"{method} {path}: {problem!r}") from problem
+        self._connection = connection
+        if response.status in (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT):
+            return None
+        if response.status >= HTTPStatus.MULTIPLE_CHOICES:
+            raise ConnectionError(f"{method} {path}: {answer.decode(errors='replace').strip()}")
+        return dict(json.loads(answer))
+
+    @staticmethod
+    def _connect() -> HTTPSConnection:
+        context = ssl.create_default_context(cafile=_ACCOUNT / "ca.crt")
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # the CAs of older clusters lack extensions that it demands
+        address = (os.environ["KUBERNETES_SERVICE_HOST"], int(os.environ["KUBERNETES_SERVICE_PORT"]))
+        return HTTPSConnection(*address, timeout=_REQUEST_SECONDS, context=context)
+
+
+@dataclass
+class Keeper:
+    """Keeps one member."""
+
+    api: Api
+    config_map: str
+    member: str
+    missing_since: float | None = None  # by the monotonic clock
+    attempts: int = 0  # see choose_wait
+
+    def read(self) -> Seen:
+        """Read the claim before the Pod, so that an old Pod is never saved for a new claim. Raises OSError."""
+        claim = self.api.call("GET", f"persistentvolumeclaims/{get_claim_name(self.member)}")
+        pod = self.api.call("GET", f"pods/{self.member}")
+        data = (self.api.call("GET", f"configmaps/{self.config_map}") or {}).get("data", {})
+        return Seen(claim, pod, parse_saved(data, self.member), is_paused=self.member + PAUSED in data)
+
+    def take_step(self) -> None:
+        """Look at the member once, and do what it needs. Raises OSError."""
+        seen = self.read()
+        step = choose_step(seen)
+        if seen.pod and is_ready(seen.pod):
+            self.attempts = 0
+        if step is not Step.CREATE:
+            self.missing_since = None
+        if step is Step.SAVE and seen.claim and seen.pod:
+            text = json.dumps(make_saved(seen.claim, seen.pod)._asdict())
+            self.api.call("PATCH", f"configmaps/{self.config_map}", {"data": {self.member + SAVED: text}})
+        elif step is Step.DELETE and seen.pod:
+            options = {"preconditions": {"uid": seen.pod["metadata"]["uid"]}}
+            if self.api.call("DELETE", f"pods/{self.member}", options):
+                _logger.info("deleted the Pod of %s, which has ended", self.member)
+        elif step is Step.CREATE and seen.saved:
+            self._create_when_due(seen.saved)
+
+    def _create_when_due(self, saved: Saved) -> None:
+        if self.missing_since is None:
+            self.missing_since = time.monotonic()
+        if time.monotonic() - self.missing_since < choose_wait(self.attempts):
+            return
+        if self.api.call("POST", "pods", saved.pod):
+            _logger.info("created the Pod of %s, because the operator has not", self.member)
+            self.attempts += 1
+        self.missing_since = None
+
+
+def main() -> None:
+    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s: %(message)s")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # the first process of a container would ignore it
+    config_map, *members = sys.argv[1:]
+    api = Api()
+    keepers = [Keeper(api, config_map, member) for member in members]
+    while True:
+        for keeper in keepers:
+            try:
+                keeper.take_step()
+            except OSError as problem:
+                _logger.warning("cannot keep %s: %s", keeper.member, problem)
+        time.sleep(_ROUND_SECONDS)
+
+
+if __name__ == "__main__":
+    with suppress(KeyboardInterrupt):
+        main()

@@ -1,0 +1,158 @@
+# Private to this collection.
+"""Creates, pauses, checks and deletes the keepers of databases. See keeper_pod.py for what they do."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from .._kube.client import Client
+from .._kube.errors import ModuleError
+from .._kube.objects import (
+    Change,
+    await_deployment,
+    collection_path,
+    object_path,
+    plan_changes,
+    summarize_steps,
+    write_steps,
+)
+from .._kube.ownership import FIELD_MANAGER, OWN_LABELS, make_selector, require_own_objects
+from .._kube.wait import wait_until
+from .._module import Module
+from .._report import make_line
+from .keeper_pod import PAUSED, Seen, Step, choose_step, parse_saved
+from .marks import connect_unmarked
+from .restores import Restores, list_old_members, read_restores
+from .roll import get_pod_path
+from .rules.database import Database
+from .rules.keepers import KEEPER_LABEL, KINDS, get_keeper_name, make_keeper, parse_keeper, plan_pauses
+from .rules.pod_settings import PodSettings, make_pod_settings
+from .volumes import get_claim_path
+
+_GIVEN_UP = "a restore has given up its data. Run failback if its cluster is marked, and then repair"
+
+
+def _get_path(kind: str, namespace: str, name: str) -> str:
+    return f"{collection_path(KINDS[kind], kind, namespace)}/{name}"
+
+
+def _read_data(client: Client, database: Database) -> dict[str, str] | None:
+    """Return the data of the keeper's ConfigMap, or None if this cluster has no keeper of the database."""
+    body = client.get(_get_path("ConfigMap", database.namespace, get_keeper_name(database)))
+    return None if body is None else dict(body.get("data") or {})
+
+
+def update_keepers(module: Module, databases: Sequence[Database]) -> dict[str, Any]:
+    """Give these databases a keeper in each data plane that is not marked, and return the result of a module.
+
+    Raises ApiError and ModuleError.
+    """
+    if not databases:
+        return summarize_steps([])
+    image, settings = module.params["image"], make_pod_settings(module.params)
+    restores = read_restores(module.client(), module.params["operator_namespace"])
+    clients = connect_unmarked(module).values()
+    places = [(client, each) for each in databases for client in clients if each.members_in(client.context)]
+    writes = [(client, step) for client, each in places for step in _plan_keeper(client, each, image, settings)]
+    result = summarize_steps([step for _client, step in writes])
+    if not module.check_mode:
+        write_steps(writes)
+    for client, database in places:
+        result["changed"] |= update_pauses(module, client, database, restores)
+    if not module.check_mode:
+        for client, database in places:
+            deployment = make_keeper(database, client.context, image, settings)[-1]
+            await_deployment(client, deployment, module.params["wait_timeout"], module.display)
+            _await_saved_pods(module, client, database)
+    return result
+
+
+def _plan_keeper(client: Client, database: Database, image: str, settings: PodSettings) -> list[Change]:
+    """Return the objects of the keeper that this cluster lacks. Raises ModuleError if one is somebody else's."""
+    desired = make_keeper(database, client.context, image, settings)
+    observed = [client.get(object_path(body)) for body in desired]
+    require_own_objects(client.context, observed)
+    return plan_changes(observed, desired, FIELD_MANAGER)
+
+
+def update_pauses(module: Module, client: Client, database: Database, restores: Restores) -> bool:
+    """Pause the keeper for the members that must not start with their old data, and let it keep all others.
+
+    Returns whether anything was different. Raises ApiError.
+    """
+    data = _read_data(client, database)
+    if data is None:
+        return False
+    reasons = {pod: _GIVEN_UP for key, pod in list_old_members(restores) if key == database.key}
+    patch = plan_pauses(data, database.members_in(client.context), reasons)
+    for key, reason in patch.items():
+        verb = f"{'would ' if module.check_mode else ''}{'pause' if reason else 'resume'}"
+        module.display(f"{client.context}: {verb} the keeper of {key.removesuffix(PAUSED)}")
+    if patch and not module.check_mode:
+        client.patch(_get_path("ConfigMap", database.namespace, get_keeper_name(database)), {"data": patch})
+    return bool(patch)
+
+
+def _await_saved_pods(module: Module, client: Client, database: Database) -> None:
+    """Wait until the keeper has saved the present Pods, which also shows that it may use its API server.
+
+    Raises ApiError, and ModuleError if that takes longer than the option ``wait_timeout``.
+    """
+
+    def find_missing() -> list[str]:
+        data = _read_data(client, database) or {}
+        unsaved = []
+        for member in database.members_in(client.context):
+            claim = client.get(get_claim_path(database, member))
+            pod = client.get(get_pod_path(database, member))
+            if choose_step(Seen(claim, pod, parse_saved(data, member), is_paused=False)) is Step.SAVE:
+                unsaved.append(f"{client.context}: the keeper has not saved the Pod of {member}")
+        return unsaved
+
+    timeout = module.params["wait_timeout"]
+    if missing := wait_until(find_missing, timeout, module.display, subject=database.key):
+        raise ModuleError(
+            f"{missing[0]} after {timeout} s. Check the log of Deployment {database.namespace}/"
+            f"{get_keeper_name(database)}, and that no NetworkPolicy keeps it from the API server. Then run again."
+        )
+
+
+def check_keeper(client: Client, database: Database, *, is_marked: bool) -> list[str]:
+    """Return a line for status for each reason why a member in this cluster would not get its Pod back.
+
+    In a cluster that is marked, nothing is expected to run, so only pauses are reported. Raises ApiError.
+    """
+    members, name = database.members_in(client.context), get_keeper_name(database)
+    if not members:
+        return []
+    data = _read_data(client, database) or {}
+    lines = [
+        f"the keeper in {client.context} is paused for {member}: {make_line(data[member + PAUSED])}"
+        for member in members
+        if member + PAUSED in data
+    ]
+    if is_marked:
+        return lines
+    deployment = client.get(_get_path("Deployment", database.namespace, name))
+    if not (data and deployment):
+        lines.append(f"{client.context} has no keeper, so only the operator replaces its Pods there. Run site")
+    elif not deployment["status"].get("readyReplicas"):
+        lines.append(f"the keeper in {client.context} does not run. Check Deployment {database.namespace}/{name}")
+    return lines
+
+
+def delete_keeper(client: Client, database: Database) -> None:
+    """Delete the keeper of a database in one data plane. Its Pod loses its rights at once. Raises ApiError."""
+    namespace, name = database.namespace, get_keeper_name(database)
+    for kind in KINDS:
+        body = client.get(_get_path(kind, namespace, name))
+        if body and KEEPER_LABEL in (body["metadata"].get("labels") or {}):
+            client.delete(_get_path(kind, namespace, name), uid=body["metadata"]["uid"], propagation="Background")
+
+
+def list_keepers(client: Client) -> list[Database]:
+    """Return the databases that have a keeper in this data plane, with their names only. Raises ApiError."""
+    selector = f"{make_selector(OWN_LABELS)},{KEEPER_LABEL}"
+    found = client.list(collection_path("v1", "ConfigMap"), metadata_only=True, labels=selector)
+    return [parse_keeper(body["metadata"]) for body in found]

@@ -1,0 +1,89 @@
+#!/usr/bin/python
+# GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Lets each data plane give the members of databases their Pods back by itself."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: database_keepers
+short_description: Let each data plane replace the Pods of its members
+version_added: 0.1.0
+author:
+  - The kubeblocks.multicluster authors (@kubeblocks)
+description:
+  - Runs a keeper for each database in each data plane that has a member of it. This is a small Deployment that saves
+    the Pods of these members. It deletes a Pod that has ended, and creates a missing one if the operator does not.
+  - A keeper needs neither the control plane nor another data plane. It may create Pods in the namespace of its database,
+    and so it can read the Secrets there.
+  - Waits until each keeper has saved the present Pods.
+  - Pauses the keepers for members that a restore has given up, and ends all other pauses.
+  - Data planes that are marked as unavailable are skipped. No member is restarted.
+extends_documentation_fragment:
+  - kubeblocks.multicluster._auth
+  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._pods
+  - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.writes
+options:
+  databases:
+    description: As namespace/name. Those that do not exist are skipped.
+    type: list
+    elements: str
+    required: true
+  image:
+    description: Image of the keepers. It needs Python 3.10 or newer as C(python3).
+    type: str
+    required: true
+  wait_timeout:
+    description: Seconds to wait for each keeper.
+    type: int
+    default: 300
+"""
+
+EXAMPLES = r"""
+- name: Keep the members of a PostgreSQL and of its etcd
+  kubeblocks.multicluster.database_keepers:
+    context: control
+    contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
+    databases: [etcd/etcd, postgresql/db]
+    image: docker.io/library/python:3.13.7-alpine
+"""
+
+RETURN = r"""
+objects:
+  description: The objects that were written, with C(kind), C(namespace) and C(name).
+  returned: success
+  type: list
+  elements: dict
+"""
+
+from typing import Any
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import read_named_databases
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keepers import update_keepers
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+
+ARGUMENT_SPEC: dict[str, Any] = {
+    **POD_OPTIONS,
+    **AUTH_OPTIONS,
+    "contexts": CONTEXTS_OPTION,
+    "databases": {"type": "list", "elements": "str", "required": True},
+    "image": {"type": "str", "required": True},
+    "wait_timeout": {"type": "int", "default": 300},
+}
+
+
+def run(module: Module) -> dict[str, Any]:
+    """Update the keepers. Raises ModuleError if an object is somebody else's, or a keeper does not work in time."""
+    return update_keepers(module, read_named_databases(module.client(), module.params["databases"]))
+
+
+def main() -> None:
+    run_module(ARGUMENT_SPEC, run)
+
+
+if __name__ == "__main__":
+    main()

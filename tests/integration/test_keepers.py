@@ -1,0 +1,174 @@
+"""A keeper with its own token, on a real API server. No kubelet runs, so the tests give the Pods their states."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import keeper_pod, keepers
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.restores import Restore
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.roll import get_pod_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.keepers import (
+    get_keeper_name,
+    make_keeper,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import get_claim_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from helpers.kubeblocks import make_client, make_namespace
+from helpers.objects import await_default_account, create_objects, create_token
+from helpers.waiting import wait_until
+from lab.settings import Lab
+
+CONTEXT, MEMBER = "k8s-1", "etcd-etcd-0"
+OWNER = {"apiVersion": "workloads.kubeblocks.io/v1", "kind": "InstanceSet", "name": "etcd-etcd", "uid": "in control"}
+HELD = {"metadata": {"finalizers": ["example.com/held"]}}
+
+
+@dataclass
+class Member:
+    """One member, its keeper, and an administrator of their cluster."""
+
+    client: Client
+    database: Database
+    keeper: keeper_pod.Keeper
+
+    @property
+    def pod_path(self) -> str:
+        return get_pod_path(self.database, MEMBER)
+
+    @property
+    def claim_path(self) -> str:
+        return get_claim_path(self.database, MEMBER)
+
+    def create_claim(self) -> None:
+        spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        self.client.create(self.claim_path.rpartition("/")[0], {"metadata": {"name": f"data-{MEMBER}"}, "spec": spec})
+
+    def create_pod(self) -> None:
+        volume = {"name": "data", "persistentVolumeClaim": {"claimName": f"data-{MEMBER}"}}
+        spec = {"containers": [{"name": "etcd", "image": "etcd"}], "volumes": [volume]}
+        owners = [OWNER | {"controller": True, "blockOwnerDeletion": True}]
+        metadata = {"name": MEMBER, "labels": self.database.labels, "ownerReferences": owners}
+        self.client.create(self.pod_path.rpartition("/")[0], {"metadata": metadata, "spec": spec})
+
+    def end_pod(self) -> None:
+        self.client.patch(f"{self.pod_path}/status", {"status": {"phase": "Failed"}})
+
+    def keep(self) -> Any:
+        """Let the keeper take enough steps for anything that it would do, and return the Pod."""
+        for _step in range(4):
+            self.keeper.take_step()
+        return self.client.get(self.pod_path)
+
+
+def is_allowed(keeper: keeper_pod.Keeper) -> bool:
+    try:
+        keeper.read()
+    except OSError:
+        return False
+    return True
+
+
+@pytest.fixture
+def member(
+    api_lab: Lab, request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[Member]:
+    """Its keeper has saved its Pod."""
+    namespace = request.node.name.replace("_", "-")[:50].strip("-")
+    client, database = make_client(api_lab, CONTEXT), Database(namespace, "etcd", "etcd", [CONTEXT, "k8s-2"], 2)
+    name, node = get_keeper_name(database), api_lab.node(CONTEXT)
+    with create_objects(api_lab, CONTEXT, make_namespace(namespace)):
+        await_default_account(client, namespace)
+        for body in make_keeper(database, CONTEXT, "python", {}):
+            client.apply(object_path(body), body)
+        (tmp_path / "namespace").write_text(namespace)
+        (tmp_path / "token").write_text(create_token(api_lab, CONTEXT, namespace, name))
+        (tmp_path / "ca.crt").write_text((node.folder / "pki/ca.crt").read_text())
+        monkeypatch.setattr(keeper_pod, "_ACCOUNT", tmp_path)
+        monkeypatch.setattr(keeper_pod, "OPERATOR_SECONDS", 0)
+        monkeypatch.setenv("KUBERNETES_SERVICE_HOST", node.address)
+        monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(urlsplit(node.server).port))
+        made = Member(client, database, keeper_pod.Keeper(keeper_pod.Api(), name, MEMBER))
+        wait_until(lambda: is_allowed(made.keeper), "the rights of the keeper")
+        made.create_claim()
+        made.create_pod()
+        made.keep()
+        yield made
+
+
+def test_pod_that_has_ended_is_replaced_by_its_like(member: Member) -> None:
+    old = member.client.get(member.pod_path)
+    member.end_pod()
+    new = member.keep()
+    assert new["metadata"]["uid"] != old["metadata"]["uid"] and new["status"]["phase"] == "Pending"
+    assert (new["spec"], new["metadata"]["labels"]) == (old["spec"], old["metadata"]["labels"])
+    assert new["metadata"]["ownerReferences"] == [OWNER | {"controller": True}]
+
+
+def test_operator_may_be_first(member: Member, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(keeper_pod, "OPERATOR_SECONDS", 3600)
+    member.client.delete(member.pod_path)
+    assert member.keep() is None
+
+
+def test_pod_that_stays_terminating_is_left_alone(member: Member) -> None:
+    uid = member.client.patch(member.pod_path, HELD)["metadata"]["uid"]
+    member.client.delete(member.pod_path)
+    member.end_pod()
+    assert member.keep()["metadata"]["uid"] == uid
+    member.client.patch(member.pod_path, {"metadata": {"finalizers": None}})
+    assert member.keep()["metadata"]["uid"] != uid
+
+
+def test_no_pod_is_created_for_another_claim(member: Member) -> None:
+    member.client.delete(member.pod_path)
+    member.client.delete(member.claim_path)
+    wait_until(lambda: member.client.get(member.claim_path) is None, "the deletion of the claim")
+    assert member.keep() is None
+    member.create_claim()
+    assert member.keep() is None
+
+
+def test_pod_that_keeps_a_deleted_claim_stays(member: Member) -> None:
+    member.client.patch(member.claim_path, HELD)
+    member.client.delete(member.claim_path)
+    member.end_pod()
+    assert member.keep()["status"]["phase"] == "Failed"
+    member.client.patch(member.claim_path, {"metadata": {"finalizers": None}})
+
+
+def test_member_that_was_given_up_gets_no_pod_until_its_data_is_gone(member: Member) -> None:
+    client, database, module = member.client, member.database, Module({})
+    restore = Restore(uid="", by="", since="", source="etcd-etcd-1", revision=1, token="", finished=True)
+    restore["given_up"] = {MEMBER: CONTEXT}
+    assert keepers.update_pauses(module, client, database, {database.key: restore})
+    client.delete(member.pod_path)
+    assert member.keep() is None
+    (line,) = keepers.check_keeper(client, database, is_marked=True)
+    assert line.startswith(f"the keeper in {CONTEXT} is paused for {MEMBER}: a restore has given up its data")
+    restore["emptied"] = [MEMBER]
+    assert keepers.update_pauses(module, client, database, {database.key: restore})
+    assert member.keep() and keepers.check_keeper(client, database, is_marked=True) == []
+
+
+def test_keeper_has_no_other_rights(member: Member) -> None:
+    refused = [("GET", "secrets"), ("GET", "pods"), ("DELETE", "pods/other"), ("GET", "configmaps/kube-root-ca.crt")]
+    for method, path in [*refused, ("DELETE", f"persistentvolumeclaims/data-{MEMBER}")]:
+        with pytest.raises(OSError, match="forbidden"):
+            member.keeper.api.call(method, path)
+
+
+def test_deleted_keeper_creates_nothing(member: Member) -> None:
+    (found,) = (each for each in keepers.list_keepers(member.client) if each.key == member.database.key)
+    keepers.delete_keeper(member.client, found)
+    assert not any(member.client.get(object_path(body)) for body in make_keeper(member.database, CONTEXT, "", {}))
+    assert "has no keeper" in keepers.check_keeper(member.client, member.database, is_marked=False)[0]
+    wait_until(lambda: not is_allowed(member.keeper), "the end of its rights")
