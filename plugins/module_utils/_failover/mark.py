@@ -23,6 +23,7 @@ from .._report import Finding, select_blocking
 from . import admission_policy
 from .leaders import move_leaders
 from .mark_record import make_marks
+from .missing_pods import list_restored_by_mark
 from .operator_state import make_facts, select_reachable
 from .operator_update import HELM, UpdateMethod
 from .plan import (
@@ -133,6 +134,9 @@ def _check(plan: FailoverPlan, method_problem: str) -> list[Finding]:
         return []
     may_be_control_plane = Contexts(plan.module.params).may_be_control_plane
     facts = make_facts(plan.state, plan.health, plan.marked_after, method_problem, may_be_control_plane)
+    restored = list_restored_by_mark(plan.health, plan.clients, plan.marked_after)
+    plan.module.display(*(f"{key} only lacks Pods, which the operator creates after the mark" for key in restored))
+    facts = replace(facts, restored_by_mark=restored)
     # Check mode creates no Pod in the control plane, and lists that as unverified.
     if plan.module.check_mode and plan.module.params["in_cluster"] == "always":
         facts = replace(facts, has_control_plane_view=True)

@@ -101,6 +101,7 @@ class MarkFacts:
     may_be_control_plane: Collection[str] = ()
     public_cas: Collection[str] = ()
     not_responding: Collection[str] = ()
+    restored_by_mark: Collection[str] = ()  # the databases that only lack Pods: see missing_pods.py
 
     def get_identity(self, context: str) -> ContextIdentity:
         return self.identities.get(context, ContextIdentity())
@@ -303,6 +304,8 @@ def _list_affected(change: _Change, facts: MarkFacts) -> list[tuple[AffectedData
 def _check_quorums(change: _Change, facts: MarkFacts) -> list[Finding]:
     findings: list[Finding] = []
     for database, contexts in _list_affected(change, facts):
+        if database.name in facts.restored_by_mark:
+            continue
         quorum = database.quorum or {}
         quorum_message = "no member gave the member list" if database.is_unknown else quorum.get("message", "")
         message = f"database {database.name}, with members in {' and '.join(contexts)}: {quorum_message}"
