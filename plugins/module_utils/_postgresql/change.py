@@ -29,6 +29,7 @@ from .._module import Module, join_results
 from .._report import Finding
 from .backups import check_store, read_present_settings, read_store_settings
 from .cluster import check_request, make_renewal, refuse, replace_options, update_proxy, write_objects
+from .fence import fence_replaced_clusters
 from .home import move_home
 from .links import connect_members
 from .members import read_members
@@ -204,6 +205,7 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
         raise ModuleError(f"{work.database.key}: cannot compare it with the inventory: {reason}. Run status.")
     setup, growth = work.plan(members)
     setup, settings = work.plan_store(setup)
+    setup = replace(setup, cluster_uids=fence_replaced_clusters(module, work.clients, cluster, lock, stores))
     rendering = render(work.database, setup, module.params["termination_policy"])
     if not (contains(cluster, rendering.cluster) or module.check_mode):
         lock()

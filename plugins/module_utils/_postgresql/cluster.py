@@ -12,12 +12,23 @@ from typing import Any
 from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError
-from .._kube.objects import Change, await_deployment, object_path, plan_changes, summarize_steps, write_steps
-from .._kube.ownership import require_own_objects
+from .._kube.nodes import count_usable_nodes
+from .._kube.objects import (
+    Change,
+    Removal,
+    Writes,
+    await_deployment,
+    object_path,
+    plan_changes,
+    summarize_steps,
+    write_steps,
+)
+from .._kube.ownership import is_own_object, require_own_objects
 from .._kubeblocks.cluster_copies import require_unused_name
 from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.definitions import wait_for_definition
 from .._kubeblocks.marks import connect_unmarked, read_unavailable_contexts
+from .._kubeblocks.members import has_members
 from .._kubeblocks.pod_annotations import remove_pod_annotations
 from .._kubeblocks.rules.cluster_object import get_member_service, get_placement, parse_database
 from .._kubeblocks.rules.database import UNIQUE_KEY, Database
@@ -32,10 +43,11 @@ from .._module import Module, join_results
 from .._report import FatalFinding, Finding, select_blocking
 from .backups import check_store, open_pod, read_key, read_store_settings
 from .links import connect_members
+from .members import read_cluster_uids
 from .passwords import make_passwords, read_passwords
 from .pod.election import MEMBERS
 from .pod.places import API_PORT
-from .remains import delete_remains, extend_record, has_members
+from .remains import delete_remains, extend_record
 from .restore import choose_source
 from .rules import roles
 from .rules.accounts import ACCOUNTS
@@ -51,7 +63,7 @@ from .rules.checks import (
 )
 from .rules.objects import Rendering, make_secret, make_store_secret, render
 from .rules.pools import check_pools
-from .rules.proxy import make_proxy
+from .rules.proxy import make_budget, make_proxy
 from .rules.settings import ETCD_PORT, POSTGRESQL
 from .rules.setup import OPTIONS, Setup, get_setup
 from .rules.slots import find_refused_slots, has_logical_slots
@@ -142,6 +154,7 @@ def plan_new_cluster(
         impact = "two primaries could come of them"
         refuse(module, [FatalFinding("postgresql.orphans", database.key, message, impact, cure)], "create")
     require_unused_name(params, control, render(database, setup, params["termination_policy"]).cluster)
+    setup = replace(setup, cluster_uids=read_cluster_uids(module, database))
     setup, settings = plan_store(module, database, setup, "create")
     if not module.check_mode:
         setup, findings = try_in_new_pod(module, contexts.client(placement[0]), database, setup)
@@ -202,7 +215,25 @@ def update_proxy(module: Module, client: Client, database: Database, setup: Setu
     if not module.check_mode:
         write_steps(steps)
         await_deployment(client, objects[-1], module.params["wait_timeout"], module.display)
-    return summarize_steps([step for _client, step in steps])
+    budget = _plan_budget(client, objects[-1])
+    if not module.check_mode:
+        write_steps(budget)
+    return summarize_steps([step for _client, step in [*steps, *budget]])
+
+
+def _plan_budget(client: Client, proxies: dict[str, Any]) -> Writes:
+    """Plan the budget that keeps both proxies from being evicted together. ``proxies``: their Deployment.
+
+    With only one node for them, the first proxy could not start again, and so that node could never be drained.
+    """
+    deployment = client.get(object_path(proxies))
+    if deployment is None:  # in check mode
+        return []
+    budget = make_budget(deployment)
+    if count_usable_nodes(client.list("/api/v1/nodes"), proxies["spec"]["template"]["spec"]) > 1:
+        return [*plan_objects(client, [budget])]
+    observed = client.get(object_path(budget))
+    return [(client, Removal(observed))] if observed and is_own_object(observed) else []
 
 
 def _plan_etcd_client(control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> Steps:

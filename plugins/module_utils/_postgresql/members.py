@@ -9,11 +9,13 @@ from dataclasses import replace
 from .._kube.client import Client
 from .._kube.errors import ModuleError, get_reason
 from .._kube.parallel import query_all
+from .._kubeblocks.context_record import read_record
 from .._kubeblocks.members import query_member
 from .._kubeblocks.roll import get_pod_path
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberState
 from .._kubeblocks.volumes import get_claim_path
+from .._module import Module
 from .patroni import describe_member, parse_state
 from .rules.accounts import parse_roles
 from .rules.changes import Member, Members, parse_settings
@@ -30,6 +32,12 @@ def read_members(clients: Mapping[str, Client], database: Database) -> Members:
     unreachable = [f"{database.get_context(pod)}: {get_reason(error)}" for pod, error in errors.items()]
     marked = [context for context in database.placement if context not in clients]
     return Members({pod: found.get(pod) or Member(pod) for pod in pods}, unreachable, marked)
+
+
+def read_cluster_uids(module: Module, database: Database) -> dict[str, str]:
+    """Return the UID that the control plane has on record for each context with a member. Raises ApiError."""
+    record = read_record(module.client(), module.params["operator_namespace"]) or {}
+    return {context: record[context]["uid"] for context in database.placement if context in record}
 
 
 def _read(client: Client, database: Database, pod: str) -> Member:

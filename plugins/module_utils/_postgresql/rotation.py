@@ -6,7 +6,8 @@ First all Pods get the new ones beside the old. Then the servers get them, they 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from .._kube.client import Client
@@ -22,16 +23,19 @@ from .._kubeblocks.tls import await_files
 from .._module import Module
 from . import logins
 from .cluster import plan_objects
+from .members import read_cluster_uids
 from .passwords import make_password, read_passwords, replace_passwords
 from .pod import commands, places
 from .pod.places import OTHER, POOLER
 from .remains import read_setups
 from .roll import MemberRoll
 from .rules.accounts import ACCOUNTS, OF_MEMBERS, OFFERED, ROLES, STEP, list_keys, make_next_passwords, offer_passwords
+from .rules.fence import list_replaced
 from .rules.logins import Logins
 from .rules.objects import LABEL, get_secret_name, make_secret, make_store_secret
 from .rules.programs import make_command
 from .rules.settings import POSTGRESQL
+from .rules.setup import get_setup
 
 
 def _list_copies(database: Database) -> list[Copy]:
@@ -66,13 +70,24 @@ def change_passwords(roll: MemberRoll, open_store: OpenStore) -> bool:
         f"{database.key}: {'would ' if module.check_mode else ''}change the password of {', '.join(changing)}"
     )
     if not module.check_mode:
-        roll.lock()
-        finished = _finish(roll, read_passwords(roll.control, roll.clients, database), open_store)
-        _finish(roll, offer_passwords(finished, new), open_store)
+        rotate_passwords(roll, new, open_store, is_confirmed=True)
     return True
 
 
-def _finish(roll: MemberRoll, passwords: Mapping[str, str], open_store: OpenStore) -> Mapping[str, str]:
+def rotate_passwords(roll: MemberRoll, new: Mapping[str, str], open_store: OpenStore, *, is_confirmed: bool) -> None:
+    """Finish an earlier change, and give these accounts their new passwords in the clusters of this roll.
+
+    ``is_confirmed``: whether a replica must have them before the old ones are dropped. Raises ApiError and ModuleError.
+    """
+    roll.lock()
+    change_servers = partial(_change_servers, roll, open_store, is_confirmed=is_confirmed)
+    finished = _finish(roll, read_passwords(roll.control, roll.clients, roll.database), change_servers)
+    _finish(roll, offer_passwords(finished, new), change_servers)
+
+
+def _finish(
+    roll: MemberRoll, passwords: Mapping[str, str], change_servers: Callable[[Mapping[str, str]], None]
+) -> Mapping[str, str]:
     while True:
         _write(roll.control, roll.clients, roll.database, passwords)
         copies, timeout = _list_copies(roll.database), roll.module.params["wait_timeout"]
@@ -80,7 +95,7 @@ def _finish(roll: MemberRoll, passwords: Mapping[str, str], open_store: OpenStor
         if not passwords[STEP]:
             return passwords
         if passwords[STEP] == OFFERED:
-            _change_servers(roll, {name: passwords[name + OTHER] for name in ACCOUNTS}, open_store)
+            change_servers({name: passwords[name + OTHER] for name in ACCOUNTS})
         passwords = make_next_passwords(passwords)
 
 
@@ -90,14 +105,14 @@ def _write(control: Client, clients: Mapping[str, Client], database: Database, p
     write_steps(steps)
 
 
-def _change_servers(roll: MemberRoll, new: Mapping[str, str], open_store: OpenStore) -> None:
+def _change_servers(roll: MemberRoll, open_store: OpenStore, new: Mapping[str, str], *, is_confirmed: bool) -> None:
     """``new``: empty for those that stay."""
     roll.read()
     primary, store = roll.await_primary("change its passwords"), open_store(roll.setup.etcd)
     if store is None:
         raise ModuleError(f"{roll.database.key}: cannot change its passwords without its etcd. Run again.")
     if of_roles := {role: new[role] for role in ROLES if new[role]}:
-        replace_passwords(roll.get_client(primary.pod), roll.database, primary.pod, of_roles)
+        replace_passwords(roll.get_client(primary.pod), roll.database, primary.pod, of_roles, is_confirmed=is_confirmed)
     if new["etcd"]:
         admin = read_credentials(roll.module.params["credentials_secret"])
         store.set_password(admin, Credentials(roll.setup.scope, new["etcd"]))
@@ -111,8 +126,12 @@ def update_returned(module: Module, returned: Sequence[Client]) -> bool:
     control, clients, is_changed = module.client(), {each.context: each for each in returned}, False
     for key in read_setups(control, module.params["operator_namespace"]):
         if cluster := control.get(cluster_path(*key.split("/"))):
-            is_changed |= _update_store(module, clients, parse_database(cluster, POSTGRESQL))
-            is_changed |= _update_database(module, clients, cluster)
+            database = parse_database(cluster, POSTGRESQL)
+            # A new cluster gets the passwords from site, when that has locked out the member in the old one.
+            replaced = list_replaced(get_setup(cluster).cluster_uids, read_cluster_uids(module, database))
+            known = {context: client for context, client in clients.items() if context not in replaced}
+            is_changed |= _update_store(module, known, database)
+            is_changed |= _update_database(module, known, cluster)
     return is_changed
 
 
