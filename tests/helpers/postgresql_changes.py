@@ -7,7 +7,7 @@ import subprocess
 import time
 from collections.abc import Callable, Collection, Iterator
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from typing import Any
 
 from helpers.etcd_repairs import MESH, succeed
@@ -75,15 +75,21 @@ class Effect:
     pooled: int = 0
 
 
+def measure_effect(lab: Lab, contexts: Collection[str], since: float) -> Effect:
+    """Wait until the clients in these clusters write, and return what they have noticed since this time."""
+    await_writes(lab, contexts)
+    rows = read_rows(lab, contexts)
+    gap = max(find_longest_gap(rows, since, address) for address in (LOCAL, POOL))
+    return Effect(gap, count_failures(rows, since, LOCAL), count_failures(rows, since, POOL))
+
+
 @contextmanager
 def watching(lab: Lab, contexts: Collection[str] = MEMBERS) -> Iterator[Effect]:
     """What the clients in these clusters notice of the block. No row may be lost, and the next run changes nothing."""
     effect, since = Effect(), time.time()
     yield effect
     await_writes(lab, MEMBERS)
-    rows = read_rows(lab, contexts)
-    effect.gap = max(find_longest_gap(rows, since, address) for address in (LOCAL, POOL))
-    effect.direct, effect.pooled = (count_failures(rows, since, address) for address in (LOCAL, POOL))
+    effect.gap, effect.direct, effect.pooled = astuple(measure_effect(lab, contexts, since))
     print(effect)
     check_rows(lab)
     again = apply_postgresql(lab)
@@ -127,8 +133,7 @@ def lose_cluster_during_site(lab: Lab, lost: str, *patterns: str, accept: Collec
 
         stopped = apply_postgresql(lab, log=follow, accept=[*accept])
         assert stopped.get("failed") and not pending, stopped
-        risks = ["failover.quorum_lost", "failover.no_spare"]
-        marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", failover_accept=risks, **MESH))
+        marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", **MESH))
         assert marked.code == 0, marked.output
         await_writes(lab, MEMBERS.keys() - {lost})
     await_writes(lab, MEMBERS)

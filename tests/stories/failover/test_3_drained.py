@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
+import pytest
+
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import WEAK_EVIDENCE
+from helpers.drains import without_keepers
 from helpers.failover import (
     PLAIN,
     get_marks,
@@ -27,6 +32,14 @@ def etcdctl(lab: Lab, *words: str) -> str:
     return kubectl(lab, MARKED, "exec", "-n", PLAIN["namespace"], "plain-etcd-1", "-c", "etcd", "--", "etcdctl", *words)
 
 
+@pytest.fixture
+def stopped_keeper(lab: Lab) -> Iterator[None]:
+    """The second database was made without a keeper."""
+    with without_keepers(lab, MARKED, ETCD["namespace"]):
+        yield
+
+
+@pytest.mark.usefixtures("stopped_keeper")
 def test_failback_without_pods(lab: Lab) -> None:
     """As after draining the nodes of a cluster that is marked for maintenance. The operator creates no Pods there.
 

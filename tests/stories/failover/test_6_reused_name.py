@@ -22,9 +22,10 @@ from helpers.failover import (
 )
 from helpers.labs import inject_faults
 from helpers.load_balancers import ETCD
-from helpers.playbooks import kubectl
+from helpers.playbooks import call_module, kubectl, make_contexts
 from helpers.waiting import wait_until
 from lab import faults
+from lab.build.images import PYTHON
 from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
@@ -66,8 +67,11 @@ def restart_leader(lab: Lab) -> None:
 
 @pytest.fixture(scope="module", autouse=True)
 def delete_while_marked(lab: Lab) -> Iterator[None]:
-    """Create a database, and delete it while one of its clusters is dead."""
+    """Create a database with its keepers, and delete it while one of its clusters is dead."""
     create_plain_etcd(lab, REUSED)
+    access = {"context": "control", "kubeconfig": str(lab.kubeconfig), "contexts": make_contexts(lab)}
+    kept = call_module("database_keepers", {**access, "databases": ["again/again"], "image": PYTHON.reference})
+    assert not kept.get("failed"), kept
     etcdctl(lab, MARKED, "again-etcd-1", "put", "old", "data")
     with inject_faults(lab, faults.Fault(MARKED, "partition")):
         marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover"))
@@ -121,8 +125,8 @@ def test_old_members_are_reported(lab: Lab) -> None:
 def test_failback_stops_old_members_and_keeps_their_volumes(lab: Lab) -> None:
     refused = run_with_short_window(lab, "failback")
     assert refused.code != 0 and f"stopped {MARKED} again/again-etcd-1" in refused.output, refused.output
-    pods = ("get", "pods", "-n", REUSED["namespace"], "-o", "name")
-    wait_until(lambda: kubectl(lab, MARKED, *pods) == "")
+    running = ("get", "pods,deployments", "-n", REUSED["namespace"], "-o", "name")
+    wait_until(lambda: kubectl(lab, MARKED, *running) == "")
     retry_until_unmarked(
         lambda: run_with_short_window(lab, "failback", failover_orphans="delete", failover_delete_claims=[CLAIM]),
     )

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import ETCD_CA, ETCD_CLIENT
+from helpers.drains import cordoned
 from helpers.etcd_repairs import run, run_in_member, succeed
 from helpers.failover import get_leader, get_object, retry_until_unmarked, retry_while_uncertain, run_with_short_window
 from helpers.labs import inject_faults
+from helpers.nights import evict_primary_while_a_replica_is_away
 from helpers.playbooks import PATIENT, SITE, kubectl
 from helpers.postgresql import (
     MEMBERS,
@@ -67,13 +67,6 @@ def move_address(lab: Lab, context: str, offset: int, service: tuple[str, str] |
 def forget_old_addresses(lab: Lab) -> None:
     for node in lab.nodes:
         run_command(["ip", "-n", node.namespace, "neigh", "flush", "dev", "uplink"], what="forget the neighbors")
-
-
-@contextmanager
-def cordoned(lab: Lab, context: str) -> Iterator[None]:
-    kubectl(lab, context, "cordon", context)
-    yield
-    kubectl(lab, context, "uncordon", context)
 
 
 def test_site(lab: Lab) -> None:
@@ -184,6 +177,10 @@ def test_more_memory(lab: Lab) -> None:
     with watching(lab):
         assert len(change(lab, resources=make_resources("3Gi"))["restarted"]) == len(MEMBERS)
     assert await_leader(lab) == HOME
+
+
+def test_evicted_primary_is_reached_through_its_load_balancer(lab: Lab) -> None:
+    evict_primary_while_a_replica_is_away(lab)
 
 
 def test_new_control_plane(lab: Lab) -> None:

@@ -1,0 +1,33 @@
+"""Measures what clients notice when clusters are drained, and no playbook runs. Run: make bench NAME=night"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from figures import RUNS, format_median, machine, warn_if_busy
+from helpers import nights
+from helpers.labs import make_lab, running
+from helpers.postgresql import await_leader, read_rows
+from helpers.postgresql_changes import Effect
+
+
+def report(name: str, effects: Sequence[Effect]) -> None:
+    failures = f", failed on 5432: {[each.direct for each in effects]}, on 6432: {[each.pooled for each in effects]}"
+    print(format_median(f"== {name}: longest gap", [each.gap for each in effects], failures), flush=True)
+
+
+def main() -> None:
+    """Each run fails if a row is lost."""
+    warn_if_busy()
+    print("==", machine(), flush=True)
+    with running(make_lab()) as lab:
+        nights.install_for_nights(lab, pause=0.1)
+        report("three drains in a row", [nights.drain_one_after_the_other(lab) for _run in range(RUNS)])
+        report("three drains at once", [nights.drain_all_at_once(lab) for _run in range(RUNS)])
+        pairs = [nights.drain_while_a_cluster_is_dead(lab, await_leader(lab)) for _run in range(RUNS)]
+        report("a drain while a cluster is dead", [effect for pair in pairs for effect in pair])
+        print(f"== {len(read_rows(lab))} rows, 0 lost")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,137 @@
+"""What happens to the Pods of a lab at night: they are evicted, or they end. No playbook runs."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any, NamedTuple
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keeper_pod import is_ready
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.keepers import KEEPER_LABEL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import POOL_PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import LABEL
+from helpers.kubeblocks import make_client
+from helpers.playbooks import kubectl
+from helpers.postgresql import MEMBERS, NAMESPACE
+from helpers.waiting import wait_until
+from lab.cluster.api import Api
+from lab.settings import Lab
+
+DRAIN_SECONDS = 90  # for which a member may wait for its turn. In the lab, another one is back after about 40
+_ESTABLISHED = "01"  # in /proc/net/tcp
+
+
+class PodName(NamedTuple):
+    context: str
+    namespace: str
+    name: str
+
+    @property
+    def path(self) -> str:
+        return f"/api/v1/namespaces/{self.namespace}/pods/{self.name}"
+
+
+def list_members(context: str) -> list[PodName]:
+    """Return the members of etcd and of PostgreSQL in this cluster, in that order."""
+    member = MEMBERS[context]
+    return [PodName(context, "etcd", f"etcd-etcd-{member[-1]}"), PodName(context, NAMESPACE, member)]
+
+
+def read_pod(lab: Lab, pod: PodName) -> Any:
+    """Return None if it does not exist."""
+    return Api(lab.node(pod.context), timeout=60).get(pod.path)
+
+
+def read_uid(lab: Lab, pod: PodName) -> str:
+    """Return an empty text if it does not exist."""
+    body = read_pod(lab, pod)
+    return str(body["metadata"]["uid"]) if body else ""
+
+
+def await_new_pod(lab: Lab, pod: PodName, old_uid: str) -> float:
+    """Wait until a Pod of this name has another UID, and return the seconds that it took."""
+    return wait_until(lambda: read_uid(lab, pod) not in ("", old_uid), f"a new Pod for {pod.name}")
+
+
+def await_ready_members(lab: Lab) -> None:
+    """Wait until the Pods of all members are ready. This needs no control plane."""
+
+    def are_ready() -> bool:
+        bodies = [read_pod(lab, pod) for context in MEMBERS for pod in list_members(context)]
+        return all(body and is_ready(body) for body in bodies)
+
+    wait_until(are_ready, "the new Pods of the members")
+
+
+def list_pods(lab: Lab, context: str, label: str) -> list[PodName]:
+    """Return the Pods with this label that are not being deleted."""
+    found = [each["metadata"] for each in make_client(lab, context).list("/api/v1/pods", labels=label)]
+    return [PodName(context, each["namespace"], each["name"]) for each in found if "deletionTimestamp" not in each]
+
+
+def choose_proxy(lab: Lab, context: str) -> list[PodName]:
+    """Return a proxy to which the writer has no connection on port 6432, so that its pooler is one that stays."""
+    command = ("exec", "-n", NAMESPACE, "writer", "--", "cat", "/proc/net/tcp")
+    own = [line.split() for line in kubectl(lab, context, *command).splitlines()[1:]]
+    sources = {fields[1] for fields in own if fields[2].endswith(f":{POOL_PORT:X}") and fields[3] == _ESTABLISHED}
+    for proxy in list_pods(lab, context, LABEL):
+        if read_pod(lab, proxy)["status"]["phase"] != "Running":
+            return [proxy]
+        listing = kubectl(lab, context, "exec", "-n", NAMESPACE, proxy.name, "-c", "haproxy", "--", *command[-2:])
+        if not any(source in listing for source in sources):
+            return [proxy]
+    return []
+
+
+def evict(lab: Lab, pod: PodName) -> None:
+    body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}}
+    make_client(lab, pod.context).create(f"{pod.path}/eviction", body)
+
+
+def drain(lab: Lab, context: str) -> None:
+    """Evict both members, their keepers and one proxy, and wait until these Pods are gone, as kubectl drain does."""
+    pods = [*choose_proxy(lab, context), *list_pods(lab, context, KEEPER_LABEL), *list_members(context)]
+    uids = {pod: uid for pod in pods if (uid := read_uid(lab, pod))}
+    for pod in uids:
+        evict(lab, pod)
+    wait_until(lambda: all(read_uid(lab, pod) != uid for pod, uid in uids.items()), f"the drain of {context}")
+
+
+@contextmanager
+def cordoned(lab: Lab, context: str) -> Iterator[None]:
+    """The only node of this cluster takes no new Pods until the block ends."""
+    kubectl(lab, context, "cordon", "--selector=kubernetes.io/hostname")
+    try:
+        yield
+    finally:
+        kubectl(lab, context, "uncordon", "--selector=kubernetes.io/hostname")
+
+
+def end_pod(lab: Lab, pod: PodName) -> None:
+    """Let a Pod fail, as when its node is shut down."""
+    patch = json.dumps({"spec": {"activeDeadlineSeconds": 1}})
+    kubectl(lab, pod.context, "patch", "pod", "-n", pod.namespace, pod.name, "-p", patch)
+
+
+@contextmanager
+def without_keepers(lab: Lab, context: str, *namespaces: str) -> Iterator[None]:
+    """The keepers in these namespaces do not run until the block ends, so that a member stays without a Pod."""
+
+    def scale(replicas: int) -> None:
+        for namespace in namespaces:
+            kubectl(lab, context, "scale", "deployments", "-n", namespace, "-l", KEEPER_LABEL, f"--replicas={replicas}")
+
+    def list_running() -> list[str]:
+        return [
+            each
+            for name in namespaces
+            if (each := kubectl(lab, context, "get", "pods", "-n", name, "-l", KEEPER_LABEL, "-o", "name"))
+        ]
+
+    scale(0)
+    try:
+        wait_until(lambda: not list_running(), "the end of the keepers")
+        yield
+    finally:
+        scale(1)

@@ -1,0 +1,47 @@
+"""A person follows the advice of status after a night. Each playbook must work at the first try."""
+
+from __future__ import annotations
+
+import os
+import secrets
+
+import pytest
+
+from helpers.drains import evict, list_members, read_uid, without_keepers
+from helpers.etcd_repairs import succeed
+from helpers.labs import inject_faults
+from helpers.nights import Night, follow_status
+from helpers.postgresql import MEMBERS, await_leader, await_writes, check_rows, read_status
+from helpers.waiting import wait_until
+from lab import faults
+from lab.settings import Lab
+
+MINUTES = float(os.environ.get("KUBEBLOCKS_NIGHT_MINUTES", "10"))
+
+
+@pytest.mark.parametrize("namespace", ["postgresql", "etcd"])
+def test_failover_lets_the_operator_create_a_missing_pod(lab: Lab, namespace: str) -> None:
+    dead, evicted = sorted(MEMBERS.keys() - {await_leader(lab)})
+    (pod,) = (each for each in list_members(evicted) if each.namespace == namespace)
+    with without_keepers(lab, evicted, namespace), inject_faults(lab, faults.Fault(dead, "partition")):
+        evict(lab, pod)
+        wait_until(lambda: not read_uid(lab, pod), "the end of the Pod")
+        assert follow_status(lab) == "failover"
+        wait_until(lambda: read_uid(lab, pod), "a new Pod")
+        await_writes(lab, MEMBERS.keys() - {dead})
+    succeed(lab, "failback")
+    check_rows(lab)
+
+
+@pytest.mark.timeout(60 * MINUTES + 3000)
+def test_night(lab: Lab) -> None:
+    seed = int(os.environ.get("KUBEBLOCKS_NIGHT_SEED") or secrets.randbelow(10**6))
+    print(f"To repeat this night, set KUBEBLOCKS_NIGHT_SEED={seed}")
+    night = Night(lab, seed)
+    night.run(MINUTES)
+    print(f"{len(night.effects)} events, longest pause {max(each.gap for each in night.effects):.1f} s")
+    assert follow_status(lab) == "failover"
+    faults.heal(lab, None, print)
+    assert follow_status(lab) == "failback"
+    check_rows(lab)
+    assert read_status(lab)["problems"] == []
