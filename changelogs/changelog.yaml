@@ -14,6 +14,8 @@ releases:
           the last member if the others are lost, or cannot start (``restore_give_up``).
         - With ``backup_s3`` and ``postgresql_backup_key_file``, PostgreSQL archives its WAL and takes daily backups by itself, all encrypted.
           ``restore`` makes a new database up to any second, also in new clusters, and ``backup`` takes and proves one.
+        - A keeper in each data plane gives a member a new Pod if its own has ended or is missing, also without the control plane. Members of
+          PostgreSQL take turns when several clusters are drained (``postgresql_drain_seconds``). When a cluster is replaced, ``site`` locks out its old member.
         - An inventory can have several databases, in ``postgresql_clusters`` and ``etcd_clusters``.
         - etcd 3.5 and 3.6 across clusters, with updates, larger volumes, ``repair``, ``backup`` and ``restore``.
         - "``site`` installs the operator, connects the clusters with Cilium Cluster Mesh or load balancers, and creates the databases.
@@ -38,19 +40,19 @@ releases:
         - With ``kubeblocks_version`` 0.9.0, the etcd of KubeBlocks' guide works, with ``status``, ``failover``, ``failback`` and ``uninstall``.
         - With ``postgresql_primary``, ``site`` and ``failback`` move the primary to its home.
         - All connections use TLS. ``site`` makes a CA for each database or takes yours, renews the certificates, and changes the CA.
-          ``status`` warns before they expire, and ``endpoints`` writes the files for clients. Only an etcd can do without, by ``etcd_tls``.
+          ``status`` fails when less than a quarter of their life is left, and ``endpoints`` writes the files for clients. Only an etcd can do without, by ``etcd_tls``.
         - "``site`` closes the agent of KubeBlocks with a NetworkPolicy, and checks that from another Pod. It takes back what others have set
           in Patroni, and ``status`` shows that."
         - "``uninstall`` also protects databases that only the data planes know. A new control plane only believes copies in
           ``kubeblocks_database_namespaces``."
         - "``status`` says what is wrong and what to do, ``endpoints`` shows the addresses, and ``switchover`` moves a primary or a leader."
-        - With ``metrics_enabled``, Prometheus gets the metrics of PostgreSQL, Patroni, etcd, HAProxy and the backups, and thirteen alerts.
+        - With ``metrics_enabled``, Prometheus gets the metrics of PostgreSQL, Patroni, etcd, HAProxy and the backups, and fourteen alerts.
           ``status`` also writes a page with a map of the clusters (``report_html``), and JSON (``report_json``).
         - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` rehearses both.
           ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
       known_issues:
         - PostgreSQL only gets another major version by a copy, and only has full backups. Its default images were not tested.
         - A commit that is cancelled just after its cluster is cut off, or while the replicas lag, can be reported as done and then be lost.
-        - Each client of the etcd of a PostgreSQL controls that PostgreSQL. Only ``site`` renews certificates, so it must run once a year.
+        - Each client of the etcd of a PostgreSQL controls that PostgreSQL. Only ``site`` renews certificates, so it must be scheduled.
         - If an etcd 3.6 has authentication, KubeBlocks cannot read the roles of its members, and no longer reports its Cluster as running.
     release_date: "2026-12-27"
