@@ -38,15 +38,16 @@
           - {apiGroups: [""], resources: [pods/exec], verbs: [get, create]}
           - {apiGroups: [""], resources: [pods/log], verbs: [get]}
           - {apiGroups: [""], resources: [services/status], verbs: [patch]}
-          - {apiGroups: [""], resources: [serviceaccounts], verbs: [patch]}
+          - {apiGroups: [""], resources: [serviceaccounts], verbs: [patch, delete]}
           - {apiGroups: [""], resources: [serviceaccounts/token], verbs: [create]}
+          - {apiGroups: [apps], resources: [deployments], verbs: [get, create, patch, delete]}
           - {apiGroups: [batch], resources: [jobs], verbs: [create, delete]}
           - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, list, create, patch]}
           - {apiGroups: [networking.k8s.io], resources: [servicecidrs], verbs: [list]}
           - {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [list]}
           - {apiGroups: [rbac.authorization.k8s.io], resources: [clusterroles], verbs: [get, create, patch]}
           - {apiGroups: [rbac.authorization.k8s.io], resources: [clusterrolebindings], verbs: [create, patch]}
-          - {apiGroups: [rbac.authorization.k8s.io], resources: [roles, rolebindings], verbs: [patch]}
+          - {apiGroups: [rbac.authorization.k8s.io], resources: [roles, rolebindings], verbs: [patch, delete]}
 
     - name: Wait for its token
       kubernetes.core.k8s_info:
