@@ -119,7 +119,10 @@ def check_members(module: Module, params: Mapping[str, Any]) -> dict[str, Any]:
     problems = [*state.problems, *state.engine.find_alarms(state.samples)]  # nobody has to wait for these
     for problem in [*state.engine.find_warnings(state.samples), *state.others]:
         module.warn(f"{problem}.")
-    if is_waiting and missing_at_end and not state.problems:
+    is_only_phase_missing = is_waiting and missing_at_end and not state.problems
+    if is_only_phase_missing and state.phase == "Updating":  # a keeper may have given a member its old Pod back
+        problems.append("KubeBlocks has not finished changing its members. Check that the operator runs")
+    elif is_only_phase_missing:
         module.warn(
             f"the members of {params['namespace']}/{params['name']} form one {state.engine.name}, but after "
             f"{seconds:.0f} s {missing_at_end[0]}. Check the operator's log and the Cluster's status."

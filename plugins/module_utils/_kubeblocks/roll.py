@@ -22,6 +22,10 @@ from .rules.roll import MOVE_LEADER, REFUSE, WAIT, RollMember, RollView, Step, c
 STUCK_SECONDS = 20.0  # a member that only restarts is back sooner
 _LOST_SECONDS = 30.0  # after which the run ends, so that failover can have the Lease
 _MOST_STEPS = 4  # for one member. A change can take two Pods and two moves of the leader
+_NO_EFFECT = (
+    "new Pods have not changed that. While the operator does not work, a keeper gives a member its old Pod back. Run "
+    "status, and then run again"
+)
 
 
 def get_pod_path(database: Database, pod: str) -> str:
@@ -65,7 +69,7 @@ class Roll(ABC):
             member = step.member
             counts[member.pod] += 1
             if step.kind == REFUSE or counts[member.pod] > _MOST_STEPS:
-                why = f"{step.missing[0]}. Run failback first" if step.missing else "new Pods have not changed that"
+                why = f"{step.missing[0]}. Run failback first" if step.missing else _NO_EFFECT
                 raise ModuleError(f"{self.database.key}: cannot replace {self.describe(member)}: {why}.")
             self.lock()
             (self.move_leader if step.kind == MOVE_LEADER else self.replace)(member)

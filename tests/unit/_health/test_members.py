@@ -1,0 +1,25 @@
+"""How the wait for the members of a database ends, when they work and KubeBlocks does not say Running."""
+
+from __future__ import annotations
+
+import pytest
+
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import get_engine
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health import members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+
+PARAMS = {"namespace": "etcd", "name": "etcd", "component": "etcd"}
+WAIT = {"wait": True, "wait_phase": True, "wait_timeout": 0, "wait_sleep": 0}
+
+
+@pytest.mark.parametrize(
+    ("phase", "unavailable", "is_healthy"),
+    [("Running", [], True), ("Failed", [], True), ("Updating", ["etcd-etcd-2"], True), ("Updating", [], False)],
+)
+def test_change_that_the_operator_has_not_finished_is_a_problem(
+    monkeypatch: pytest.MonkeyPatch, phase: str, unavailable: list[str], is_healthy: bool
+) -> None:
+    """When the operator stops in the middle of a change, a keeper gives the member its old Pod back."""
+    state = members.MembersState([], [], phase, unavailable, [], get_engine("etcd-3"))
+    monkeypatch.setattr(members, "read_members_state", lambda _params: state)
+    assert members.check_members(Module({}), PARAMS | WAIT)["healthy"] is is_healthy
