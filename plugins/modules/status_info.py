@@ -140,6 +140,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     list_operator_deployments,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.refused import list_refused
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.restores import describe_unfinished
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import ABSENT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.home import describe_absence
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.links import Link
@@ -468,6 +469,7 @@ def _read_operator(client: Client, params: Mapping[str, Any], keys: Sequence[str
         "clusters": clusters,
         "databases": _list_keys(client) if params["everything"] else [],
         "backups": describe_last_backups(client, namespace),
+        "unfinished_restores": describe_unfinished(client, namespace),
     }
 
 

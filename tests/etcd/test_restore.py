@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -31,7 +32,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.restores import (
+    Restore,
+    describe_unfinished,
     read_restores,
+    write_restore,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
@@ -293,6 +297,43 @@ def test_runs_that_are_killed_after_each_change(start: Start) -> None:
     continue_alone(make_target(etcd, control, [survivor], give_up=names))
     assert read_all(survivor) == ["before"]
     survivor.etcdctl("put", "after", "it")
+
+
+def test_keepers_are_paused_before_any_data_is_replaced(start: Start) -> None:
+    """The clusters of the lost members respond, so their keepers could start the former etcd beside the new one."""
+    etcd = start(3)
+    survivor, *lost = etcd.pods
+    control: Any = LocalControlPlane(etcd.clients)
+    connect_others(etcd, are_connected=False)
+    for pod in lost:
+        pod.has_pod = False
+    target = make_target(etcd, control, [survivor], give_up=[pod.name for pod in lost])
+    kill_after_each([survivor], RESTORE_CHANGES[:1])
+    with pytest.raises(KilledRun):
+        continue_alone(replace(target, clients=etcd.clients))
+    assert [list(pod.keeper) for pod in etcd.pods] == [[], *([f"{pod.name}.paused"] for pod in lost)]
+    (line,) = describe_unfinished(control, NAMESPACE)
+    assert line.startswith(f"db/one: its restore from {survivor.name} has not finished")
+
+    for pod in lost:
+        pod.has_pod = True
+    connect_others(etcd, are_connected=True)
+    etcd.await_members()
+    continue_alone(make_target(etcd, control))
+    assert [pod.keeper for pod in etcd.pods] == [{}, {}, {}], "nobody was given up in the end"
+    assert describe_unfinished(control, NAMESPACE) == []
+
+
+def test_restore_of_a_deleted_database_pauses_no_keeper(start: Start) -> None:
+    etcd = start(3)
+    control: Any = LocalControlPlane(etcd.clients)
+    restore = Restore(uid=CLUSTER_UID, by="", since="", source=etcd.pods[0].name, revision=1, token="", finished=True)
+    restore["given_up"] = {etcd.pods[1].name: etcd.pods[1].context}
+    write_restore(control, NAMESPACE, etcd.database.key, restore)
+    for uid, is_paused in ((CLUSTER_UID, True), ("a new Cluster of that name", False)):
+        control.cluster["metadata"]["uid"] = uid
+        make_target(etcd, control).update_keepers(etcd.clients)
+        assert bool(etcd.pods[1].keeper) is is_paused
 
 
 def test_prepared_data_is_not_used_after_later_writes(start: Start) -> None:

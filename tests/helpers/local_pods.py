@@ -105,6 +105,7 @@ class LocalPod:
         self.starts_now = threading.Event()
         self.pods_created, self.restarts = 1, 0
         self.has_pod = True  # its volume always exists
+        self.keeper: dict[str, str] = {}  # the data of its keeper's ConfigMap
         self.clock_offset = 0.0
         self.supervisor = threading.Thread(target=self._supervise, daemon=True)
 
@@ -259,6 +260,8 @@ class LocalPod:
             return {"metadata": {"uid": get_uid(self.context)}}
         if path.endswith("/configmaps/one-etcd-config"):
             return {"data": {"etcd.conf": self.template.read_text()}}
+        if path.endswith("/configmaps/one-etcd-keeper"):
+            return {"data": self.keeper}
         return next((pod for pod in self.list("") if path.endswith(f"/pods/{pod['metadata']['name']}")), None)
 
     def delete(self, _path: str, *, uid: str) -> None:
@@ -270,9 +273,12 @@ class LocalPod:
         self.restart()
         self.starts_now.set()
 
-    def patch(self, _path: str, body: dict[str, Any]) -> None:
-        """Change the configuration of the next start."""
-        self.template.write_text(body["data"]["etcd.conf"])
+    def patch(self, path: str, body: dict[str, Any]) -> None:
+        """Change the pauses of the keeper, or the configuration of the next start."""
+        if path.endswith("/configmaps/one-etcd-keeper"):
+            self.keeper = {key: value for key, value in (self.keeper | body["data"]).items() if value}
+        else:
+            self.template.write_text(body["data"]["etcd.conf"])
 
     def get_text(self, path: str) -> str:
         log = self.folder / ("previous.log" if "previous=true" in path else "current.log")

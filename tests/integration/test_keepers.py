@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import logging
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -11,6 +13,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import keeper_pod, keepers
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.restores import Restore
@@ -77,12 +80,22 @@ def is_allowed(keeper: keeper_pod.Keeper) -> bool:
     return True
 
 
+def is_refused(member: Member) -> bool:
+    saved = member.keeper.read().saved
+    assert saved
+    try:
+        member.client.create(member.pod_path.rpartition("/")[0], saved.pod, dry_run=True)
+    except ApiError:
+        return True
+    return False
+
+
 @pytest.fixture
 def member(
     api_lab: Lab, request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Member]:
     """Its keeper has saved its Pod."""
-    namespace = request.node.name.replace("_", "-")[:50].strip("-")
+    namespace = re.sub(r"[^a-z]+", "-", request.node.name)[:50].strip("-")
     client, database = make_client(api_lab, CONTEXT), Database(namespace, "etcd", "etcd", [CONTEXT, "k8s-2"], 2)
     name, node = get_keeper_name(database), api_lab.node(CONTEXT)
     with create_objects(api_lab, CONTEXT, make_namespace(namespace)):
@@ -157,6 +170,46 @@ def test_member_that_was_given_up_gets_no_pod_until_its_data_is_gone(member: Mem
     restore["emptied"] = [MEMBER]
     assert keepers.update_pauses(module, client, database, {database.key: restore})
     assert member.keep() and keepers.check_keeper(client, database, is_marked=True) == []
+
+
+@pytest.mark.parametrize(
+    ("phase", "claim_is_deleted", "is_withdrawn"),
+    [("Pending", False, True), ("Running", False, False), ("Pending", True, False)],
+    ids=["waiting", "running", "last copy"],
+)
+def test_old_pod_goes(member: Member, phase: str, claim_is_deleted: bool, is_withdrawn: bool) -> None:
+    """A member that was given up must not start later, but the data of one that runs can be set aside."""
+    client, database, module = member.client, member.database, Module({})
+    client.patch(f"{member.pod_path}/status", {"status": {"phase": phase}})
+    if claim_is_deleted:
+        client.patch(member.claim_path, HELD)
+        client.delete(member.claim_path)
+    keepers.withdraw_pods(module, client, database, {})
+    assert client.get(member.pod_path)
+    restore = Restore(uid="", by="", since="", source="etcd-etcd-1", revision=1, token="", finished=False)
+    restore |= {"given_up": {MEMBER: CONTEXT}, "cluster_id": "1"}
+    keepers.update_pauses(module, client, database, {database.key: restore})
+    keepers.withdraw_pods(module, client, database, {database.key: restore})
+    assert (member.keep() is None) is is_withdrawn
+    client.patch(member.claim_path, {"metadata": {"finalizers": None}})
+
+
+def test_log_says_why_a_pod_is_refused(member: Member, caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level(logging.INFO)
+    caplog.handler.setFormatter(logging.Formatter(keeper_pod.LOG_FORMAT))
+
+    def read_problem() -> str:
+        keeper_pod.take_round([member.keeper], has_failed=True)
+        return keeper_pod.parse_problem(caplog.text.splitlines()[-1])
+
+    namespace = f"/api/v1/namespaces/{member.database.namespace}"
+    member.client.delete(member.pod_path)
+    member.client.patch(namespace, {"metadata": {"labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
+    wait_until(lambda: is_refused(member), "the admission knows the label")
+    assert read_problem().startswith(f'cannot keep {MEMBER}: POST pods: pods "{MEMBER}" is forbidden: violates')
+    member.client.patch(namespace, {"metadata": {"labels": {"pod-security.kubernetes.io/enforce": None}}})
+    wait_until(lambda: not read_problem(), "the keeper works again")
+    assert member.client.get(member.pod_path)
 
 
 def test_keeper_has_no_other_rights(member: Member) -> None:

@@ -20,7 +20,7 @@ import signal
 import ssl
 import sys
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum
@@ -33,6 +33,7 @@ Body = dict[str, Any]  # an object of Kubernetes
 # The keys of the ConfigMap are the name of a member and one of these. Playbooks write the second, with their reason.
 SAVED, PAUSED = ".json", ".paused"
 OPERATOR_SECONDS = 15.0  # in which the operator can create a Pod first
+LOG_FORMAT = "%(asctime)s %(levelname)s: %(message)s"
 _LONGEST_WAIT_SECONDS = 900.0
 _ROUND_SECONDS, _REQUEST_SECONDS = 3.0, 10.0
 _ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
@@ -133,6 +134,19 @@ def choose_wait(attempts: int) -> float:
     return min(_LONGEST_WAIT_SECONDS, OPERATOR_SECONDS * 2.0 ** min(max(0, attempts - 2), 10))
 
 
+def parse_problem(log: str) -> str:
+    """Return why the keeper has failed in its latest round, or an empty text. ``log``: the last line of its log."""
+    return log.partition(" WARNING: ")[2].strip()
+
+
+def _parse_refusal(answer: bytes) -> str:
+    """Return the reason that the API server has given, in one line."""
+    text = answer.decode(errors="replace")
+    with suppress(LookupError, TypeError, ValueError):
+        text = str(json.loads(text)["message"])
+    return " ".join(text.split())
+
+
 class Api:
     """The API server of this cluster, for the objects in the namespace of this Pod."""
 
@@ -156,7 +170,7 @@ class Api:
         if response.status in (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT):
             return None
         if response.status >= HTTPStatus.MULTIPLE_CHOICES:
-            raise ConnectionError(f"{method} {path}: {answer.decode(errors='replace').strip()}")
+            raise ConnectionError(f"{method} {path}: {_parse_refusal(answer)}")
         return dict(json.loads(answer))
 
     @staticmethod
@@ -213,18 +227,33 @@ class Keeper:
         self.missing_since = None
 
 
+def take_round(keepers: Sequence[Keeper], *, has_failed: bool) -> bool:
+    """Take a step for each member, and return whether one has failed. ``has_failed``: in the round before.
+
+    The log ends with a warning for as long as steps fail, and status reports that.
+    """
+    problems = []
+    for keeper in keepers:
+        try:
+            keeper.take_step()
+        except OSError as problem:
+            problems.append(f"cannot keep {keeper.member}: {problem}")
+    for text in problems:
+        _logger.warning("%s", text)
+    if has_failed and not problems:
+        _logger.info("works again")
+    return bool(problems)
+
+
 def main() -> None:
-    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s: %(message)s")
+    logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # the first process of a container would ignore it
     config_map, *members = sys.argv[1:]
     api = Api()
     keepers = [Keeper(api, config_map, member) for member in members]
+    has_failed = False
     while True:
-        for keeper in keepers:
-            try:
-                keeper.take_step()
-            except OSError as problem:
-                _logger.warning("cannot keep %s: %s", keeper.member, problem)
+        has_failed = take_round(keepers, has_failed=has_failed)
         time.sleep(_ROUND_SECONDS)
 
 

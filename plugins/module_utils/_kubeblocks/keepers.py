@@ -3,11 +3,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from .._kube.client import Client
-from .._kube.errors import ModuleError
+from .._kube.cluster_info import read_cluster_uid
+from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import (
     Change,
     await_deployment,
@@ -18,19 +20,23 @@ from .._kube.objects import (
     write_steps,
 )
 from .._kube.ownership import FIELD_MANAGER, OWN_LABELS, make_selector, require_own_objects
+from .._kube.parallel import query_all
 from .._kube.wait import wait_until
 from .._module import Module
 from .._report import make_line
-from .keeper_pod import PAUSED, Seen, Step, choose_step, parse_saved
-from .marks import connect_unmarked
-from .restores import Restores, list_old_members, read_restores
+from .context_record import read_record
+from .keeper_pod import PAUSED, Seen, Step, choose_step, is_ready, parse_problem, parse_saved
+from .marks import connect_unmarked, read_unavailable_contexts
+from .restores import Restores, is_interrupted, list_old_members, read_present_restores
 from .roll import get_pod_path
 from .rules.database import Database
-from .rules.keepers import KEEPER_LABEL, KINDS, get_keeper_name, make_keeper, parse_keeper, plan_pauses
+from .rules.keepers import CONTAINER, KEEPER_LABEL, KINDS, get_keeper_name, make_keeper, parse_keeper, plan_pauses
 from .rules.pod_settings import PodSettings, make_pod_settings
 from .volumes import get_claim_path
 
 _GIVEN_UP = "a restore has given up its data. Run failback if its cluster is marked, and then repair"
+_BEING_GIVEN_UP = "a restore that gives up its data has not finished. If none is running, run restore again"
+_PAUSE_SECONDS = 90.0  # for all requests to one cluster
 
 
 def _get_path(kind: str, namespace: str, name: str) -> str:
@@ -51,7 +57,7 @@ def update_keepers(module: Module, databases: Sequence[Database]) -> dict[str, A
     if not databases:
         return summarize_steps([])
     image, settings = module.params["image"], make_pod_settings(module.params)
-    restores = read_restores(module.client(), module.params["operator_namespace"])
+    restores = read_present_restores(module.client(), module.params["operator_namespace"])
     clients = connect_unmarked(module).values()
     places = [(client, each) for each in databases for client in clients if each.members_in(client.context)]
     writes = [(client, step) for client, each in places for step in _plan_keeper(client, each, image, settings)]
@@ -76,6 +82,55 @@ def _plan_keeper(client: Client, database: Database, image: str, settings: PodSe
     return plan_changes(observed, desired, FIELD_MANAGER)
 
 
+def _list_pauses(database: Database, restores: Restores) -> dict[str, str]:
+    """Return the members that must not start with their old data, each with the reason."""
+    restore = restores.get(database.key)
+    pending = restore["given_up"] if restore and is_interrupted(restore) else {}
+    given_up = [pod for key, pod in list_old_members(restores) if key == database.key]
+    return dict.fromkeys(given_up, _GIVEN_UP) | dict.fromkeys(pending, _BEING_GIVEN_UP)
+
+
+def follow_restores(
+    module: Module, control_plane: Client, databases: Sequence[Database], clients: Mapping[str, Client]
+) -> None:
+    """Pause or resume the keepers of these databases, as the record of restores says.
+
+    Skips a cluster that does not respond, or is not the recorded one. Raises ApiError for the control plane.
+    """
+    namespace = module.params["operator_namespace"]
+    restores = read_present_restores(control_plane, namespace)
+    recorded = read_record(control_plane, namespace) or {}
+    marked = read_unavailable_contexts(control_plane, namespace)
+
+    def update(context: str) -> None:
+        client = clients[context]
+        if read_cluster_uid(client) != recorded.get(context, {}).get("uid"):
+            return
+        for database in databases:
+            update_pauses(module, client, database, restores)
+            if context in marked and not module.check_mode:
+                withdraw_pods(module, client, database, restores)
+
+    contexts = [name for name in clients if any(each.members_in(name) for each in databases)]
+    query_all(contexts, update, _PAUSE_SECONDS)
+
+
+def withdraw_pods(module: Module, client: Client, database: Database, restores: Restores) -> None:
+    """Delete each Pod of a paused member that has not started yet, for example because it waits for a node.
+
+    The keeper may have created it before the pause, and nobody can reach its data before it starts. Raises ApiError.
+    """
+    paused = _list_pauses(database, restores)
+    for member in database.members_in(client.context):
+        pod = client.get(get_pod_path(database, member)) if member in paused else None
+        if not pod or pod["status"].get("phase") != "Pending" or "deletionTimestamp" in pod["metadata"]:
+            continue
+        claim = client.get(get_claim_path(database, member))
+        if claim and "deletionTimestamp" not in claim["metadata"]:  # otherwise the volume would go with the Pod
+            module.display(f"{client.context}: delete the Pod of {member}, which would start with its old data")
+            client.delete(get_pod_path(database, member), uid=pod["metadata"]["uid"])
+
+
 def update_pauses(module: Module, client: Client, database: Database, restores: Restores) -> bool:
     """Pause the keeper for the members that must not start with their old data, and let it keep all others.
 
@@ -84,8 +139,7 @@ def update_pauses(module: Module, client: Client, database: Database, restores: 
     data = _read_data(client, database)
     if data is None:
         return False
-    reasons = {pod: _GIVEN_UP for key, pod in list_old_members(restores) if key == database.key}
-    patch = plan_pauses(data, database.members_in(client.context), reasons)
+    patch = plan_pauses(data, database.members_in(client.context), _list_pauses(database, restores))
     for key, reason in patch.items():
         verb = f"{'would ' if module.check_mode else ''}{'pause' if reason else 'resume'}"
         module.display(f"{client.context}: {verb} the keeper of {key.removesuffix(PAUSED)}")
@@ -139,7 +193,24 @@ def check_keeper(client: Client, database: Database, *, is_marked: bool) -> list
         lines.append(f"{client.context} has no keeper, so only the operator replaces its Pods there. Run site")
     elif not deployment["status"].get("readyReplicas"):
         lines.append(f"the keeper in {client.context} does not run. Check Deployment {database.namespace}/{name}")
+    elif problem := _read_problem(client, database.namespace, deployment):
+        lines.append(f"the keeper in {client.context} {problem}. Remove that cause. If it lacks rights, run site")
     return lines
+
+
+def _read_problem(client: Client, namespace: str, deployment: Mapping[str, Any]) -> str:
+    """Return why a keeper that runs cannot work, or an empty text. Raises ApiError.
+
+    The answer is in its log, because a keeper that does not reach its API server can tell it in no other way.
+    """
+    path = collection_path("v1", "Pod", namespace)
+    for pod in client.list(path, labels=make_selector(deployment["spec"]["selector"]["matchLabels"])):
+        if "deletionTimestamp" in pod["metadata"] or not is_ready(pod):
+            continue
+        with suppress(ApiError):  # the credential may not read logs
+            log = client.get_text(f"{path}/{pod['metadata']['name']}/log?container={CONTAINER}&tailLines=1")
+            return make_line(parse_problem(log))
+    return ""
 
 
 def delete_keeper(client: Client, database: Database) -> None:

@@ -8,9 +8,10 @@ from collections.abc import Mapping
 from typing import Any, NotRequired, TypedDict
 
 from .._kube.client import Client
-from .._kube.errors import ModuleError
+from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import object_path
 from .._kube.ownership import OWN_LABELS
+from .clusters import cluster_path
 
 RESTORES_CONFIG_MAP = "kubeblocks-multicluster-restores"
 
@@ -76,6 +77,16 @@ def read_restore(client: Client, namespace: str, database: str, uid: str) -> Res
     return restore if restore and restore["uid"] == uid else None
 
 
+def read_present_restores(client: Client, namespace: str) -> Restores:
+    """Return the last restore of each database, unless its Cluster has been deleted since. Raises ApiError."""
+    present = {}
+    for database, restore in read_restores(client, namespace).items():
+        cluster = client.get(cluster_path(*database.split("/")))
+        if cluster and cluster["metadata"]["uid"] == restore["uid"]:
+            present[database] = restore
+    return present
+
+
 def get_finished(restore: Restore | None) -> Restore | None:
     """The last restore that was finished and has members to repair."""
     finished = restore if restore is None or restore["finished"] else restore.get("before")
@@ -103,6 +114,28 @@ def find_given_up(restores: Restores) -> set[str]:
 def is_interrupted(restore: Restore | None) -> bool:
     """Whether a run was interrupted that continues an etcd from one member, which may not use its new data yet."""
     return restore is not None and "cluster_id" in restore and not restore["finished"]
+
+
+def describe_unfinished(client: Client, namespace: str) -> list[str]:
+    """Return a line for status for each restore that may have replaced data, and has not finished.
+
+    There are no lines if the credential may not read the record.
+    """
+    try:
+        restores = read_present_restores(client, namespace)
+    except ApiError:
+        return []
+    except ModuleError as problem:
+        return [str(problem).removesuffix(".")]
+    lines = []
+    for database, restore in restores.items():
+        has_begun = is_interrupted(restore) or restore.get("is_replacing", False)
+        if has_begun and not restore["finished"]:
+            lines.append(
+                f"{database}: its restore from {restore['source']} has not finished. If none is running, run restore "
+                "again, with the same variables"
+            )
+    return lines
 
 
 def make_interruption_error(database: str, restore: Restore) -> ModuleError:

@@ -80,6 +80,14 @@ def test_pod_that_stays_terminating_is_not_started_twice(lab: Lab) -> None:
     check_rows(lab)
 
 
+def test_status_says_why_a_keeper_cannot_work(lab: Lab) -> None:
+    kubectl(lab, "k8s-2", "delete", "-n", NAMESPACE, "rolebinding/db-postgresql-keeper")
+    expected = "the keeper in k8s-2 cannot keep db-postgresql-1: GET persistentvolumeclaims"
+    wait_until(lambda: any(expected in line for line in read_status(lab)["problems"]), "a line about the keeper")
+    succeed(lab, "site", "--tags", "postgresql")
+    wait_until(lambda: read_status(lab)["problems"] == [], "the keeper works again")
+
+
 def test_proxies_are_only_evicted_together_from_the_last_node(lab: Lab) -> None:
     with create_node(lab, "k8s-1"):  # it has no room for any Pod
         assert apply_postgresql(lab)["changed"]

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import json
 import re
+import signal
+from collections.abc import Sequence
+from pathlib import Path
 
-from helpers.drains import evict, list_members, read_uid, without_keepers
+from helpers.drains import await_new_pod, cordoned, evict, list_members, read_uid, without_keepers
 from helpers.etcd_repairs import MESH, RISKS, refuse, run, run_in_member, succeed
 from helpers.failover import OPERATOR_NAMESPACE, get_object, run_with_short_window
+from helpers.interrupted_runs import RESTORE_CHANGES, run_with_command
 from helpers.labs import inject_faults
 from helpers.playbooks import SITE, kubectl
 from helpers.postgresql import (
@@ -26,6 +30,15 @@ from lab import faults
 from lab.settings import Lab
 
 RECORD = "kubeblocks-multicluster-contexts"
+
+
+def take_back_one_by_one(lab: Lab, contexts: Sequence[str]) -> None:
+    """Remove the marks of clusters whose members of etcd were given up and have no Pods, and repair these members."""
+    for context in contexts:
+        refuse(lab, "failback", failover_names=[context], failover_accept=RISKS, failover_members_timeout=10)
+        succeed(lab, "repair", kubeblocks_database="etcd")
+    succeed(lab, "site")
+    assert "paused" not in succeed(lab, "status")
 
 
 def test_replaced_cluster_gets_no_password_of_the_old_one(lab: Lab) -> None:
@@ -70,11 +83,33 @@ def test_members_that_were_given_up_return_without_pods(lab: Lab) -> None:
         assert "would start with old data at the same time" in refuse(lab, "failback")
     assert not poll(lambda: any(read_uid(lab, pod) for pod in given_up), timeout=45)
     assert "is paused for etcd-etcd-1" in run(lab, "playbooks/status.yml").joined_output
-    for context in lost:
-        refuse(lab, "failback", failover_names=[context], failover_accept=RISKS, failover_members_timeout=10)
-        succeed(lab, "repair", kubeblocks_database="etcd")
-    succeed(lab, "site")
-    assert "paused" not in succeed(lab, "status")
+    take_back_one_by_one(lab, lost)
     assert run_in_member(lab, "k8s-3", "etcd-etcd-2", "etcdctl", "get", "after") == "after\nthe restore\n"
     start_writers(lab)
+    check_rows(lab)
+
+
+def test_pods_that_wait_for_a_node_do_not_start_after_a_restore(lab: Lab, tmp_path: Path) -> None:
+    """Two clusters respond and have no node, so their keepers have created Pods that wait. The restore is killed."""
+    lost = ["k8s-2", "k8s-3"]
+    given_up = [list_members(context)[0] for context in lost]
+    variables = {"kubeblocks_database": "etcd", "restore_give_up": [pod.name for pod in given_up]}
+    marked = run_with_short_window(
+        lab, "failover", failover_names=lost, failover_accept=RISKS, failover_purpose="maintenance", **MESH
+    )
+    assert marked.code == 0, marked.output
+    with cordoned(lab, lost[0]), cordoned(lab, lost[1]):
+        for pod in given_up:
+            uid = read_uid(lab, pod)
+            evict(lab, pod)
+            await_new_pod(lab, pod, uid)
+        record = tmp_path / "changes"
+        record.touch()
+        while RESTORE_CHANGES[2] not in record.read_text():  # which puts the new data in place
+            killed = run_with_command(lab, lab.inventory, "restore", record=record, **variables)
+            assert killed.code == -signal.SIGKILL, killed.output
+    assert not poll(lambda: any(read_uid(lab, pod) for pod in given_up), timeout=30)
+    assert "its restore from etcd-etcd-0 has not finished" in run(lab, "playbooks/status.yml").joined_output
+    succeed(lab, "restore", **variables)
+    take_back_one_by_one(lab, lost)
     check_rows(lab)

@@ -14,6 +14,7 @@ from ..._kube.errors import ApiError, ModuleError
 from ..._kubeblocks.clusters import cluster_path
 from ..._kubeblocks.context_record import read_record
 from ..._kubeblocks.credentials import read_credentials
+from ..._kubeblocks.keepers import follow_restores
 from ..._kubeblocks.marks import read_unavailable_contexts
 from ..._kubeblocks.missing_objects import create_missing_objects, describe_copy, find_missing_objects
 from ..._kubeblocks.restores import (
@@ -65,6 +66,7 @@ def repair_database(module: Module, database: Database) -> dict[str, Any]:
     if params["cluster_id"] and not module.check_mode:
         with hold_lock(module, client, params["operator_namespace"], []):
             _settle_restore(client, params, observer, facts)
+            follow_restores(module, client, [observer.database], observer.clients)
     result |= {"changed": bool(aside + done), "steps": aside + done}
     problems = find_open_problems(facts)
     if problems and not (module.check_mode and copies):  # a member may only wait for these objects

@@ -20,7 +20,7 @@ from ..._kube.wait import wait_until
 from ..._kubeblocks.clusters import list_clusters, split_databases
 from ..._kubeblocks.context_record import read_record
 from ..._kubeblocks.keeper_pod import has_ended
-from ..._kubeblocks.keepers import update_pauses
+from ..._kubeblocks.keepers import follow_restores
 from ..._kubeblocks.marks import read_unavailable_contexts
 from ..._kubeblocks.restores import (
     Restore,
@@ -99,7 +99,7 @@ def _set_aside_all(
     recorded = {context: entry["uid"] for context, entry in (read_record(control_plane, namespace) or {}).items()}
     restored = [database for database in databases if database.key in restores]
     # First, or a keeper could start a member with its old data after it was found without a Pod.
-    _update_pauses(module, restored, clients, recorded, records)
+    follow_restores(module, control_plane, restored, clients)
     found = _find_members(restored, clients, recorded)
     states = _find_states(found, restores, read_unavailable_contexts(control_plane, namespace))
     old = [member for member, state in states.items() if state == OLD]
@@ -108,26 +108,9 @@ def _set_aside_all(
         states |= dict.fromkeys(failed, UNCLEAR)
         _update_record(control_plane, namespace, states)
         responding = {member.context: clients[member.context] for member in found}
-        _update_pauses(module, restored, responding, recorded, read_restores(control_plane, namespace))
+        follow_restores(module, control_plane, restored, responding)
     _report(module, found, states, returning)
     return [str(member) for member, state in states.items() if state == OLD]
-
-
-def _update_pauses(
-    module: Module,
-    databases: Sequence[Database],
-    clients: Mapping[str, Client],
-    recorded: Mapping[str, str],
-    restores: Restores,
-) -> None:
-    """Pause or resume the keepers in the clusters that respond. ``recorded``: context → UID of its cluster."""
-
-    def update(context: str) -> None:
-        if read_cluster_uid(clients[context]) == recorded.get(context):
-            for database in databases:
-                update_pauses(module, clients[context], database, restores)
-
-    query_all([name for name in clients if any(each.members_in(name) for each in databases)], update, _SECONDS)
 
 
 def _read_present(control_plane: Client, namespace: str) -> tuple[Sequence[Database], Restores, list[str]]:

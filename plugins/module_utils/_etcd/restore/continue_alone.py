@@ -97,6 +97,7 @@ def _finish(
     was_interrupted = is_interrupted(restore)
     if restore and was_interrupted and not target.module.check_mode:
         _settle(target, view, working, restore)
+    target.update_keepers(view.responding)
     aside = set_old_data_aside(target.module, target.control_plane, target.clients)
     summary = f"{target.key} has a quorum, so nothing has to be restored"
     target.module.display(summary)
@@ -148,6 +149,7 @@ def _restore(target: RestoredDatabase, survivor: Voter, view: MembersView, befor
     if before:
         restore["before"] = before
     write_restore(target.control_plane, target.namespace, target.key, restore)
+    target.update_keepers(view.responding)  # now, because a run that is killed later may leave a second etcd
     # An earlier run may have put restored data in place that etcd has never used. What it has written since is missing.
     member_data.undo_unused_replacement(pod, survivor.cluster_id)
     has_quorum = False  # as the view has just shown
@@ -164,6 +166,7 @@ def _restore(target: RestoredDatabase, survivor: Voter, view: MembersView, befor
             target.await_quorum([pod], is_alone=True)
         has_quorum = _has_quorum(target, pod)
     if not _complete(target, restore, pod):
+        target.update_keepers(view.responding)
         raise ModuleError(f"{target.key}: not restored, because the lost members have returned. It has a quorum again.")
 
 

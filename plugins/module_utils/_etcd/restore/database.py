@@ -15,6 +15,7 @@ from ..._kube.wait import wait_until
 from ..._kubeblocks.clusters import cluster_path
 from ..._kubeblocks.context_record import read_record
 from ..._kubeblocks.credentials import read_credentials
+from ..._kubeblocks.keepers import follow_restores
 from ..._kubeblocks.marks import read_unavailable_contexts
 from ..._kubeblocks.rules.database import Database
 from ..._module import Module
@@ -70,6 +71,11 @@ class RestoredDatabase:
         record = read_record(self.control_plane, self.namespace) or {}
         for client in {pod.client.context: pod.client for pod in pods}.values():
             require_cluster_uid(client, record.get(client.context, {}).get("uid", ""), "restore a database")
+
+    def update_keepers(self, contexts: Iterable[str]) -> None:
+        """Pause the keepers in these contexts for the members that are being given up, and resume them for others."""
+        clients = {context: self.clients[context] for context in contexts}
+        follow_restores(self.module, self.control_plane, [self.database], clients)
 
     def add_credentials(self, pod: MemberPod) -> MemberPod:
         return replace(pod, credentials=read_credentials(self.module.params["credentials_secret"]))

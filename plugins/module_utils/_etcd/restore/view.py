@@ -22,10 +22,11 @@ _DEADLINE = 660.0  # requests have shorter timeouts, except for copies of large 
 
 @dataclass(frozen=True)
 class MembersView:
-    """``pods``: those in which programs can run."""
+    """``pods``: those in which programs can run. ``responding``: the contexts whose API servers have answered."""
 
     voters: list[Voter]
     pods: Mapping[str, MemberPod]
+    responding: Collection[str]
 
 
 @dataclass(frozen=True)
@@ -64,7 +65,8 @@ def read_view(clients: Mapping[str, Client], database: Database, marked: Collect
         is_marked, responds = context in marked, context in view.found.responding
         may_start = responds and not is_marked and pod not in view.stoppable
         voters.append(Voter(pod, context, LOST, reason, is_cut_off=is_marked or responds, may_start=may_start))
-    return MembersView(give_up_others(voters), pods)
+    responding = [context for context, view in views.items() if context in view.found.responding]
+    return MembersView(give_up_others(voters), pods, responding)
 
 
 def _read_member(pod: MemberPod) -> tuple[MemberState, int]:

@@ -131,6 +131,7 @@ def list_actions(statuses: Sequence[DatabaseStatus], states: States) -> list[str
     found = [(each.can_write, f"{each.name}: {line}") for each in ordered for line in _diagnose(each, unreachable)]
     denied = [name for name in unreachable if states[name].get("is_denied")]
     lines = [f"this host has no access to {name}. Log in again, or check the kubeconfig" for name in denied]
+    lines += control.get("unfinished_restores", [])
     lines += [line for can_write, line in found if not can_write]
     lines += [f"{name} does not respond. {cures[states[name]['plane']]}" for name in unreachable if name not in denied]
     lines += [f"{each.name}: {line}" for each in ordered for line in each.failures]

@@ -27,6 +27,7 @@ KINDS = {
     "ServiceAccount": "v1",
     "ConfigMap": "v1",
 }
+CONTAINER = "keeper"
 RESOURCES = {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"cpu": "500m", "memory": "64Mi"}}
 _PROGRAM, _FOLDER = "keeper.py", "/opt/kubeblocks"
 # An annotation of the Pod. It gives a new program a new Pod, and shows that a setting was removed.
@@ -67,7 +68,7 @@ def make_pod_spec(image: str) -> dict[str, Any]:
     """Return the part of the Pod's spec that decides whether a cluster admits it."""
     user = {"runAsUser": _NOBODY, "runAsGroup": _NOBODY, "runAsNonRoot": True}
     rights = {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}}
-    container = {"name": "keeper", "image": image, "resources": RESOURCES, "securityContext": rights}
+    container = {"name": CONTAINER, "image": image, "resources": RESOURCES, "securityContext": rights}
     return {"securityContext": {**user, "seccompProfile": {"type": "RuntimeDefault"}}, "containers": [container]}
 
 
