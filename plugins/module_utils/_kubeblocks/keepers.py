@@ -9,7 +9,7 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
-from .._kube.errors import ApiError, ModuleError
+from .._kube.errors import ApiError, ModuleError, get_reason
 from .._kube.objects import (
     Change,
     await_deployment,
@@ -95,24 +95,30 @@ def follow_restores(
 ) -> None:
     """Pause or resume the keepers of these databases, as the record of restores says.
 
-    Skips a cluster that does not respond, or is not the recorded one. Raises ApiError for the control plane.
+    Skips a cluster that does not respond, or is not the recorded one, and warns of one that fails later.
+    Raises ApiError for the control plane.
     """
     namespace = module.params["operator_namespace"]
     restores = read_present_restores(control_plane, namespace)
     recorded = read_record(control_plane, namespace) or {}
     marked = read_unavailable_contexts(control_plane, namespace)
+    contexts = [name for name in clients if any(each.members_in(name) for each in databases)]
+    uids, _silent = query_all(contexts, lambda context: read_cluster_uid(clients[context]), _PAUSE_SECONDS)
 
     def update(context: str) -> None:
         client = clients[context]
-        if read_cluster_uid(client) != recorded.get(context, {}).get("uid"):
-            return
         for database in databases:
             update_pauses(module, client, database, restores)
             if context in marked and not module.check_mode:
                 withdraw_pods(module, client, database, restores)
 
-    contexts = [name for name in clients if any(each.members_in(name) for each in databases)]
-    query_all(contexts, update, _PAUSE_SECONDS)
+    known = [context for context, uid in uids.items() if uid == recorded.get(context, {}).get("uid")]
+    _updated, problems = query_all(known, update, _PAUSE_SECONDS)
+    for context, problem in problems.items():
+        module.warn(
+            f"{context}: cannot update the pauses of its keepers: {get_reason(problem)}. A member that was given up "
+            "may start there with its old data. Run again."
+        )
 
 
 def withdraw_pods(module: Module, client: Client, database: Database, restores: Restores) -> None:

@@ -219,3 +219,12 @@ def test_only_our_own_ca_counts_in_its_last_quarter(name: str, late: int) -> Non
     status = make([{}, {}, find_expiry(create_ca(name)["ca.crt"].decode())])[0]
     assert [len(find_expiring([status], time.time() + days * 86400)[0]) for days in (2730, 2740)] == [0, late]
     assert any(find_expiring([status], time.time() + 3630 * 86400))
+
+
+@pytest.mark.parametrize("has_quorum", [True, False])
+def test_former_etcd_that_works_in_marked_clusters_is_a_failure(has_quorum: bool) -> None:
+    former = {"cluster_id": "2", "linearizable": has_quorum}
+    status, states = make([{}, former, former], CONTEXTS[1:])
+    action = "etcd/e: another database of this name works in k8s-2, k8s-3, and may accept writes. Run failback"
+    assert list_actions([status], states) == ([action] if has_quorum else [])
+    assert find_failures([status], states) == (["two databases run as etcd/e"] if has_quorum else [])
