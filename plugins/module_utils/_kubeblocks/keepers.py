@@ -103,7 +103,7 @@ def follow_restores(
     recorded = read_record(control_plane, namespace) or {}
     marked = read_unavailable_contexts(control_plane, namespace)
     contexts = [name for name in clients if any(each.members_in(name) for each in databases)]
-    uids, _silent = query_all(contexts, lambda context: read_cluster_uid(clients[context]), _PAUSE_SECONDS)
+    uids, _unreachable = query_all(contexts, lambda context: read_cluster_uid(clients[context]), _PAUSE_SECONDS)
 
     def update(context: str) -> None:
         client = clients[context]

@@ -107,12 +107,12 @@ def find_failures(statuses: Sequence[DatabaseStatus], states: States) -> list[st
         for each in statuses
         if not each.can_write and each.name not in absent
     ]
-    doubled = [f"two databases run as {each.name}" for each in statuses if _list_rivals(each)]
+    duplicate = [f"two databases run as {each.name}" for each in statuses if _list_former(each)]
     others = [f"{each.name}: {line.partition('. ')[0]}" for each in statuses for line in each.failures]
-    return [f"{name} does not exist" for name in absent] + doubled + stopped + others
+    return [f"{name} does not exist" for name in absent] + duplicate + stopped + others
 
 
-def _list_rivals(status: DatabaseStatus) -> list[str]:
+def _list_former(status: DatabaseStatus) -> list[str]:
     """Return the marked contexts in which another database of this name works, such as one that was given up."""
     working = [each for each in status.samples if each["linearizable"] and each["cluster_id"]]
     own_ids = {each["cluster_id"] for each in working if each["context"] not in status.marked}
@@ -141,9 +141,9 @@ def list_actions(statuses: Sequence[DatabaseStatus], states: States) -> list[str
     lines = [f"this host has no access to {name}. Log in again, or check the kubeconfig" for name in denied]
     lines += control.get("unfinished_restores", [])
     lines += [
-        f"{each.name}: another database of this name works in {', '.join(rivals)}, and may accept writes. Run failback"
+        f"{each.name}: another database of this name works in {', '.join(marked)}, and may accept writes. Run failback"
         for each in statuses
-        if (rivals := _list_rivals(each))
+        if (marked := _list_former(each))
     ]
     lines += [line for can_write, line in found if not can_write]
     lines += [f"{name} does not respond. {cures[states[name]['plane']]}" for name in unreachable if name not in denied]
