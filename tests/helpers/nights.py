@@ -24,7 +24,9 @@ from helpers.drains import (
 from helpers.etcd_repairs import run, succeed
 from helpers.failover import delete_operator_pods
 from helpers.labs import inject_faults
+from helpers.playbooks import call_module, make_contexts
 from helpers.postgresql import (
+    DATABASE,
     MEMBERS,
     add_postgresql,
     await_leader,
@@ -36,6 +38,7 @@ from helpers.postgresql import (
     start_writers,
 )
 from helpers.postgresql_changes import Effect, measure_effect
+from helpers.waiting import wait_until
 from lab import faults
 from lab.faults import Fault
 from lab.settings import Lab
@@ -118,6 +121,7 @@ class Night:
     def __init__(self, lab: Lab, seed: int) -> None:
         self._lab, self._random = lab, random.Random(seed)  # noqa: S311 - not for cryptography
         self._lost = ""  # a data plane
+        self._returned = ""  # the one that was lost before
         self.effects: list[Effect] = []
 
     @property
@@ -141,11 +145,19 @@ class Night:
         faults.heal(self._lab, CONTROL_PLANE_DOWN.context, print)
         delete_operator_pods(self._lab)
 
+    def _has_recovered(self) -> bool:
+        if not self._returned:
+            return True
+        members = call_module("database_members_info", {"contexts": make_contexts(self._lab), **DATABASE})["members"]
+        return any(each["context"] == self._returned and each["linearizable"] for each in members)
+
     def lose_a_cluster_or_get_it_back(self) -> None:
         if self._lost:
             faults.heal(self._lab, self._lost, print)
-            self._lost = ""
+            self._returned, self._lost = self._lost, ""
         else:
+            # A member that is being rewound still counts as lost: see docs/explanation/guarantees.md.
+            wait_until(self._has_recovered, f"the member in {self._returned} streams again")
             self._lost = self._random.choice(self._alive)
             faults.fail(self._lab, Fault(self._lost, "partition"), print)
 
