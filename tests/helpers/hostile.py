@@ -8,7 +8,9 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.record import BACKUPS_CONFIG_MAP
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keeper_pod import SAVED
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.keepers import KEEPER_LABEL
 from helpers.load_balancers import ETCD
 from helpers.playbooks import kubectl, run_playbook
 from lab.settings import Lab
@@ -111,7 +113,17 @@ def _describe(body: dict[str, Any]) -> str:
     if (body["kind"], body["metadata"]["name"]) == ("Secret", "kubeblocks-contexts"):
         # A CronJob replaces the operator's tokens whenever they are due.
         body = body | {"data": {key: "" if key.startswith("token-") else text for key, text in body["data"].items()}}
+    if body["kind"] == "ConfigMap" and KEEPER_LABEL in labels:
+        data = {key: _describe_saved(text) if key.endswith(SAVED) else text for key, text in body["data"].items()}
+        body = body | {"data": data}
     return json.dumps({key: value for key, value in body.items() if key != "status"} | {"metadata": metadata})
+
+
+def _describe_saved(text: str) -> str:
+    """Return a keeper's copy of a Pod without its annotations, which the operator changes when the leader moves."""
+    saved = json.loads(text)
+    del saved["pod"]["metadata"]["annotations"]
+    return json.dumps(saved)
 
 
 def _make_list(items: list[dict[str, Any]]) -> str:
