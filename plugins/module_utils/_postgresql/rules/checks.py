@@ -28,8 +28,8 @@ _OLDEST_PATRONI, _UNKNOWN_PATRONI = (4, 0, 7), (4, 2)
 _STRICT_ETCD, _PATRONI_FOR_STRICT_ETCD = {(3, 5): 28, (3, 6): 9}, (4, 1, 1)
 _NAME = re.compile(r"[a-z]([-a-z0-9]{0,28}[a-z0-9])?")
 _RESOURCE = re.compile(r"cpu|memory|ephemeral-storage|hugepages-.+|.+/.+")
-# Above, Patroni's leader key ends first. Below, a few lost packets would be a failover.
 _MOST_DRAIN_SECONDS = 3600
+# Above, Patroni's leader key ends first. Below, a few lost packets would be a failover.
 _FAILOVER_SECONDS = range(2, 16)
 _LEAST_MEMORY, _LEAST_PROXY_MEMORY = 2**28, 2**26
 _MOVE = (
