@@ -92,9 +92,10 @@ def _list_pauses(database: Database, restores: Restores) -> dict[str, str]:
 
 def follow_restores(
     module: Module, control_plane: Client, databases: Sequence[Database], clients: Mapping[str, Client]
-) -> None:
+) -> dict[str, Client]:
     """Pause or resume the keepers of these databases, as the record of restores says.
 
+    Returns the clients of the clusters that have members and respond, so that the caller waits for no other one.
     Skips a cluster that does not respond, or is not the recorded one, and warns of one that fails later.
     Raises ApiError for the control plane.
     """
@@ -119,6 +120,7 @@ def follow_restores(
             f"{context}: cannot update the pauses of its keepers: {get_reason(problem)}. A member that was given up "
             "may start there with its old data. Run again."
         )
+    return {context: clients[context] for context in uids}
 
 
 def withdraw_pods(module: Module, client: Client, database: Database, restores: Restores) -> None:

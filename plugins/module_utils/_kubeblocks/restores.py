@@ -77,14 +77,25 @@ def read_restore(client: Client, namespace: str, database: str, uid: str) -> Res
     return restore if restore and restore["uid"] == uid else None
 
 
+def select_present(restores: Restores, clusters: Mapping[str, Mapping[str, Any] | None]) -> Restores:
+    """Return the restores whose Clusters have not been deleted since. ``clusters`` has them by namespace/name."""
+    uids = {name: cluster["metadata"]["uid"] for name, cluster in clusters.items() if cluster}
+    return {key: restore for key, restore in restores.items() if restore["uid"] == uids.get(_get_cluster_name(key))}
+
+
+def _get_cluster_name(key: str) -> str:
+    """Return the namespace/name in the key of a database, which may go on with the name of a component."""
+    return key.partition(" ")[0]
+
+
+def _read_clusters(client: Client, restores: Restores) -> dict[str, dict[str, Any] | None]:
+    return {name: client.get(cluster_path(*name.split("/"))) for name in map(_get_cluster_name, restores)}
+
+
 def read_present_restores(client: Client, namespace: str) -> Restores:
     """Return the last restore of each database, unless its Cluster has been deleted since. Raises ApiError."""
-    present = {}
-    for database, restore in read_restores(client, namespace).items():
-        cluster = client.get(cluster_path(*database.split("/")))
-        if cluster and cluster["metadata"]["uid"] == restore["uid"]:
-            present[database] = restore
-    return present
+    restores = read_restores(client, namespace)
+    return select_present(restores, _read_clusters(client, restores))
 
 
 def get_finished(restore: Restore | None) -> Restore | None:
@@ -122,20 +133,23 @@ def describe_unfinished(client: Client, namespace: str) -> list[str]:
     There are no lines if the credential may not read the record.
     """
     try:
-        restores = read_present_restores(client, namespace)
+        unfinished = {key: restore for key, restore in read_restores(client, namespace).items() if _is_halfway(restore)}
+        present = select_present(unfinished, _read_clusters(client, unfinished))
     except ApiError:
         return []
     except ModuleError as problem:
         return [str(problem).removesuffix(".")]
-    lines = []
-    for database, restore in restores.items():
-        has_begun = is_interrupted(restore) or restore.get("is_replacing", False)
-        if has_begun and not restore["finished"]:
-            lines.append(
-                f"{database}: its restore from {restore['source']} has not finished. If none is running, run restore "
-                "again, with the same variables"
-            )
-    return lines
+    return [
+        f"{database}: its restore from {restore['source']} has not finished. If none is running, run restore again, "
+        "with the same variables"
+        for database, restore in present.items()
+    ]
+
+
+def _is_halfway(restore: Restore) -> bool:
+    """Check whether this restore may have replaced data, and has not finished."""
+    has_begun = is_interrupted(restore) or restore.get("is_replacing", False)
+    return has_begun and not restore["finished"]
 
 
 def make_interruption_error(database: str, restore: Restore) -> ModuleError:

@@ -29,6 +29,7 @@ from ..._kubeblocks.restores import (
     is_interrupted,
     make_interruption_error,
     read_restores,
+    select_present,
     write_restore,
 )
 from ..._kubeblocks.rules.database import Database, get_pod_of_claim
@@ -99,15 +100,14 @@ def _set_aside_all(
     recorded = {context: entry["uid"] for context, entry in (read_record(control_plane, namespace) or {}).items()}
     restored = [database for database in databases if database.key in restores]
     # First, or a keeper could start a member with its old data after it was found without a Pod.
-    follow_restores(module, control_plane, restored, clients)
-    found = _find_members(restored, clients, recorded)
+    responding = follow_restores(module, control_plane, restored, clients)
+    found = _find_members(restored, responding, recorded)
     states = _find_states(found, restores, read_unavailable_contexts(control_plane, namespace))
     old = [member for member, state in states.items() if state == OLD]
     if not module.check_mode:
         _started, failed = query_all(old, lambda member: _start_without_data(found[member]), _SECONDS)
         states |= dict.fromkeys(failed, UNCLEAR)
         _update_record(control_plane, namespace, states)
-        responding = {member.context: clients[member.context] for member in found}
         follow_restores(module, control_plane, restored, responding)
     _report(module, found, states, returning)
     return [str(member) for member, state in states.items() if state == OLD]
@@ -119,14 +119,10 @@ def _read_present(control_plane: Client, namespace: str) -> tuple[Sequence[Datab
     restores = read_restores(control_plane, namespace)
     if not restores:
         return (), {}, []
-    databases = split_databases(list_clusters(control_plane), (ETCD,))
-    uids = {
-        database.key: (databases.clusters or {})[f"{database.namespace}/{database.name}"]["metadata"]["uid"]
-        for database in databases.supported
-    }
-    former = [key for key, restore in restores.items() if restore["uid"] != uids.get(key)]
-    present = {key: restore for key, restore in restores.items() if key not in former}
-    return databases.supported, present, former
+    clusters = list_clusters(control_plane)
+    present = select_present(restores, clusters)
+    former = [key for key in restores if key not in present]
+    return split_databases(clusters, (ETCD,)).supported, present, former
 
 
 def _find_members(

@@ -22,7 +22,10 @@ _DEADLINE = 660.0  # requests have shorter timeouts, except for copies of large 
 
 @dataclass(frozen=True)
 class MembersView:
-    """``pods``: those in which programs can run. ``responding``: the contexts whose API servers have answered."""
+    """Describes the members of an etcd at one moment.
+
+    ``pods`` has those in which programs can run, and ``responding`` the contexts whose API servers have answered.
+    """
 
     voters: list[Voter]
     pods: Mapping[str, MemberPod]
