@@ -6,13 +6,20 @@ import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from itertools import pairwise
 
+import pytest
+
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import describe_member
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import EVICTED
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import dismiss
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import DISMISSED, LEAVING
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import dismiss, send
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    API_PORT,
+    DISMISSED,
+    LEAVING,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
-from helpers.local_faults import cut, cut_off, frozen, frozen_child, restart, stopped, terminating
+from helpers.local_faults import cut, cut_off, dropped, frozen, frozen_child, restart, stopped, terminating
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_until
 from helpers.written_rows import NAMESPACE, POOL, count_failures
@@ -83,6 +90,25 @@ def test_primary_stays_while_a_replica_does_not_replay(database: LocalPostgreSQL
         assert run_hook(primary, 10) == "its turn has not come within 10 s"
     assert count_attempts() == 0
     primary.run("rm", "-f", str(LEAVING))
+
+
+@pytest.mark.parametrize("asker", ["the hook", "a playbook"])
+def test_poolers_go_on_when_patroni_refuses_a_switchover(database: LocalPostgreSQL, asker: str) -> None:
+    """In a drain, it also refuses if the member of etcd beside it stops at that moment."""
+    primary, *replicas = database.await_healthy()
+    name, since = primary.member.name, time.time()
+    count_requests = primary.watch_log("received switchover request")
+    with dropped([primary.member], [each.member for each in replicas], API_PORT):
+        if asker == "the hook":
+            wait_until(lambda: run_hook(primary, 2) and count_requests(), "an attempt to hand over")
+        else:
+            client = database.clients[primary.context]
+            with pytest.raises(ApiError, match="no good candidates"):
+                send(client, NAMESPACE, name, "POST switchover", {"leader": name}, holds_poolers=True)
+        database.await_writes(timeout=4)  # poolers that nobody tells would wait for several seconds more
+    primary.run("rm", "-f", str(LEAVING))
+    assert database.await_healthy()[0] is primary
+    assert count_failures(database.read_rows(), since, POOL) == 0
 
 
 def test_member_that_is_cut_off_leaves(database: LocalPostgreSQL) -> None:

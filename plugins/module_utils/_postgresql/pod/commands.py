@@ -17,8 +17,8 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import closing, suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager, suppress
 from functools import partial
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
@@ -47,6 +47,8 @@ WHERE NOT rolsuper AND p.transaction IN (
   WHERE waiting.pid = %s AND NOT waiting.granted)
 """
 _LIST_REPLAYED = "SELECT application_name FROM pg_stat_replication WHERE usename = 'replicator' AND replay_lsn >= %s"
+# A pooler that has paused waits for the end of this session, and goes on when it has a new one.
+_RESUME_POOLERS = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = %s AND application_name = %s"
 # Each user can take that lock, and all clients would wait for it.
 _END_STRANGERS = (
     "SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) "  # noqa: S608 - constants
@@ -354,22 +356,32 @@ def await_replay(seconds: float) -> bool:
     return False
 
 
-def prepare_stop(seconds: int) -> None:
-    """Make a checkpoint within this time, and let the poolers pause.
+@contextmanager
+def pausing_poolers(seconds: int) -> Iterator[None]:
+    """Make a checkpoint within this time, and let the poolers pause for a block that asks Patroni to stop the primary.
 
-    Patroni holds the poolers too, but the proxies may end sessions before that.
+    Patroni holds the poolers too, but the proxies may end sessions before that. If the primary still runs after the
+    block, for example because Patroni has refused, the poolers go on at once.
     """
     import psycopg2
 
-    with suppress(psycopg2.Error), closing(_connect(seconds)) as connection:
+    connection = None
+    with suppress(psycopg2.Error):
+        connection = _connect(seconds)
         connection.cursor().execute("CHECKPOINT")  # or it would be made while the poolers wait
     subprocess.run(make_hold_command(), stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
+    try:
+        yield
+    finally:
+        if connection:
+            with suppress(psycopg2.Error), closing(connection):  # this session has ended if the primary has stopped
+                connection.cursor().execute(_RESUME_POOLERS, [places.POOLER, HOLD_CHANNEL])
 
 
 def stop_primary(method: str, path: str, seconds: str) -> None:
     """Do what ``send`` does, for a request that stops the primary."""
-    prepare_stop(int(float(seconds)))
-    send(method, path, seconds)
+    with pausing_poolers(int(float(seconds))):
+        send(method, path, seconds)
 
 
 def hold() -> None:

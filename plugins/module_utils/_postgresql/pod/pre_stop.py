@@ -11,7 +11,7 @@ import time
 from contextlib import suppress
 
 from . import patroni_api, turns
-from .commands import await_replay, prepare_stop
+from .commands import await_replay, pausing_poolers
 from .election import MEMBERS, State
 from .keys import Etcd
 from .peers import Peers, ask_others, ask_own_guard
@@ -68,8 +68,7 @@ def _hand_over() -> bool:
     except (OSError, ValueError):
         return False
     _log("handing over before this member stops")
-    prepare_stop(_SWITCHOVER_SECONDS)
-    with suppress(OSError):
+    with suppress(OSError), pausing_poolers(_SWITCHOVER_SECONDS):
         patroni_api.switch_over(get_name(), _SWITCHOVER_SECONDS)
     return True
 
