@@ -145,20 +145,25 @@ class Night:
         faults.heal(self._lab, CONTROL_PLANE_DOWN.context, print)
         delete_operator_pods(self._lab)
 
-    def _has_recovered(self) -> bool:
-        if not self._returned:
+    def _can_be_spared(self, context: str) -> bool:
+        """Check that the member which has returned is not being rewound from the one in this cluster.
+
+        Only one member would have data after that. The story postgresql_elections shows the ways out of this state.
+        """
+        if self._returned in ("", context):
             return True
         members = call_module("database_members_info", {"contexts": make_contexts(self._lab), **DATABASE})["members"]
-        return any(each["context"] == self._returned and each["linearizable"] for each in members)
+        working = {each["context"]: each for each in members if each["linearizable"]}
+        is_replica = context in working and working[context]["member_id"] != working[context]["leader_id"]
+        return is_replica or self._returned in working
 
     def lose_a_cluster_or_get_it_back(self) -> None:
         if self._lost:
             faults.heal(self._lab, self._lost, print)
             self._returned, self._lost = self._lost, ""
         else:
-            # A member that is being rewound still counts as lost: see docs/explanation/guarantees.md.
-            wait_until(self._has_recovered, f"the member in {self._returned} streams again")
             self._lost = self._random.choice(self._alive)
+            wait_until(lambda: self._can_be_spared(self._lost), f"the member in {self._returned} streams again")
             faults.fail(self._lab, Fault(self._lost, "partition"), print)
 
     def run(self, minutes: float) -> None:

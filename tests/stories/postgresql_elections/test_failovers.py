@@ -12,6 +12,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import ETCD_PORT
+from helpers.last_member import go_on_alone, read_offer
 from helpers.local_faults import (
     MEMBER_PROGRAMS,
     cut_off,
@@ -209,6 +210,43 @@ def test_source_of_a_rewind_is_lost_for_long(database: LocalPostgreSQL) -> None:
     with rewind_slowly(database, old), cut_off(database, old):
         wait_until(lambda: not old.member.network.list_processes("pg_rewind"), "its end", timeout=90)
     database.check_rows()
+
+
+@contextmanager
+def lose_source_of_a_rewind(database: LocalPostgreSQL) -> Iterator[tuple[LocalCluster, LocalCluster]]:
+    """Stop the new primary in the middle of a rewind, until the block ends.
+
+    The result is the former primary, which has no data then, and the only member that has.
+    """
+    old, *others = database.await_healthy()
+    copied_early = old.member.find_volume("data") / "pgroot/files/base/1/pg_filenode.map"
+    written = copied_early.stat().st_mtime
+    with rewind_slowly(database, old) as slow:
+        new, last = database.await_winner(others)
+        wait_until(lambda: copied_early.stat().st_mtime != written, "the rewind changes files")
+        with stopped(new.member):
+            slow.close()
+            wait_until(lambda: not old.member.network.list_processes("pg_rewind"), "its end", timeout=90)
+            database.check_no_writes(20)
+            assert (old.await_role("empty", "standby").role, last.await_role("standby").role) == ("empty", "standby")
+            yield old, last
+
+
+def test_new_primary_is_lost_during_a_rewind_and_returns(database: LocalPostgreSQL) -> None:
+    with lose_source_of_a_rewind(database):
+        pass
+    database.await_writes()
+    database.check_rows()
+
+
+def test_new_primary_is_lost_during_a_rewind_and_given_up(unstarted: LocalPostgreSQL) -> None:
+    """The member that was rewound has confirmed nothing, so the last one has all commits."""
+    unstarted.start()
+    with lose_source_of_a_rewind(unstarted) as (old, last):
+        go_on_alone(unstarted, read_offer(unstarted))
+        unstarted.await_writes(old, last)
+        unstarted.check_rows(last, old)
+    unstarted.check_rows()
 
 
 def test_tokens_of_an_earlier_etcd(unstarted: LocalPostgreSQL) -> None:

@@ -181,7 +181,7 @@ def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]
     ]
     if not any(sample["linearizable"] for sample in status.counted):
         restore = f"run restore --check -e kubeblocks_database={status.name}"
-        lines.insert(0, f"it cannot write. Repair its clusters. If most are lost for good, {restore}")
+        lines.insert(0, f"it cannot write. Repair its clusters. If most members are lost for good, {restore}")
     return lines
 
 
