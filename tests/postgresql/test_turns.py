@@ -94,7 +94,7 @@ def test_primary_stays_while_a_replica_does_not_replay(database: LocalPostgreSQL
 
 @pytest.mark.parametrize("asker", ["the hook", "a playbook"])
 def test_poolers_go_on_when_patroni_refuses_a_switchover(database: LocalPostgreSQL, asker: str) -> None:
-    """In a drain, it also refuses if the member of etcd beside it stops at that moment."""
+    """In a drain, Patroni also refuses if the member of etcd in its cluster stops at that moment."""
     primary, *replicas = database.await_healthy()
     name, since = primary.member.name, time.time()
     count_requests = primary.watch_log("received switchover request")
