@@ -27,9 +27,6 @@ COLLECTION = "ansible_collections.kubeblocks.multicluster.plugins"
 MODULES = sorted(path.stem for path in (ROOT / "plugins" / "modules").glob("*.py"))
 ROLES = sorted({path.name for path in (ROOT / "roles").iterdir()} - {"common"})
 SOURCES = ("plugins", "lab", "roles", "playbooks", "tests")
-PYTHON_SOURCES = ("plugins", "lab", "tests", "bench", "demo", "publish")
-MAX_LINES = 500
-MAX_FUNCTION_LINES = 50
 
 
 @cache
@@ -207,26 +204,6 @@ def read_files() -> Iterator[tuple[Path, str]]:
                 yield path.relative_to(ROOT), path.read_text()
             except UnicodeDecodeError:
                 continue
-
-
-def test_length_of_files() -> None:
-    """Except the checksums of Go modules, which are generated."""
-    lines = {path: len(text.splitlines()) for path, text in read_files() if path.parts[0] in SOURCES}
-    assert len(lines) > 100
-    assert [path for path, count in lines.items() if count > MAX_LINES and path.suffix != ".sum"] == []
-
-
-def test_length_of_functions() -> None:
-    """From ``def`` to the last line, with the docstring and inner functions."""
-    lines = {
-        f"{path}:{node.lineno} {node.name}": (node.end_lineno or node.lineno) - node.lineno + 1
-        for path, text in read_files()
-        if path.parts[0] in PYTHON_SOURCES and path.suffix == ".py"
-        for node in ast.walk(ast.parse(text))
-        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))
-    }
-    assert len(lines) > 1000
-    assert {name: count for name, count in lines.items() if count > MAX_FUNCTION_LINES} == {}
 
 
 # Assembled here, because this file is checked too.

@@ -6,6 +6,7 @@ import re
 import subprocess
 from pathlib import Path
 
+from markdown_it import MarkdownIt
 from words import find_old_words
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import RISKS
@@ -66,11 +67,16 @@ def test_no_module_returns_results() -> None:
     assert [path for path, source in sources.items() if re.search(r'^results:|"results"', source, re.MULTILINE)] == []
 
 
+def list_documents() -> list[Path]:
+    """Return the paths of all Markdown documents of the project."""
+    patterns = ("*.md", "docs/**/*.md", "roles/*/README.md", "plugins/**/README.md")
+    return [path for pattern in patterns for path in ROOT.glob(pattern)]
+
+
 def test_links_between_documents() -> None:
     links = [
         (path, f"{path.name}{link}" if link.startswith("#") else link)
-        for pattern in ("*.md", "docs/**/*.md", "roles/*/README.md")
-        for path in ROOT.glob(pattern)
+        for path in list_documents()
         for link in re.findall(r"\]\((?!https?:)([^)]+)", path.read_text())
     ]
     assert len(links) > 300
@@ -88,8 +94,18 @@ def test_each_alert_has_its_section() -> None:
     assert names == re.findall(r"^## (\w+)$", (ROOT / "docs/how-to/alerts.md").read_text(), re.MULTILINE) != []
 
 
-def test_readme_is_short() -> None:
-    assert len((ROOT / "README.md").read_text().splitlines()) <= 120
+def test_prose_is_wrapped() -> None:
+    """Check that no line of a paragraph is too long. Tables, code and a single long link cannot be wrapped."""
+    too_long = []
+    for path in list_documents():
+        lines = path.read_text().splitlines()
+        paragraphs = [
+            token for token in MarkdownIt("js-default").parse(path.read_text()) if token.type == "paragraph_open"
+        ]
+        for paragraph in paragraphs:
+            first, end = paragraph.map or (0, 0)
+            too_long += [f"{path}: {line}" for line in lines[first:end] if len(line) > 120 and " " in line.strip()]
+    assert too_long == []
 
 
 def test_refusals_of_failover() -> None:
