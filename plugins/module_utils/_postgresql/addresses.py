@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Tries the address of a PostgreSQL in each data plane, as a client there would."""
+"""Try the local address of a PostgreSQL in each data plane, as a client there would."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from .rules.objects import LABEL
 
 _SECONDS = 20.0
 _NOTICE_SECONDS = 2.0  # in which a proxy notices a new primary
-# There is no password in such a cluster. PostgreSQL answers a request for TLS with one letter.
+# A cluster without a member has no password. So this script only asks for TLS, which PostgreSQL answers with a letter.
 _ASK_PROXY = r"""
 ask() { { printf '\0\0\0\10\4\322\26\57'; sleep 1; } | timeout 4 nc "$0" "$1" 2>/dev/null | grep -q '^[NS]'; }
 ask "$1" || { sleep 2; ask "$1"; } || echo "closed $1"
@@ -30,7 +30,7 @@ ask "$1" || { sleep 2; ask "$1"; } || echo "closed $1"
 
 
 def find_closed_addresses(clients: Mapping[str, Client], database: Database) -> list[str]:
-    """A line for each cluster in which clients do not reach the primary, or in which that could not be tried."""
+    """Return a line for each cluster in which clients do not reach the primary, or that could not be tried."""
     found, errors = query_all(clients, lambda context: list_closed_ports(clients[context], database), 2 * _SECONDS)
     host = f"{database.name}.{database.namespace}.svc"
     return [f"in {context}, {host} could not be tried: {error}" for context, error in errors.items()] + [
@@ -42,7 +42,11 @@ def find_closed_addresses(clients: Mapping[str, Client], database: Database) -> 
 
 
 def list_closed_ports(client: Client, database: Database) -> list[int]:
-    """From the member in this cluster, whose first try has just failed, or else from a proxy. Raises ApiError."""
+    """Return the ports on which the local address in one cluster does not lead to the primary.
+
+    The member in this cluster tries the ports 5432 and 6432 after a pause, because its first try has just failed. If no
+    member runs here, a proxy tries port 5432, which also counts as closed if no proxy runs. Raises ApiError.
+    """
     host, execute = f"{database.name}.{database.namespace}.svc", partial(client.execute, database.namespace)
     for pod in database.members_in(client.context):
         with suppress(ApiError):  # its container does not run

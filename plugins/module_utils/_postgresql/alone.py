@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Goes on with the last member of a PostgreSQL, if the other two are lost for good."""
+"""Let the last member of a PostgreSQL go on alone, if the other two are lost for good."""
 
 from __future__ import annotations
 
@@ -37,7 +37,12 @@ _NEXT = "Writes wait until it has a replica: run repair, with those that have lo
 
 
 def restore(module: Module, database: Database) -> dict[str, Any]:
-    """The result of the module database_restore. Raises ModuleError unless it has a primary in the end."""
+    """Make the last member of a PostgreSQL its primary, after a person has accepted the loss of commits.
+
+    Nothing changes if two members have their data and one is the primary, or if a member goes on alone already. Returns
+    the result of the module database_restore, whose ``source`` is the chosen member. Raises ModuleError if the risk is
+    not accepted, or if the database has no primary in the end.
+    """
     if module.params["backup"]:
         raise ModuleError(f"{database.key}: to restore its backups, add it to the inventory, and run restore.")
     require_members(database, module.params["give_up"], "restore_give_up")
@@ -49,6 +54,7 @@ def restore(module: Module, database: Database) -> dict[str, Any]:
 
 
 def _go_on(module: Module, clients: Mapping[str, Client], database: Database) -> dict[str, Any]:
+    """Choose and promote the member that goes on alone, unless that is not needed, and return the result."""
     cluster = module.client().get(cluster_path(database.namespace, database.name), missing_ok=False)
     setup, reports = get_setup(cluster), read_reports(clients, database)
     remaining = list_remaining(reports, module.params["give_up"])
@@ -74,6 +80,7 @@ def _go_on(module: Module, clients: Mapping[str, Client], database: Database) ->
 
 
 def _suggest_giving_up(reports: Mapping[str, Report]) -> str:
+    """Return a sentence that suggests ``restore_give_up`` if that would leave one member, or an empty string."""
     pods = list_stopped(reports)
     if not pods or len(list_remaining(reports, pods)) != 1:
         return ""
@@ -81,6 +88,7 @@ def _suggest_giving_up(reports: Mapping[str, Report]) -> str:
 
 
 def _choose(module: Module, database: Database, reports: Mapping[str, Report], cluster: Mapping[str, Any]) -> Report:
+    """Return the report of the one member whose risk is accepted, or raise ModuleError that lists the risks."""
     offers = list_offers(reports, get_setup(cluster).scope, get_used_number(cluster), module.params["give_up"])
     accepted = [pod for pod, finding in offers.items() if finding.id in module.params["accept"]]
     if len(accepted) == 1:
@@ -90,7 +98,10 @@ def _choose(module: Module, database: Database, reports: Mapping[str, Report], c
 
 
 def _begin(module: Module, client: Client, database: Database, last: Report) -> None:
-    """The control plane knows the new number before the member uses it."""
+    """Save the new vote number in the Cluster, and then tell the member's guard to go on alone.
+
+    In this order, the control plane knows the new number before the member uses it.
+    """
     control, namespace = module.client(), module.params["operator_namespace"]
     path, number = cluster_path(database.namespace, database.name), (last.guard and last.guard.number) or 0
     with hold_lock(module, control, namespace, []):
@@ -103,6 +114,8 @@ def _begin(module: Module, client: Client, database: Database, last: Report) -> 
 
 
 def _await_promotion(module: Module, client: Client, database: Database, last: Report) -> None:
+    """Wait until the last member is a healthy primary on the timeline of its vote, or raise ModuleError."""
+
     def find_missing() -> list[str]:
         now = read_reports({client.context: client}, database).get(last.pod)
         is_done = now and now.guard and now.is_primary and now.is_healthy and now.timeline == now.guard.number
@@ -116,7 +129,10 @@ def _await_promotion(module: Module, client: Client, database: Database, last: R
 
 
 def _await_given_up(module: Module, clients: Mapping[str, Client], database: Database) -> None:
-    """Until they have the vote of the primary. Two with an older one could elect each other if they start."""
+    """Wait until the members that were given up, if they respond, have the vote of the new primary.
+
+    Two members with an older vote could elect each other if they start. Raises ModuleError after the timeout.
+    """
 
     def find_missing() -> list[str]:
         unaware = list_unaware(read_reports(clients, database), module.params["give_up"])
@@ -130,4 +146,5 @@ def _await_given_up(module: Module, clients: Mapping[str, Client], database: Dat
 
 
 def _make_result(source: str, summary: str) -> dict[str, Any]:
+    """Return the result of the module database_restore, which counts as changed if ``source`` names a member."""
     return {"changed": bool(source), "source": source, "revision": 0, "given_up": [], "summary": summary}

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Gives the members their store, and takes and proves a backup. Only Pods talk to the store."""
+"""Prepare and try the store for the members of a PostgreSQL, take a base backup, and test its restore.
+
+Only Pods talk to the store. The Ansible host never does.
+"""
 
 from __future__ import annotations
 
@@ -41,18 +44,22 @@ _UNPACK = ["sh", "-c", f"head -n 1 | base64 -d | tar -xzC {_ROOT}"]
 
 
 class CommandError(Exception):
-    """A command of pod/backup_commands.py has failed. Its text is only the reason."""
+    """Report that a command of pod/backup_commands.py has failed, with only the reason as the text."""
 
 
 @dataclass(frozen=True)
 class Commands:
-    """Runs those of pod/backup_commands.py. ``container``: namespace, Pod and name."""
+    """Run the commands of pod/backup_commands.py in one container."""
 
     client: Client
-    container: tuple[str, str, str]
+    container: tuple[str, str, str]  # The namespace, the Pod and the name of the container.
 
     def run(self, command: Callable[..., Any], *arguments: Any, seconds: float = _SECONDS) -> dict[str, Any]:
-        """Raises ApiError and CommandError."""
+        """Run a function of pod/backup_commands.py in the container, and return the dictionary that it returns.
+
+        The arguments are sent as JSON, and ``seconds`` is the timeout. Raises CommandError if the command fails, and
+        ApiError if it cannot be run.
+        """
         words = make_command(backup_commands, command.__name__)
         output = self.client.execute(*self.container, words, seconds, f"{json.dumps(arguments)}\n")[1]
         try:
@@ -65,7 +72,7 @@ class Commands:
 
 
 def _pack(settings: str) -> str:
-    """A line for _UNPACK."""
+    """Return our programs and the settings of the store as a tar file in one line of base64, for _UNPACK."""
     files = {places.PROGRAMS / name: text for name, text in read_programs().items()}
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w:gz") as archive:
@@ -77,6 +84,7 @@ def _pack(settings: str) -> str:
 
 
 def _make_pod(namespace: str, setup: Setup, seconds: float, *, has_volume: bool) -> ProbePod:
+    """Describe a temporary Pod with PostgreSQL and rclone that sleeps for ``seconds``, with a volume if asked for."""
     folders = {str(_ROOT): {"name": "programs", "emptyDir": {}}, str(places.RCLONE.parent): TOOLS_VOLUME}
     if has_volume:
         folders[str(places.VOLUME)] = make_temporary_volume("data", setup)
@@ -92,8 +100,12 @@ def _make_pod(namespace: str, setup: Setup, seconds: float, *, has_volume: bool)
 def open_pod(
     module: Module, client: Client, setup: Setup, settings: str, *, seconds: float = 0, has_volume: bool = False
 ) -> Iterator[Commands]:
-    """A temporary one that can use the store. It gets the keys by its standard input, so no object has them.
-    ``seconds``: for a long command. Raises ApiError and ModuleError."""
+    """Run a temporary Pod that can use the store, and yield the ``Commands`` for it until the block ends.
+
+    The Pod gets the store's ``settings`` through its standard input, so that no Kubernetes object has the keys.
+    ``seconds`` extends its lifetime for a long command. With ``has_volume``, it has a volume like that of a member.
+    Raises ApiError, and ModuleError if the Pod does not start.
+    """
     namespace, patience = module.params["namespace"], module.params.get("wait_timeout", 300)
     if client.get(f"{collection_path('v1', 'Namespace')}/{namespace}") is None:  # in check mode, before site
         namespace = "default"
@@ -112,7 +124,10 @@ def open_pod(
 
 
 def read_key(backup: Mapping[str, Any]) -> str:
-    """Never print it. Empty if its file cannot be read. ``backup``: the option."""
+    """Return the encryption key from the key file of the option ``backup``, or "" if that cannot be read.
+
+    Never print the key.
+    """
     try:
         key = Path(backup["key_file"] or "").read_text().strip()
     except (OSError, ValueError):
@@ -122,7 +137,12 @@ def read_key(backup: Mapping[str, Any]) -> str:
 
 
 def read_store_settings(module: Module, database: Database, setup: Setup) -> tuple[str, list[Finding]]:
-    """From the options and the Secret that they name. Empty with findings, and without backups."""
+    """Return the settings of the store for the members, and the findings that keep them from being made.
+
+    The settings are JSON that is made from the module's options, the files that they name and the user's Secret in the
+    control plane. Never print them. They are empty if there are findings, or if the setup has no backups. Raises
+    ApiError.
+    """
     if not setup.backup_image:
         return "", []
     backup, control = module.params["backup"], module.client()
@@ -142,20 +162,28 @@ def read_store_settings(module: Module, database: Database, setup: Setup) -> tup
 
 
 def read_present_settings(client: Client, database: Database) -> str:
-    """Return the settings of the store that this cluster has, or an empty string. Never print them. Raises ApiError."""
+    """Return the settings of the store from the Secret in this cluster, or an empty string without that Secret.
+
+    Never print the settings. Raises ApiError.
+    """
     secret = decode_secret(client.get(object_path(make_store_secret(database, ""))))
     return secret.get(places.STORE_SETTINGS.name, "")
 
 
 def _make_finding(context: str, message: str, cure: str) -> Finding:
+    """Return the refusal which says that the members cannot use the store, with this message and cure."""
     return FatalFinding("postgresql.store", context, message, "the members cannot use the store", cure)
 
 
 def check_store(
     module: Module, clients: Mapping[str, Client], database: Database, setup: Setup, settings: str, *, is_empty: bool
 ) -> list[Finding]:
-    """From each cluster whose member does not have these settings yet. ``is_empty``: it is about to be created without
-    data. Raises ApiError and ModuleError."""
+    """Try the store from a temporary Pod in each cluster whose member does not have these settings yet.
+
+    Each Pod writes, reads and deletes a small object. Returns a refusal for each cluster in which that fails.
+    ``is_empty`` says that the database is about to be created without data, and then earlier archives of its name are a
+    risk. Raises ApiError, and ModuleError if a Pod cannot make the attempt.
+    """
     secret, folder = make_store_secret(database, settings), get_folder(module.params["backup"], database.key)
     own = [name for name in database.placement if name in clients]
     untried = [name for name in own if not contains(clients[name].get(object_path(secret)), secret)]
@@ -178,7 +206,11 @@ def check_store(
 
 
 def describe_last_commit(seconds: object) -> str:
-    """``seconds``: as pod/recovery.py returns them."""
+    """Return a phrase that gives the time of the last commit of a restored database.
+
+    ``seconds`` is that time since the epoch, as pod/recovery.py returns it. Without a valid time, the phrase says that
+    the last commit is in the base backup.
+    """
     if not isinstance(seconds, float) or not 0 < seconds < 2**36:
         return "its last commit is in the base backup"
     return f"its last commit is of {describe_time(seconds)}"
@@ -187,7 +219,12 @@ def describe_last_commit(seconds: object) -> str:
 def back_up(
     module: Module, cluster: Mapping[str, Any], marked: Collection[str], uids: Mapping[str, str]
 ) -> dict[str, Any]:
-    """The result of the module database_backup. Raises ApiError and ModuleError."""
+    """Let a healthy member write a base backup to the store, and test its restore if the options ask for that.
+
+    A replica is preferred, and the clusters in ``marked`` are left out. ``uids`` has the identity that each context
+    must still have. Returns the result of the module database_backup, with ``changed`` and ``summary``. Raises
+    ApiError, and ModuleError if the database has no store or no healthy member, or if the backup or its test fails.
+    """
     database, setup, contexts = parse_database(cluster, POSTGRESQL), get_setup(cluster), Contexts(module.params)
     if not setup.backup_image:
         raise ModuleError(
@@ -209,7 +246,7 @@ def back_up(
 
 
 def _take(module: Module, members: list[Commands], cluster: Mapping[str, Any]) -> str:
-    """In the first of them. Returns a summary."""
+    """Take a base backup in the first member, test it in the cluster of the second if asked, and return a summary."""
     key, first = parse_database(cluster, POSTGRESQL).key, members[0]
     try:
         taken = first.run(backup_commands.take, seconds=module.params["timeout"])
@@ -222,7 +259,7 @@ def _take(module: Module, members: list[Commands], cluster: Mapping[str, Any]) -
         raise ModuleError(f"{key}: {summary}, but no other cluster can prove it. Run status.")
     try:
         last_commit = _prove(module, members[1].client, cluster)
-        first.run(backup_commands.survey)  # for status
+        first.run(backup_commands.survey)  # so that status shows the time of this test
     except CommandError as problem:
         raise ModuleError(
             f"{key}: {summary}, but its restore test has failed: {problem}. Do not rely on it."
@@ -231,6 +268,7 @@ def _take(module: Module, members: list[Commands], cluster: Mapping[str, Any]) -
 
 
 def _prove(module: Module, client: Client, cluster: Mapping[str, Any]) -> str:
+    """Restore and check the archive in a temporary Pod, and return a phrase about its last commit."""
     database, setup, seconds = parse_database(cluster, POSTGRESQL), get_setup(cluster), module.params["timeout"]
     settings = read_present_settings(client, database)
     if not settings:

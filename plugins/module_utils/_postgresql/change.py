@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Changes an existing PostgreSQL: first its volumes, then its parameters and members, and its proxies last."""
+"""Change an existing PostgreSQL: first its volumes, then its parameters and members, and its proxies last."""
 
 from __future__ import annotations
 
@@ -77,19 +77,24 @@ _LONG_TRANSACTION = (
 
 @dataclass(frozen=True)
 class Change:
-    """``cluster``: as it is now. ``clients``: of the data planes that are not marked. ``lock``: takes the Lease."""
+    """Check and plan the change of one existing PostgreSQL, and enlarge its volumes."""
 
     module: Module
-    cluster: dict[str, Any]
-    lock: Callable[[], object]
-    clients: Mapping[str, Client]
+    cluster: dict[str, Any]  # The Cluster as it is before the change.
+    lock: Callable[[], object]  # Takes the Lease.
+    clients: Mapping[str, Client]  # By context, for the data planes that are not marked.
 
     @property
     def database(self) -> Database:
+        """Return the name and the placement of the database, as its Cluster has them."""
         return parse_database(self.cluster, POSTGRESQL)
 
     def plan(self, members: Members) -> tuple[Setup, Growth]:
-        """Raises ModuleError with all reasons against it."""
+        """Check the requested change, and return the new setup and the volumes that must grow.
+
+        A new image or new parameters are tried first, and the setup has the result of that trial. Raises ModuleError
+        with the reasons against the change.
+        """
         module, database, existing = self.module, self.database, get_setup(self.cluster)
         setup = replace_options(existing, module.params)
         if setup.backup_image:
@@ -117,9 +122,11 @@ class Change:
         return tried, growth
 
     def plan_store(self, setup: Setup) -> tuple[Setup, str]:
-        """Return the setup with the store that the members will have, and the settings for them. Raises ModuleError.
+        """Check the requested store, and return the unchanged setup and the settings of the store for the members.
 
-        The settings are empty without backups, and if the members keep theirs.
+        The settings are empty without backups. They are also empty, with a warning, if they cannot be made but the
+        place of the backups stays the same, so that the members keep theirs. Raises ModuleError if the store is
+        unusable, or if the archive would get a second encryption key.
         """
         module, database, existing = self.module, self.database, get_setup(self.cluster)
         settings, findings = read_store_settings(module, database, setup)
@@ -135,7 +142,11 @@ class Change:
         return setup, settings
 
     def _try(self, setup: Setup, members: Members) -> Setup:
-        """Check mode makes no Pod, and uses that of a member if it has the image and the memory."""
+        """Run the trial of a setup, and return the setup with the result, or raise ModuleError if it is refused.
+
+        Check mode creates no Pod. It uses the Pod of a member that has the image and the memory, or else skips the
+        trial.
+        """
         module, database = self.module, self.database
         if module.check_mode:
             running = [each for each in members.by_pod.values() if each.report]
@@ -149,13 +160,16 @@ class Change:
         if tried.patroni != setup.patroni:
             etcd = module.client().get(cluster_path(*setup.etcd.split("/")))
             findings += check_etcd_version(tried, get_etcd_version(etcd))
-        else:  # a person has accepted it before
+        else:  # a person has accepted this version of Patroni before
             findings = [each for each in findings if not each.acceptable]
         refuse(module, findings, "change")
         return tried
 
     def _check_older_image(self, setup: Setup, members: Members) -> list[Finding]:
-        """The members get new parameters before they get the new image."""
+        """Try new parameters in a member that still has the old image, and return the refusals.
+
+        This is needed because the members get new parameters before they get the new image.
+        """
         existing = get_setup(self.cluster)
         older = [each for each in members.by_pod.values() if each.settings and each.image != setup.image]
         if not older or setup.parameters == existing.parameters:
@@ -166,13 +180,19 @@ class Change:
         return explain_older_image(findings, older[0].image)
 
     def _try_in_member(self, usable: Sequence[Member], setup: Setup) -> tuple[Setup, list[Finding]]:
+        """Run the trial of a setup in the container of one of these members, preferably a replica."""
         pod = min(usable, key=lambda each: each.is_primary).pod
         return try_in_container(self._get_client(pod), (self.database.namespace, pod, POSTGRESQL), setup)
 
     def _get_client(self, pod: str) -> Client:
+        """Return the client for the cluster of this member."""
         return self.clients[self.database.get_context(pod)]
 
     def grow(self, growth: Growth, size: str) -> dict[str, Any]:
+        """Enlarge or replace the volumes in ``growth`` so that they have this size, and return a module result.
+
+        Check mode only lists the steps. Raises ApiError and ModuleError.
+        """
         lines = [f"enlarge the volume of {pod} to {size}" for pod in growth.in_place]
         lines += [f"give {pod} a new volume of {size}" for pod in growth.new]
         if lines and not self.module.check_mode:
@@ -182,7 +202,7 @@ class Change:
 
 
 def lock_cluster(module: Module, cluster: dict[str, Any], lock: Callable[[], object]) -> None:
-    """Raises ModuleError if another run has changed it since it was read."""
+    """Take the Lease, and raise ModuleError if another run has changed the setup since ``cluster`` was read."""
     lock()
     now = module.client().get(object_path(cluster), missing_ok=False)
     if get_setup(now) != get_setup(cluster):
@@ -190,13 +210,18 @@ def lock_cluster(module: Module, cluster: dict[str, Any], lock: Callable[[], obj
 
 
 def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore) -> dict[str, Any]:
-    """Raises ModuleError if it is refused, or does not work in time."""
+    """Update an existing PostgreSQL to what the module's options ask for, and return the result of the module.
+
+    The certificates and links come first. Then the change is checked, and members in replaced clusters are locked out.
+    The volumes, the objects, the members, the proxies and the users follow. ``lock`` takes the Lease, and ``stores``
+    opens the coordinator. Raises ModuleError if the change is refused, or does not work in time.
+    """
     finish_deletion(module, cluster)
-    # Each write waits for this. A run with an older inventory must not undo what another has done since it began.
+    # Each write first calls this. A run with an older inventory must not undo what another has done since it began.
     lock = cache(partial(lock_cluster, module, cluster, lock))
     work = Change(module, cluster, lock, connect_unmarked(module))
     refuse(module, check_tls(work.database.key, get_setup(cluster)), "change")
-    # These first, because nothing else works with certificates that have expired, or with old addresses.
+    # These come first, because nothing else works with certificates that have expired, or with old addresses.
     renewal = make_renewal(module, work.clients, cluster, lock)
     renewed, connected = renewal.update(), connect_members(module, work.clients, cluster)
     members = read_members(work.clients, work.database)
@@ -220,7 +245,10 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
 
 
 def complete_and_serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
-    """Run ``complete`` and ``serve`` for a PostgreSQL that exists. Raises ModuleError.
+    """Update the members of an existing PostgreSQL, and then its passwords, users and SQL databases.
+
+    Returns the joined results of ``complete`` and ``serve``, and raises their ModuleError. If only replicas that may
+    wait for a transaction make ``complete`` fail, ``serve`` still runs before the error is raised.
 
     A team can keep a replica from answering or from catching up for as long as it likes. That must not keep a leaked
     password alive, or hold up the users of other teams.
@@ -240,7 +268,15 @@ def complete_and_serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
 
 
 def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
-    """Wait until all members run as the setup says, and open it to clients. Raises ModuleError."""
+    """Roll the members until all run as the setup says, and open the database to clients.
+
+    This also saves the copies of the Cluster, sets the first passwords of our roles, updates the proxies and the
+    Services for clients, deletes unused objects, and moves the primary to its home. ``is_new`` says that the database
+    has just been created.
+
+    Returns a module result, whose ``restarted`` lists the members that were replaced or restarted. Raises ModuleError
+    if the database does not work in time.
+    """
     module, database = roll.module, roll.database
     roll.is_new = is_new
     copies = save_copies(module)  # now, so that a new control plane knows of a change that is half done
@@ -264,7 +300,7 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
     files = read_files(roll.control, database, roll.clients)
     opened = [update_proxy(module, client, database, roll.setup, files) for client in roll.clients.values()]
     opened += [_open_to_clients(module, client, database) for client in roll.clients.values()]
-    if roll.replaced or any(each["changed"] for each in opened):  # its certificate may lack their addresses
+    if roll.replaced or any(each["changed"] for each in opened):  # the certificate may lack new addresses
         opened.append(make_renewal(module, roll.clients, roll.cluster, roll.lock).update())
     if not (module.check_mode or roll.members.marked):
         was_helped |= delete_unused(roll.control, roll.clients, database, roll.setup, roll.lock)
@@ -276,7 +312,11 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
 
 
 def serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
-    """After ``complete``, make what applications need. Raises ModuleError."""
+    """Change the passwords of our own accounts, and give the server the users and SQL databases of the inventory.
+
+    Call this after ``complete``. Returns a module result. In check mode, it only warns while members are out of date.
+    Raises ModuleError.
+    """
     if roll.module.check_mode and roll.list_outdated():
         roll.module.warn(
             f"{roll.database.key}: its users and databases are only compared when its members are up to date."
@@ -288,7 +328,7 @@ def serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
 
 
 def _describe(module: Module, database: Database, lines: list[str]) -> dict[str, Any]:
-    """A result for steps that no object shows."""
+    """Display steps that no Kubernetes object shows, and return a module result with them as its diff."""
     module.display(*(f"{database.key}: {'would ' if module.check_mode else ''}{line}" for line in lines))
     return {"changed": bool(lines), "diff": {"prepared": "\n".join(f"{database.key}: {line}" for line in lines)}}
 
@@ -297,7 +337,10 @@ def _require_writes(roll: SetupRoll) -> None:
     """Raise ModuleError if the members work, and writes still wait, are refused or could be lost."""
 
     def find_obstacles() -> list[str]:
-        """Read the members again. A primary that does not answer has no alarm either, which must not count."""
+        """Read the members again, and return their alarms, or else their problems.
+
+        A primary that does not answer has no alarm either, which must not count as success.
+        """
         return find_alarms(roll.read().samples) or roll.members.find_problems()
 
     # A replica that has just begun to stream has not yet confirmed the commits that have waited for it.
@@ -314,7 +357,11 @@ def _require_writes(roll: SetupRoll) -> None:
 
 
 def _set_first_passwords(roll: SetupRoll) -> bool:
-    """A password that somebody has changed is left to repair: applications may use the new one."""
+    """Give our roles that are missing or have no password their passwords, and return whether there were any.
+
+    A password that somebody has changed only causes a warning, and is left to ``repair``, because applications may use
+    the new one.
+    """
     primary, database = roll.await_primary("check its passwords"), roll.database
     passwords = read_passwords(roll.control, roll.clients, database)
     wrong = list_wrong_roles(primary.roles, passwords)
@@ -328,7 +375,7 @@ def _set_first_passwords(roll: SetupRoll) -> bool:
 
 
 def _open_to_clients(module: Module, client: Client, database: Database) -> dict[str, Any]:
-    """The Service of one data plane for clients outside."""
+    """Update the Service of one data plane for clients outside the clusters, and return a module result."""
     params = module.params
     of_etcd = Contexts(params)[client.context]["clients"]
     options = {**of_etcd, "exposure": params["client_exposure"] or of_etcd["exposure"], "wait": True, "wait_sleep": 1.0}

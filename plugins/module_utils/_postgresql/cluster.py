@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Checks what is requested of a PostgreSQL, and writes its objects."""
+"""Check what is requested of a PostgreSQL, and write its Kubernetes objects."""
 
 from __future__ import annotations
 
@@ -75,8 +75,12 @@ Steps = list[tuple[Client, Change]]
 
 
 def make_setup(params: Mapping[str, Any], etcd: Mapping[str, Any] | None, placement: Sequence[str]) -> Setup:
-    """Of a new database. Its scope is random, so that it does not find the keys of an earlier one. ``etcd``: that
-    Cluster. The members use the same network."""
+    """Return the setup of a new PostgreSQL from the module's options.
+
+    The scope is random, so that the database does not find the keys of an earlier one in the coordinator. ``etcd`` is
+    the Cluster of the coordinator, whose kind of network the members use too. If it is None, the setup has no etcd
+    hosts, and only serves for checks.
+    """
     scope = f"{params['name']}-{secrets.token_hex(4)}"
     setup = _add_needs(Setup(scope, etcd_hosts=[], mesh={}, has_tls=True, **_select_options(params)), params)
     if etcd is None:
@@ -90,12 +94,16 @@ def make_setup(params: Mapping[str, Any], etcd: Mapping[str, Any] | None, placem
 
 
 def _select_options(params: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the fields of a setup that come directly from the module's options."""
     image = params["backup"]["image"] if is_requested(params["backup"]) else ""
     return {name: params[name] for name in OPTIONS} | {"backup_image": image}
 
 
 def _add_needs(setup: Setup, params: Mapping[str, Any]) -> Setup:
-    """What extensions and slots need stays if they only leave the inventory, because they still exist then."""
+    """Return the setup with the extensions, locales, logical slots and number of users that the inventory needs.
+
+    What extensions and slots need stays if they merely leave the inventory, because they still exist then.
+    """
     databases = roles.select(params["databases"]).values()
     entries = [each for database in databases for each in roles.list_extensions(database)]
     present, absent = ({str(each.get("name")) for each in entries if each["state"] == state} for state in roles.STATES)
@@ -107,6 +115,7 @@ def _add_needs(setup: Setup, params: Mapping[str, Any]) -> Setup:
 
 
 def _check_entries(params: Mapping[str, Any], setup: Setup) -> list[Finding]:
+    """Return a refusal for each mistake in the users, SQL databases, slots and new passwords of the inventory."""
     users, databases = params["users"], params["databases"]
     problems = [
         *roles.find_refused_entries(users, databases),
@@ -117,7 +126,10 @@ def _check_entries(params: Mapping[str, Any], setup: Setup) -> list[Finding]:
 
 
 def check_request(module: Module, setup: Setup) -> list[Finding]:
-    """What can be seen without a cluster."""
+    """Return the findings about the requested options that can be seen without asking any cluster.
+
+    If a size or a resource is invalid, only that is returned, because the other checks calculate with them.
+    """
     name, backup = module.params["name"], module.params["backup"]
     if unreadable := check_quantities(name, setup):
         return unreadable
@@ -129,6 +141,11 @@ def check_request(module: Module, setup: Setup) -> list[Finding]:
 
 
 def refuse(module: Module, findings: Sequence[Finding], verb: str) -> None:
+    """Raise ModuleError with all findings that block the run, if there are any.
+
+    A risk does not block if its id is in the option ``accept``. ``verb`` completes the message, as in ``cannot create
+    postgresql/db``.
+    """
     if blocking := select_blocking(findings, module.params["accept"]):
         key = f"{module.params['namespace']}/{module.params['name']}"
         raise ModuleError("\n  ".join([f"cannot {verb} {key}, and nothing of it was written:", *map(str, blocking)]))
@@ -137,8 +154,12 @@ def refuse(module: Module, findings: Sequence[Finding], verb: str) -> None:
 def plan_new_cluster(
     module: Module, etcd: Mapping[str, Any] | None, state: QuorumState | None
 ) -> tuple[Rendering, str]:
-    """Also the settings of its store. ``etcd`` and ``state``: its Cluster and its quorum. Raises ModuleError with all
-    reasons against it."""
+    """Check that a new PostgreSQL can be created, and return its objects and the settings of its store.
+
+    ``etcd`` and ``state`` are the Cluster and the quorum of the coordinator, or None if that does not exist. Temporary
+    Pods try the store, the image and the parameters, except in check mode. The settings are empty without backups.
+    Raises ModuleError with the reasons against the database.
+    """
     params, control, contexts = module.params, module.client(), Contexts(module.params)
     placement = params["placement"] or (get_placement(etcd) if etcd else contexts.data)[:MEMBERS]
     setup = make_setup(params, etcd, placement)
@@ -163,8 +184,12 @@ def plan_new_cluster(
 
 
 def plan_store(module: Module, database: Database, setup: Setup, verb: str) -> tuple[Setup, str]:
-    """For a database without data. The setup with what it is to be restored from, and the settings of its store.
-    Raises ModuleError."""
+    """Check the store of a database that has no data yet, and choose the backup to restore, if any.
+
+    Returns the setup with that choice, and the settings of the store, which are empty without backups. ``verb`` is for
+    the message of a refusal. Raises ModuleError if the store is unusable, if no backup fits, or if an empty database
+    would get the name of earlier backups and that risk is not accepted.
+    """
     settings, findings = read_store_settings(module, database, setup)
     refuse(module, findings, verb)
     if settings:
@@ -179,6 +204,11 @@ def plan_store(module: Module, database: Database, setup: Setup, verb: str) -> t
 
 
 def create(module: Module, rendering: Rendering, settings: str, open_store: OpenStore) -> dict[str, Any]:
+    """Write the links, certificates and other objects of a new PostgreSQL, and return a module result.
+
+    The remains of an earlier database of this name are deleted first. ``settings`` are those of the store, and
+    ``open_store`` opens the coordinator. This does not wait for the members. Raises ApiError and ModuleError.
+    """
     key = f"{module.params['namespace']}/{module.params['name']}"
     delete_remains(module, module.client(), open_store, lambda other: other == key)
     clients = connect_unmarked(module)
@@ -195,6 +225,10 @@ def create(module: Module, rendering: Rendering, settings: str, open_store: Open
 def make_renewal(
     module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
 ) -> Renewal:
+    """Return the ``Renewal`` that issues and renews the certificate of this PostgreSQL.
+
+    When the trusted CAs change, it also replaces the proxies, because HAProxy only reads them when it starts.
+    """
     database = parse_database(cluster, POSTGRESQL)
     load_trust = partial(_replace_proxies, module, clients, cluster)
     names, copies = list_names(database), list_copies(cluster)[:1]
@@ -204,12 +238,17 @@ def make_renewal(
 def _replace_proxies(
     module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], files: Files, _is_down: bool
 ) -> None:
+    """Update the proxies in all these data planes, so that they trust the CAs in ``files``."""
     for client in clients.values():
         update_proxy(module, client, parse_database(cluster, POSTGRESQL), get_setup(cluster), files)
 
 
 def update_proxy(module: Module, client: Client, database: Database, setup: Setup, files: Files) -> dict[str, Any]:
-    """Of one data plane, and wait for it. Raises ModuleError."""
+    """Write the proxies of one data plane, wait until they are ready, and update their PodDisruptionBudget.
+
+    ``files`` are the certificates of the database. Returns a module result with ``changed`` and ``objects``. Raises
+    ApiError, and ModuleError if the proxies are not ready in time.
+    """
     objects = make_proxy(database, setup, client.context, files[TRUSTED])
     steps = plan_objects(client, objects)
     if not module.check_mode:
@@ -222,9 +261,10 @@ def update_proxy(module: Module, client: Client, database: Database, setup: Setu
 
 
 def _plan_budget(client: Client, proxies: dict[str, Any]) -> Writes:
-    """Plan the budget that keeps both proxies from being evicted together. ``proxies``: their Deployment.
+    """Plan the PodDisruptionBudget that keeps both Pods of the Deployment ``proxies`` from being evicted together.
 
-    With only one node for them, the first proxy could not start again, and so that node could never be drained.
+    There is no budget if only one node can run the proxies. The first proxy could not start again then, and so that
+    node could never be drained.
     """
     deployment = client.get(object_path(proxies))
     if deployment is None:  # in check mode
@@ -237,7 +277,10 @@ def _plan_budget(client: Client, proxies: dict[str, Any]) -> Writes:
 
 
 def _plan_etcd_client(control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> Steps:
-    """The etcd renews it."""
+    """Plan the Secret with the client certificate for the coordinator, in each data plane with a member.
+
+    The certificate is renewed together with those of the etcd.
+    """
     copy = list_copies(cluster)[1]
     namespace, _slash, name = copy.source.partition("/")
     secret = copy.make_secret(read_files(control, Database(namespace, name, "etcd")))
@@ -255,10 +298,15 @@ def write_objects(
     *,
     lock: Callable[[], object] = bool,
 ) -> dict[str, Any]:
-    """Write the Cluster, and before it all that its members need. Of the proxies only what is missing: they are
-    changed last. ``observed``: the existing Cluster. ``files``: its certificates, by default those
-    in the control plane. ``settings``: of
-    its backups, empty to leave them as they are. ``lock``: is called before anything is written."""
+    """Write the Cluster of a PostgreSQL, and before it all that its members need, and return a module result.
+
+    The members need the ComponentDefinition, Secrets, ConfigMaps and a user in the coordinator. The record of setups is
+    updated too. Of the proxies, only missing objects are created, because existing proxies are changed last.
+
+    ``observed`` is the existing Cluster, or None for a new database, which gets new passwords. ``files`` are the
+    certificates, or None for those in the control plane. ``settings`` are those of the store, or empty to leave them as
+    they are. ``lock`` is called before anything is written. Raises ApiError and ModuleError.
+    """
     params, control, clients = module.params, module.client(), connect_unmarked(module)
     database, setup = parse_database(rendering.cluster, POSTGRESQL), get_setup(rendering.cluster)
     store, namespace = open_store(setup.etcd), params["operator_namespace"]
@@ -296,11 +344,19 @@ def write_objects(
 
 
 def list_missing(client: Client, bodies: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-    """KubeBlocks would not use a definition any more after a change, and its API server adds defaults."""
+    """Return those of these objects that do not exist in the cluster.
+
+    A ComponentDefinition is only written if it is missing. KubeBlocks would not use a definition any more after a
+    change, and the API server adds defaults to it.
+    """
     return [body for body in bodies if client.get(object_path(body)) is None]
 
 
 def plan_objects(client: Client, desired: Sequence[dict[str, Any]]) -> Steps:
+    """Return the writes that would give a cluster the desired objects, each as the client and the change.
+
+    Nothing is written. Raises ApiError, and ModuleError if an object exists that this collection has not created.
+    """
     observed = [client.get(object_path(body)) for body in desired]
     require_own_objects(client.context, observed)
     return [(client, change) for change in plan_changes(observed, desired)]
@@ -309,7 +365,11 @@ def plan_objects(client: Client, desired: Sequence[dict[str, Any]]) -> Steps:
 def prepare_takeover(
     control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any], operator_namespace: str
 ) -> dict[str, Any]:
-    """Write what the copy of a Cluster needs, as this version renders it, and return that Cluster. No Pod changes."""
+    """Write what a new control plane needs for the saved copy of a Cluster, and return the Cluster to create.
+
+    The ComponentDefinition, the ConfigMaps and the spec of the Cluster are as this version of the collection renders
+    them. The record of setups is extended too. No Pod changes. Raises ApiError and ModuleError.
+    """
     database = parse_database(cluster, POSTGRESQL)
     rendering = render(database, get_setup(cluster), cluster["spec"]["terminationPolicy"])
     record = extend_record(control, operator_namespace, database, get_setup(cluster))
@@ -320,5 +380,5 @@ def prepare_takeover(
 
 
 def replace_options(existing: Setup, params: Mapping[str, Any]) -> Setup:
-    """As requested. It stays with its etcd."""
+    """Return an existing setup with the options that the module requests, except that it keeps its coordinator."""
     return _add_needs(replace(existing, **_select_options(params) | {"etcd": existing.etcd}), params)

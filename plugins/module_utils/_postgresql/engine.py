@@ -1,5 +1,5 @@
 # Private to this collection.
-"""PostgreSQL with Patroni as a database engine."""
+"""Provide PostgreSQL with Patroni as a database engine for the playbooks."""
 
 from __future__ import annotations
 
@@ -59,6 +59,10 @@ from .rules.tls import list_copies
 
 
 def _inspect_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
+    """Return the state of one member with the details that ``status`` needs, or None if it does not respond.
+
+    The details include closed ports of the proxy, the state of archiving and, for the primary, changed passwords.
+    """
     output = inspect_member(client, namespace, pod, timeout)
     state, verifiers, advice = parse_state(pod, output), parse_roles(output), list[str]()
     if state is None:
@@ -71,6 +75,10 @@ def _inspect_member(client: Client, namespace: str, pod: str, timeout: float) ->
 
 
 def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
+    """Return the failures, advice and notes that ``status`` shows for a PostgreSQL, and the ages of its backups.
+
+    The local address is tried again in each cluster in which no member has reached the primary through it.
+    """
     details = {each["context"]: each["details"] for each in samples if not each["error"]}
     doubtful = {name: each for name, each in clients.items() if name not in details or details[name]["closed_ports"]}
     failures = find_dangers(samples) + find_read_only(samples)
@@ -85,6 +93,11 @@ def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequenc
 
 
 def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
+    """Return the reasons why a new control plane must not create this Cluster again.
+
+    The reasons are a database without TLS, and members that run with another Patroni scope, unless a majority has the
+    scope of the Cluster.
+    """
     if findings := check_tls("PostgreSQL", get_setup(cluster)):
         return [f"{findings[0].message}. Use that version"]
     scope, reports = get_setup(cluster).scope, read_reports(clients, parse_database(cluster, POSTGRESQL))
@@ -96,6 +109,8 @@ def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -
 
 
 class PostgreSQL(Engine):
+    """Give the playbooks the ports, checks and operations of a PostgreSQL with Patroni."""
+
     name, definition = POSTGRESQL, DEFINITION
     client_port, peer_port = PORT, API_PORT
     proxy_ports = MappingProxyType({"ingress": (PORT, READ_PORT, POOL_PORT), "egress": (PORT, GUARD_PORT)})
@@ -132,40 +147,60 @@ class PostgreSQL(Engine):
     )
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
+        """Return the state of one member, or None if neither its Patroni nor its guard responds.
+
+        ``timeout`` is the seconds for one answer. Raises ApiError.
+        """
         return read_member(client, namespace, pod, timeout)
 
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
+        """Return a line for each reason why the members are not one primary with replicas that could replace it.
+
+        ``replicas`` is the number of all members, and ``unavailable`` is the number of those in marked clusters.
+        """
         return find_member_problems(samples, replicas, unavailable)
 
     def find_alarms(self, samples: Sequence[MemberSample]) -> list[str]:
+        """Return a line for each primary that completes no commit."""
         return find_alarms(samples)
 
     def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
+        """Return a line for each problem of the members that does not stop writes yet, such as a pending restart."""
         return find_member_warnings(samples)
 
     def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
+        """Return lines if the Pods of the members, or the parameters in Patroni, differ from what the Cluster says."""
         outdated = find_outdated(samples, parse_database(cluster, POSTGRESQL).definition)
         return outdated + find_other_parameters(samples, get_setup(cluster).settings)
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
+        """Return the command with which a member reports its state, and which members and API servers it reaches.
+
+        ``apis`` maps contexts to the URLs of their API servers.
+        """
         return make_probe(apis)
 
     def parse_probe(self, text: str) -> MemberView:
+        """Return what a member sees of the other members and the API servers, from the output of its probe."""
         return parse_view(text)
 
     def check_replicas(self, replicas: int) -> list[Finding]:
+        """Return no finding about the number of members, because a PostgreSQL always has three."""
         return []  # nobody can choose their number
 
     def check_placement(
         self, replicas: int, placement: Sequence[str], data_planes: Sequence[str], domains: Mapping[str, str]
     ) -> list[Finding]:
+        """Return a refusal unless the placement has three data planes in three different failure domains."""
         return check_domains(placement, domains)
 
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
+        """Return a Pod spec with the ports, resources and security settings of a member, for ``preflight``."""
         container = {"name": POSTGRESQL, "image": image, "ports": CONTAINER_PORTS, "resources": resources}
         return {"securityContext": POD_SECURITY, "containers": [container | {"securityContext": CONTAINER_SECURITY}]}
 
     def make_proxy_templates(self, name: str, image: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
+        """Return a reduced Pod template for each proxy in one data plane, for the checks of ``preflight``."""
         container = {"image": image, "resources": resources, "securityContext": CONTAINER_SECURITY}
         containers = [container | {"name": each} for each in ("haproxy", "pgbouncer")]
         spec = {"securityContext": POD_SECURITY, "containers": containers}

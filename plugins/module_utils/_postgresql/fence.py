@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Locks out the member in a cluster that was replaced, before its successor gets the passwords.
+"""Lock out the member in a cluster that was replaced, before its successor gets the passwords.
 
 See rules/fence.py for the danger.
 """
@@ -34,8 +34,8 @@ def fence_replaced_clusters(
 ) -> dict[str, str]:
     """Lock out the members in clusters that were replaced, and return the next ``cluster_uids`` of the setup.
 
-    ``clients``: of the data planes that are not marked. If the fence cannot be made now, this only warns as long as the
-    new clusters are marked, because they get no passwords then. Otherwise it raises ModuleError.
+    ``clients`` are those of the data planes that are not marked. If the fence cannot be made now, this only warns as
+    long as the new clusters are marked, because they get no passwords then. Otherwise it raises ModuleError.
     """
     database, known = parse_database(cluster, POSTGRESQL), get_setup(cluster).cluster_uids
     present = read_cluster_uids(module, database)
@@ -63,9 +63,9 @@ def fence_replaced_clusters(
 
 
 def lock_out(roll: MemberRoll, pods: Sequence[str], open_store: OpenStore, *, is_confirmed: bool) -> None:
-    """Give the members that this roll knows new passwords, and end their replication to ``pods``.
+    """Give the members that this roll knows new passwords, and end their replication to the old members ``pods``.
 
-    ``is_confirmed``: whether a replica must have the new passwords. Raises ApiError and ModuleError.
+    ``is_confirmed`` says whether a replica must have the new passwords. Raises ApiError and ModuleError.
     """
     rotate_passwords(roll, {account: make_password() for account in OF_MEMBERS}, open_store, is_confirmed=is_confirmed)
     roll.read()

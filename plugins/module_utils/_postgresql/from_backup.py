@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Creates a PostgreSQL from a backup. Its setup has the field ``restore`` until that is finished."""
+"""Create a PostgreSQL from a backup, and continue such a restore if it was interrupted.
+
+The field ``restore`` of the setup is set until the restore is finished.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,11 @@ from .rules.setup import get_setup
 
 
 def show_times(module: Module) -> None:
-    """From the first data plane that can read the store."""
+    """Display the spans of time to which the backups in the store can be restored.
+
+    A temporary Pod lists them in the first data plane that can read the store. A data plane that cannot only causes a
+    warning. Raises ModuleError if the options are refused.
+    """
     params, setup = module.params, make_setup(module.params, None, ())
     if not setup.backup_image:
         return
@@ -47,7 +54,11 @@ def show_times(module: Module) -> None:
 
 
 def check_restore(module: Module, cluster: Mapping[str, Any] | None) -> None:
-    """Raises ModuleError if the option restore, or its absence, does not fit this Cluster."""
+    """Raise ModuleError if the option ``restore``, or its absence, does not fit the state of the database.
+
+    A restore needs a valid time and a store, and never overwrites a database. A database whose restore is unfinished
+    cannot be changed. ``cluster`` is None if the database does not exist.
+    """
     params = module.params
     key, unfinished = f"{params['namespace']}/{params['name']}", get_setup(cluster).restore if cluster else {}
     if not params["restore"]:
@@ -62,6 +73,7 @@ def check_restore(module: Module, cluster: Mapping[str, Any] | None) -> None:
 
 
 def _suggest(key: str, unfinished: Mapping[str, Any]) -> str:
+    """Return a sentence with the command that continues an unfinished restore."""
     request = unfinished["request"]
     time = "" if request["target"] is None else f" -e restore_target_time={format_target_time(request['target'])}"
     options = f"-e restore_name={key.partition('/')[2]} -e restore_backup={request['scope'] or 'latest'}{time}"
@@ -71,7 +83,11 @@ def _suggest(key: str, unfinished: Mapping[str, Any]) -> str:
 def continue_restore(
     module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
 ) -> dict[str, Any]:
-    """An attempt that has failed is followed by a new one, which may have another time. Raises ModuleError."""
+    """Continue the unfinished restore of an existing Cluster, and return the result of the module.
+
+    An attempt that has failed is followed by a new attempt, which may have another target time. Raises ModuleError if
+    an attempt with another request has begun and not failed, or if the restore fails.
+    """
     database, setup = parse_database(cluster, POSTGRESQL), get_setup(cluster)
     client = Contexts(module.params).client(database.placement[0])
     connect_members(module, connect_unmarked(module), cluster)
@@ -91,7 +107,11 @@ def continue_restore(
 def finish_restore(
     module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
 ) -> dict[str, Any]:
-    """Wait until it works. Raises ModuleError."""
+    """Wait until a restored PostgreSQL has its data and all members work, and remove ``restore`` from its setup.
+
+    The database is also opened to clients. Returns the result of the module, whose ``summary`` says what was restored.
+    Raises ModuleError if the restore fails or takes too long.
+    """
     database, setup, clients = parse_database(cluster, POSTGRESQL), get_setup(cluster), connect_unmarked(module)
     save_copies(module)
     summary = await_data(module, clients, database, setup.restore)

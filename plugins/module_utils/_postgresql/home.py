@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Moves the primary to its home."""
+"""Move the primary of a PostgreSQL to its home."""
 
 from __future__ import annotations
 
@@ -28,7 +28,11 @@ from .rules.setup import get_setup
 def move_home(
     module: Module, clients: Mapping[str, Client], cluster: dict[str, Any], members: Members, lock: Callable[[], object]
 ) -> bool:
-    """Returns whether it has moved. ``members``: as they have just been read. Raises ApiError and ModuleError."""
+    """Switch the primary over to the member in its home, and return whether it has moved or would move.
+
+    Nothing happens if the database has no home, or if the primary is there. An obstacle, such as a cordoned node, is
+    only displayed. ``members`` must just have been read. Raises ApiError and ModuleError if the switchover fails.
+    """
     database, home = parse_database(cluster, POSTGRESQL), get_setup(cluster).primary
     pod = next(iter(database.members_in(home)), "")
     if not pod or (members.primary and members.primary.pod == pod):
@@ -50,14 +54,17 @@ def move_home(
 
 
 def _is_cordoned(client: Client, member: Member) -> bool:
+    """Return whether the node of a member's Pod is unschedulable."""
     name = member.body["spec"].get("nodeName") if member.body else ""
     nodes = client.list("/api/v1/nodes", fields=f"metadata.name={name}") if name else []
     return any(node["spec"].get("unschedulable") for node in nodes)
 
 
 def move_all_home(module: Module) -> bool:
-    """Also those that switchover has moved away. Returns whether anything has changed. One that cannot move works where
-    it is, so that is only a warning."""
+    """Move the primary of each PostgreSQL to its home, even if a person's switchover has moved it away.
+
+    Returns whether anything has changed. A primary that cannot move works where it is, so a failure is only a warning.
+    """
     control, is_changed = module.client(), False
     with ExitStack() as stack:
         lock = make_lock(module, stack)

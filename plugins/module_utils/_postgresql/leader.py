@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Lets Patroni switch over."""
+"""Move the primary of a PostgreSQL to another member by a switchover of Patroni."""
 
 from __future__ import annotations
 
@@ -21,8 +21,14 @@ _CATCH_UP_SECONDS, _PROMOTION_SECONDS, _NEWS_SECONDS = 60.0, 60.0, 6.0
 
 @dataclass
 class Switchover(LeaderMove):
+    """Move the primary of a PostgreSQL through Patroni, once the target has replayed the WAL."""
+
     def read_candidates(self) -> list[Candidate]:
-        """Those that have not caught up come late, so that they are only chosen if no other can lead."""
+        """Ask the members for their state, and return a candidate for each, in the order of preference.
+
+        Members that have not caught up come late, so that they are only chosen if no other can lead. Members in marked
+        clusters come last.
+        """
         reports = read_reports(self.clients, self.database)
         leaders = {each.leader for each in reports.values()}
         candidates = []
@@ -38,7 +44,12 @@ class Switchover(LeaderMove):
         return sorted(candidates, key=lambda candidate: candidate.context in self.marked)
 
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
-        """Patroni chooses if that does not matter. With a named one, the other members follow two seconds later."""
+        """Wait until the target has caught up, let Patroni switch over, and return the new primary.
+
+        If both replicas are equally good, Patroni chooses between them, because with a named candidate the other
+        members follow two seconds later. Raises ApiError if the switchover does not happen in time, and then tries to
+        cancel a request that was sent.
+        """
         lsn = self._await_position(leader)
         self._await_candidate(leader, target, lsn)
         body = {"leader": leader.pod} | ({} if self._are_replicas_equal(leader, lsn) else {"candidate": target.pod})
@@ -50,8 +61,11 @@ class Switchover(LeaderMove):
             raise
 
     def _request(self, leader: Candidate, body: Mapping[str, str]) -> None:
-        """Patroni learns from etcd that a member has started, which takes a round of its loop. It stops nothing when it
-        refuses for that."""
+        """Send the request for a switchover to the primary, and repeat it briefly if Patroni sees no candidate.
+
+        Patroni learns from the coordinator that a member has started, which takes a round of its loop. It stops nothing
+        when it refuses for that reason.
+        """
         client, deadline = self.clients[leader.context], time.monotonic() + _NEWS_SECONDS
         while True:
             try:
@@ -62,11 +76,12 @@ class Switchover(LeaderMove):
             time.sleep(_NEWS_SECONDS / 3)
 
     def _read_report(self, member: Candidate) -> Report | None:
+        """Return the report of one member with the answer of its server, or None if the member does not respond."""
         clients = {member.context: self.clients[member.context]}
         return read_reports(clients, self.database, asks_server=True).get(member.pod)
 
     def _are_replicas_equal(self, leader: Candidate, lsn: int) -> bool:
-        """Whether each of them is as welcome, and as ready."""
+        """Return whether both replicas are equally welcome as the primary, and both have replayed up to ``lsn``."""
         if self.requested or {*self.avoided, *self.marked} & {*self.database.placement} - {leader.context}:
             return False
         reports = read_reports(self.clients, self.database, asks_server=True)
@@ -74,8 +89,11 @@ class Switchover(LeaderMove):
         return ready == {*self.database.pods}
 
     def _await_candidate(self, leader: Candidate, target: Candidate, lsn: int) -> None:
-        """Writes would stop until it has replayed all of the WAL. A small lag does not show that it replays at all, so
-        it must also reach ``lsn``."""
+        """Wait until the target streams and has replayed the WAL up to ``lsn``, or raise ApiError.
+
+        After a switchover, writes would stop until the target has replayed all of the WAL. A small lag does not show
+        that it replays at all, so it must also reach ``lsn``.
+        """
 
         def find_missing() -> list[str]:
             report = self._read_report(target)
@@ -90,7 +108,7 @@ class Switchover(LeaderMove):
         self._await_or_refuse(leader, find_missing)
 
     def _await_position(self, leader: Candidate) -> int:
-        """Return how far the primary has written its WAL, in bytes. Raises ApiError if it does not say that in time."""
+        """Return how far the primary has written its WAL, in bytes, or raise ApiError if it does not say so in time."""
         lsn = 0
 
         def find_missing() -> list[str]:
@@ -103,11 +121,13 @@ class Switchover(LeaderMove):
         return lsn
 
     def _await_or_refuse(self, leader: Candidate, find_missing: Callable[[], list[str]]) -> None:
+        """Wait until ``find_missing`` returns nothing, or raise ApiError which says that nothing was stopped."""
         if missing := wait_until(find_missing, _CATCH_UP_SECONDS):
             reason, hint = f"after {_CATCH_UP_SECONDS:g} s, {missing[0]}", "Nothing was stopped. Run again later."
             raise ApiError(leader.context, "move the primary of", self.database.key, reason, hint=hint)
 
     def _await_promotion(self, leader: Candidate) -> Candidate | None:
+        """Wait until an acceptable member is the primary and return it, or raise ApiError after the timeout."""
         choices = list[LeaderChoice]()
 
         def find_missing() -> list[str]:
@@ -119,7 +139,10 @@ class Switchover(LeaderMove):
         return choices[-1].leader
 
     def _take_back(self) -> None:
-        """Otherwise Patroni would carry it out later, when nobody expects it. Any member can do that."""
+        """Cancel a pending switchover through the guard of any member that responds.
+
+        Otherwise Patroni would carry the switchover out later, when nobody expects it.
+        """
         for pod in read_reports(self.clients, self.database):
             with suppress(ApiError):
                 client = self.clients[self.database.get_context(pod)]

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Connects the members of a PostgreSQL by load balancers."""
+"""Connect the members of a PostgreSQL through load balancers, if the clusters have no mesh."""
 
 from __future__ import annotations
 
@@ -22,12 +22,19 @@ from .rules.setup import get_setup
 
 
 def connect_members(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> dict[str, Any]:
-    """``clients``: of the data planes that are not marked. Raises ApiError and ModuleError."""
+    """Write the load balancers and links of a PostgreSQL, wait for their addresses, and return a module result.
+
+    There is nothing to write in a mesh. ``clients`` are those of the data planes that are not marked. Raises ApiError,
+    and ModuleError if an address does not come in time, or is on the internet and that risk is not accepted.
+    """
     database = parse_database(cluster, POSTGRESQL)
     links, refusals = list_links(database, get_setup(cluster)), check_database_ports(database.key)
 
     def require_internal(objects: Objects) -> None:
-        """The members get the same kind of load balancers as their etcd, so that is seen before they have any."""
+        """Raise ModuleError if a load balancer has an address on the internet, and that risk is not accepted.
+
+        The members get the same kind of load balancers as their coordinator, so this is seen before they have any.
+        """
         blocking = select_blocking(refusals, module.params["accept"])
         if blocking and is_on_internet(INTERNAL, filter(None, (each.find_address(objects) for each in links))):
             raise ModuleError(str(blocking[0]))
@@ -36,7 +43,10 @@ def connect_members(module: Module, clients: Mapping[str, Client], cluster: Mapp
 
 
 def read_links(control: Client, operator_namespace: str) -> dict[str, list[Link]]:
-    """By database. From the record, because a tenant can write anything into a Cluster. Raises ApiError."""
+    """Return the links of each PostgreSQL that uses load balancers, by ``namespace/name``.
+
+    The setups are taken from the record of setups, because a tenant can write anything into a Cluster. Raises ApiError.
+    """
     setups = {key: each for key, each in read_setups(control, operator_namespace).items() if each.has_balancers}
     clusters = {key: control.get(cluster_path(*key.split("/"))) for key in setups}
     return {key: list_links(parse_database(body, POSTGRESQL), setups[key]) for key, body in clusters.items() if body}

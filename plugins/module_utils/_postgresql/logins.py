@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Keeps the passwords of users, and writes their Secrets."""
+"""Keep the passwords of users in the record of logins, and write the Secrets for their applications."""
 
 from __future__ import annotations
 
@@ -29,8 +29,12 @@ _SECONDS = 30.0
 
 
 def read_logins(control: Client, clients: Mapping[str, Client], database: Database) -> dict[str, Login] | None:
-    """None if it has never had any. A new control plane takes the passwords that most members have, but no data plane
-    says where Secrets go. Raises ApiError, and ModuleError if they cannot be known."""
+    """Return the record of logins by user, or None if the database has never had one.
+
+    If the control plane lacks the record, as a new one does, the version that most members' data planes have is taken.
+    Its namespaces are dropped, because no data plane may say where Secrets go. Raises ApiError, and ModuleError if the
+    passwords cannot be known.
+    """
     path = object_path(make_record(database, {}))
     texts = decode_secret(control.get(path))
     logins = parse_record(texts)
@@ -54,16 +58,20 @@ def read_logins(control: Client, clients: Mapping[str, Client], database: Databa
 
 
 def plan_record(control: Client, clients: Mapping[str, Client], database: Database, logins: Logins) -> Writes:
-    """The control plane first. Raises ApiError and ModuleError."""
+    """Return the writes that save the record of logins in the control plane, and then beside each member.
+
+    Raises ApiError, and ModuleError if a Secret of that name belongs to somebody else.
+    """
     places = [control, *(client for name, client in clients.items() if database.members_in(name))]
     return [(client, change) for client in places for change in _plan(client, make_record(database, logins))]
 
 
 @dataclass
 class LoginSecrets:
-    """Writes the Secrets of applications.
+    """Write and delete the Secrets with which applications log in.
 
-    A team controls its namespace, and can make any request there fail. So no method stops at such an error.
+    A team controls its namespace, and can make any request there fail. So no method stops at such an error, which is
+    added to ``failures`` instead.
     """
 
     module: Module
@@ -75,12 +83,14 @@ class LoginSecrets:
 
     @cached_property
     def _authorities(self) -> str:
+        """Return the CA certificates that clients must trust, from the control plane."""
         return read_files(self.module.client(), self.database)[PUBLISHED]
 
     def write(self, user: str, login: Login, *, is_ready: bool = True) -> None:
-        """Write the Secrets of this user in each data plane, and the namespaces that are missing.
+        """Write the Secrets of this user in each data plane, and create the namespaces that are missing.
 
-        ``is_ready``: whether its database may be used. If not, only the Secrets that already lead there are updated.
+        ``is_ready`` says whether the user's SQL database may be used. If not, only the Secrets that already lead to
+        that database are updated.
         """
         if not login.namespaces:
             return
@@ -96,7 +106,10 @@ class LoginSecrets:
                 self._apply(client, [*missing, *steps])
 
     def delete_obsolete(self, logins: Logins) -> None:
-        """Delete the Secrets of these users in the namespaces that they no longer have. Raises ApiError."""
+        """Delete the Secrets of these users in the namespaces that they no longer have.
+
+        Raises ApiError if the Secrets cannot be listed.
+        """
         for client in self.clients.values():
             for body in list_logins(client, self.database.key):
                 if is_obsolete(self.database, logins, body) and "deletionTimestamp" not in body["metadata"]:
@@ -104,6 +117,7 @@ class LoginSecrets:
                         self._apply(client, [Removal(body)])
 
     def _warn_of_immutable(self, client: Client, body: Mapping[str, Any]) -> None:
+        """Warn that an immutable Secret is replaced, and that nodes can keep its old content."""
         name = "{namespace}/{name}".format(**body["metadata"])
         self.module.warn(
             f"{client.context}: the Secret {name} is immutable, so it is replaced. A node can keep its old content, "
@@ -112,12 +126,14 @@ class LoginSecrets:
 
     @contextmanager
     def _noting_errors(self) -> Iterator[None]:
+        """Catch an ApiError or ModuleError in the block, and add its text to ``failures``."""
         try:
             yield
         except (ApiError, ModuleError) as problem:
             self.failures.append(str(problem))
 
     def _apply(self, client: Client, steps: Sequence[Change | Removal]) -> None:
+        """Carry out these steps unless in check mode, and add them to ``written``."""
         for step in steps:
             if not self.module.check_mode:
                 self.lock()
@@ -126,7 +142,11 @@ class LoginSecrets:
 
 
 def _plan(client: Client, body: dict[str, Any]) -> Sequence[Change | Removal]:
-    """A PostgreSQL of the same name in another namespace has other labels."""
+    """Return the steps that write a Secret, which delete it first if it differs and is immutable.
+
+    Raises ModuleError if the existing Secret lacks our labels. The Secret of a PostgreSQL of the same name in another
+    namespace has other labels too.
+    """
     observed, labels = client.get(object_path(body)), body["metadata"]["labels"]
     if observed and not labels.items() <= (observed["metadata"].get("labels") or {}).items():
         raise ModuleError(describe_foreign_object(client.context, observed, labels))

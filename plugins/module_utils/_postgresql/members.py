@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads all that site and repair need to know of the members, with one command in each."""
+"""Read all that ``site`` and ``repair`` need to know about the members, with one command in each member."""
 
 from __future__ import annotations
 
@@ -26,7 +26,11 @@ _COMMAND_SECONDS, _SECONDS = 4.0, 60.0
 
 
 def read_members(clients: Mapping[str, Client], database: Database) -> Members:
-    """``clients``: of the clusters that are not marked."""
+    """Read the Pod, the volume claim and the state of all members at the same time, and return them.
+
+    ``clients`` are those of the clusters that are not marked, and the other members are left out. A cluster that does
+    not respond raises no error, but gets a line in ``unreachable``.
+    """
     pods = [pod for pod in database.pods if database.get_context(pod) in clients]
     found, errors = query_all(pods, lambda pod: _read(clients[database.get_context(pod)], database, pod), _SECONDS)
     unreachable = [f"{database.get_context(pod)}: {get_reason(error)}" for pod, error in errors.items()]
@@ -35,12 +39,16 @@ def read_members(clients: Mapping[str, Client], database: Database) -> Members:
 
 
 def read_cluster_uids(module: Module, database: Database) -> dict[str, str]:
-    """Return the UID that the control plane has on record for each context with a member. Raises ApiError."""
+    """Return the identity of each context with a member, from the control plane's record of contexts.
+
+    Raises ApiError.
+    """
     record = read_record(module.client(), module.params["operator_namespace"]) or {}
     return {context: record[context]["uid"] for context in database.placement if context in record}
 
 
 def _read(client: Client, database: Database, pod: str) -> Member:
+    """Read the Pod and the volume claim of one member, and ask the member for its state if its container runs."""
     member = Member(pod, client.get(get_pod_path(database, pod)), client.get(get_claim_path(database, pod)))
     if member.body is None:
         return member
@@ -59,7 +67,10 @@ def _read(client: Client, database: Database, pod: str) -> Member:
 
 
 def require_members(database: Database, pods: Sequence[str], variable: str) -> None:
-    """Raises ModuleError if a person has named a Pod that is no member."""
+    """Raise ModuleError if a person has named a Pod that is no member of the database.
+
+    ``variable`` is the Ansible variable that the message asks to correct.
+    """
     if unknown := ", ".join(pod for pod in pods if pod not in database.pods):
         members = ", ".join(database.pods)
         raise ModuleError(f"{database.key}: it has no member {unknown}, but {members}. Correct {variable}.")

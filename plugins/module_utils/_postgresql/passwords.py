@@ -1,6 +1,8 @@
 # Private to this collection.
-"""The passwords of a PostgreSQL. They are not accounts of KubeBlocks, for which a new control plane would make
-others."""
+"""Generate, read and set the passwords of the accounts that this collection needs in a PostgreSQL.
+
+They are not accounts of KubeBlocks, for which a new control plane would make other passwords.
+"""
 
 from __future__ import annotations
 
@@ -33,17 +35,23 @@ _SECONDS = 30.0
 
 
 def make_password() -> str:
+    """Return a random password of 32 hexadecimal digits, and register it as a secret that output must hide."""
     password = secrets.token_hex(16)
     remember_secrets([password])
     return password
 
 
 def make_passwords() -> dict[str, str]:
+    """Return the content of the Secret of passwords for a new database, with a random password for each account."""
     return complete_passwords({account: make_password() for account in ACCOUNTS})
 
 
 def read_passwords(control: Client, clients: Mapping[str, Client], database: Database) -> dict[str, str]:
-    """Those in the control plane. If that is new, those that most members have. Raises ModuleError."""
+    """Return the content of the Secret with the passwords of our own accounts, including the keys for a change.
+
+    If the control plane lacks the Secret, as a new one does, the version that most members' data planes have is taken.
+    Raises ApiError, and ModuleError if no complete Secret is found.
+    """
     path = object_path(make_secret(database, {}))
     passwords = decode_secret(control.get(path))
     if not passwords:
@@ -60,7 +68,10 @@ def read_passwords(control: Client, clients: Mapping[str, Client], database: Dat
 
 
 def make_role_verifier(database: Database, role: str, password: str) -> str:
-    """Always with the same salt. With another, PgBouncer could open no more connections for the clients that it has."""
+    """Return the SCRAM verifier of a role's password, with a salt that is always the same for this role.
+
+    With another salt, PgBouncer could open no more connections for the clients that it has.
+    """
     return make_verifier(password, hashlib.sha256(f"{database.key}/{role}".encode()).digest()[:16])
 
 
@@ -72,9 +83,10 @@ def set_passwords(
     existing: Collection[str],
     passwords: Mapping[str, str],
 ) -> None:
-    """Create our roles or restore their rights, and set these passwords. Raises ApiError.
+    """Create our roles in the primary or restore their rights, and set these passwords, which are by role.
 
-    ``existing``: the roles that the primary has. ``passwords``: by role.
+    ``existing`` are the roles that the primary has, and ``version`` is the major version of PostgreSQL. The commit does
+    not wait for a replica. Raises ApiError.
     """
     verifiers, first = _make_verifiers(database, passwords), make_role_statements(existing, version)
     # No replica can confirm this while the password of replicator is wrong.
@@ -84,21 +96,26 @@ def set_passwords(
 def replace_passwords(
     client: Client, database: Database, primary: str, passwords: Mapping[str, str], *, is_confirmed: bool
 ) -> None:
-    """Set these passwords. Raises ApiError.
+    """Give existing roles in the primary these new passwords, which are by role.
 
-    ``is_confirmed``: wait until two members have them, so that no failover can restore the old ones.
+    With ``is_confirmed``, this waits until two members have the passwords, so that no failover can restore the old
+    ones. Raises ApiError.
     """
     statements = make_statements(_make_verifiers(database, passwords), is_confirmed=is_confirmed)
     run_sql(client, database.namespace, primary, statements)
 
 
 def _make_verifiers(database: Database, passwords: Mapping[str, str]) -> dict[str, str]:
+    """Return the SCRAM verifier of each of these passwords, by role."""
     return {role: make_role_verifier(database, role, password) for role, password in passwords.items()}
 
 
 def find_changed_passwords(client: Client, database: Database, verifiers: Mapping[str, str]) -> list[str]:
-    """A line for status. ``client`` and ``verifiers``: of the primary, whose copy of the Secret is used.
-    Raises ApiError."""
+    """Return a line for ``status`` if one of our roles cannot log in with its password from the Secret.
+
+    There is also a line if the Secret is missing, or if a change of passwords is unfinished. ``verifiers`` are from the
+    primary, and ``client`` is for the primary's cluster, whose copy of the Secret is used. Raises ApiError.
+    """
     passwords = decode_secret(client.get(object_path(make_secret(database, {}))))
     if not passwords.keys() >= {*ROLES}:
         return [f"{client.context} lacks the Secret {get_secret_name(database)}. Run site"]

@@ -1,5 +1,9 @@
 # Private to this collection.
-"""Asks Patroni, the guard and PostgreSQL in the Pod of a member, through the API server of its own cluster."""
+"""Run commands in the Pod of a member that ask or instruct its Patroni, its guard and its PostgreSQL.
+
+Each command goes through the API server of the member's own cluster. An argument ``timeout`` is the seconds that
+Patroni and the guard get for their answers, and the whole command may take several times as long.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +35,7 @@ from .rules.settings import ARCHIVE_COMMAND, POSTGRESQL, make_guard_request
 
 _READ_SECONDS, _WRITE_SECONDS = 4.0, 60.0
 # A parameter that waits for a restart counts as an error in pg_file_settings. pg_stat_archiver does not count an
-# archive_command that hangs, is killed, or is not found. For our own, see rules/backups.py.
+# archive_command that hangs, is killed, or is not found. rules/backups.py checks our own archive_command.
 _SERVER_QUERY = f"""
 SELECT concat('server ', jsonb_build_object(
   'settings', (SELECT jsonb_object_agg(name, setting) FROM pg_settings
@@ -56,29 +60,47 @@ _SIZE_QUERY = "SELECT 'size ' || sum(pg_database_size(oid)) FROM pg_database"
 
 
 def read_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
-    """None if it does not respond yet. Raises ApiError."""
+    """Return the state of one member, or None if neither its Patroni nor its guard responds yet.
+
+    Raises ApiError.
+    """
     return parse_state(pod, _read(client, namespace, pod, timeout, _SERVER_QUERY, _SIZE_QUERY))
 
 
 def describe_member(client: Client, namespace: str, pod: str, timeout: float) -> str:
-    """For ``parse_state``, and with the parameters and the roles of its server. Never print it. Raises ApiError."""
+    """Return the raw output in which a member reports its state, and the parameters and roles of its server.
+
+    ``parse_state``, ``parse_settings`` and ``parse_roles`` read this output. Never print it, because it has the
+    verifiers of passwords. Raises ApiError.
+    """
     return _read(client, namespace, pod, timeout, _SERVER_QUERY, READ_SETTINGS, READ_ROLES)
 
 
 def inspect_member(client: Client, namespace: str, pod: str, timeout: float) -> str:
-    """For ``parse_state``, and with its roles, open ports and backups. Never print it. Raises ApiError."""
+    """Return the raw output in which a member reports its state, roles, open ports, certificates and backups.
+
+    ``status`` reads this output with ``parse_state`` and other parsers. Never print it, because it has the verifiers of
+    passwords. Raises ApiError.
+    """
     command = _make_command(commands.inspect, f"{timeout:g}", _SERVER_QUERY, _SIZE_QUERY, READ_ROLES, READ_ARCHIVING)
     return client.execute(namespace, pod, POSTGRESQL, command, 4 * timeout)[1]
 
 
 def try_ports(client: Client, namespace: str, pod: str) -> str:
-    """For ``parse_closed_ports``. Raises ApiError."""
+    """Let a member try to reach the primary through the proxies of its cluster, and return the raw output.
+
+    ``parse_closed_ports`` reads this output. Raises ApiError.
+    """
     command = _make_command(commands.try_ports, f"{_READ_SECONDS:g}")
     return client.execute(namespace, pod, POSTGRESQL, command, 4 * _READ_SECONDS)[1]
 
 
 def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[Target], seconds: float) -> Times:
-    """Empty if this Pod is too old for that. Raises ApiError."""
+    """Measure how long a member takes to open a TCP connection to each target.
+
+    Returns the median in milliseconds by ``host:port``, with None for a target that was not reached. The result is
+    empty if the command fails, as it does in a Pod that is too old for it. ``seconds`` is the timeout. Raises ApiError.
+    """
     names = [*map(format_host_port, targets)]
     code, output = client.execute(namespace, pod, POSTGRESQL, _make_command(commands.time_connections, *names), seconds)
     times = {} if code else parse_connect_times(output, names)
@@ -86,12 +108,16 @@ def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[T
 
 
 def parse_state(pod: str, output: str) -> MemberState | None:
+    """Return the state and the sizes of a member from its raw output, or None if that has no valid report."""
     report = parse_report(pod, output)
     return {**make_state(report), **parse_sizes(output)} if report else None
 
 
 def read_reports(clients: Mapping[str, Client], database: Database, *, asks_server: bool = False) -> dict[str, Report]:
-    """By Pod, of the members that respond."""
+    """Ask the members in these clusters at the same time, and return the reports of those that respond, by Pod.
+
+    Only Patroni and the guard are asked, unless ``asks_server`` is set. A member that cannot be asked raises no error.
+    """
     queries = [_SERVER_QUERY] if asks_server else []
 
     def query(pod: str) -> Report | None:
@@ -103,23 +129,32 @@ def read_reports(clients: Mapping[str, Client], database: Database, *, asks_serv
 
 
 def _make_command(function: Callable[..., None], *arguments: str) -> list[str]:
+    """Return the command that runs a function of pod/commands.py in the container of a member."""
     return make_command(commands, function.__name__, *arguments)
 
 
 def _read(client: Client, namespace: str, pod: str, timeout: float, *queries: str) -> str:
+    """Run the command ``report`` with these SQL queries in a member, and return its raw output."""
     command = _make_command(commands.report, f"{timeout:g}", *queries)
     return client.execute(namespace, pod, POSTGRESQL, command, 3 * timeout)[1]
 
 
 def make_probe(apis: Mapping[str, str]) -> list[str]:
+    """Return the command with which a member reports its state, and which members and API servers it reaches.
+
+    ``apis`` maps contexts to the URLs of their API servers.
+    """
     return _make_command(commands.probe, *(f"{context},{server}" for context, server in apis.items()))
 
 
 def send(
     client: Client, namespace: str, pod: str, request: str, body: Mapping[str, Any], *, holds_poolers: bool = False
 ) -> None:
-    """``request``: method and path, such as ``PATCH config``. ``holds_poolers``: for a primary that stops.
-    Raises ApiError."""
+    """Send a request with a JSON body to the REST API of a member's Patroni.
+
+    ``request`` is the method and the path, such as ``PATCH config``. Set ``holds_poolers`` for a request that stops a
+    primary, so that the poolers pause first. Raises ApiError unless Patroni accepts the request.
+    """
     function = commands.stop_primary if holds_poolers else commands.send
     command = _make_command(function, *request.split(), f"{_WRITE_SECONDS:g}")
     output = client.execute(namespace, pod, POSTGRESQL, command, 2 * _WRITE_SECONDS + 10, f"{json.dumps(body)}\n")[1]
@@ -130,7 +165,10 @@ def send(
 
 
 def tell_guard(client: Client, namespace: str, pod: str, path: str) -> None:
-    """``path``: see pod/guard.py. Raises ApiError."""
+    """Send a POST request to the guard of a member, and raise ApiError if it refuses or does not respond.
+
+    pod/guard.py lists the paths, such as ``cancel-switchover``.
+    """
     command = [*make_guard_request("POST", path), "--max-time", f"{_WRITE_SECONDS:g}"]
     if client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS + 10)[0]:
         target, reason = f"the guard in Pod {namespace}/{pod}", "it refuses, or does not respond"
@@ -138,13 +176,20 @@ def tell_guard(client: Client, namespace: str, pod: str, path: str) -> None:
 
 
 def run_sql(client: Client, namespace: str, pod: str, statements: Sequence[str], database: str = "") -> str:
-    """As the superuser. Never print what it returns. Raises ApiError."""
+    """Run statements as the superuser in one session of a member, and return their rows, one in each line.
+
+    An empty ``database`` means the SQL database postgres. Never print the result, because it can have secrets. Raises
+    ApiError at the first statement that fails.
+    """
     command = _make_command(commands.run_sql, *([] if database in ("", "postgres") else [database]))
     return _run(client, namespace, pod, "run SQL", command, f"{json.dumps(statements)}\n")
 
 
 def hold(client: Client, namespace: str, pod: str) -> None:
-    """Let its server stop, and not start again before ``release`` or a new Pod. Raises ApiError."""
+    """Tell a member to stop its server, and not to start it again before ``release`` or a new Pod.
+
+    This does not wait until the server has stopped. Raises ApiError.
+    """
     _run(client, namespace, pod, "stop PostgreSQL", _make_command(commands.hold))
 
 
@@ -155,18 +200,26 @@ def dismiss(client: Client, namespace: str, pod: str) -> None:
 
 
 def release(client: Client, namespace: str, pod: str) -> None:
+    """Allow the server of a member to start again after ``hold``.
+
+    Raises ApiError.
+    """
     _run(client, namespace, pod, "start PostgreSQL", ["rm", "-f", str(STOP)])
 
 
 def change_volume(client: Client, namespace: str, pod: str, command: str) -> None:
-    """``command``: see pod/volume.py. Raises ApiError."""
+    """Run a command of pod/volume.py in a member: ``delete-data``, ``use-reserve`` or ``renew-reserve``.
+
+    For the first two, ``hold`` must have stopped the member. Raises ApiError if the command fails.
+    """
     _run(client, namespace, pod, command.replace("-", " "), make_command(volume, command))
 
 
 def find_own_transactions(client: Client, namespace: str, pod: str, primary: Report) -> str:
-    """Return TIMELINE.LSN after which this stopped member has transactions that the primary lacks.
+    """Return the WAL position after which this stopped member has transactions that the primary lacks.
 
-    Returns an empty string if it has none, and ``unknown`` if its WAL cannot be read. Raises ApiError.
+    The position is ``TIMELINE.LSN``, such as ``3.5000A28``. Returns an empty string if the member has no such
+    transactions, and ``unknown`` if its WAL cannot be read. Raises ApiError.
     """
     history = json.dumps([primary.timeline, primary.guard.forks if primary.guard else []])
     command = make_command(volume, "find-own-transactions", history)
@@ -177,12 +230,16 @@ def find_own_transactions(client: Client, namespace: str, pod: str, primary: Rep
 
 
 def may_copy(client: Client, namespace: str, pod: str, primary: str) -> bool:
-    """Whether the primary accepts a connection for replication from this member."""
+    """Return whether the primary accepts a connection for replication from this member.
+
+    Raises ApiError if the member cannot be asked.
+    """
     command = _make_command(commands.try_copy, primary)
     return client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS)[0] == 0
 
 
 def _run(client: Client, namespace: str, pod: str, verb: str, command: Sequence[str], stdin: str = "") -> str:
+    """Run a command in a member and return its output, or raise ApiError with ``verb`` in the message if it fails."""
     code, output = client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS, stdin)
     if code:
         reason = make_line(output) or f"exit code {code}"

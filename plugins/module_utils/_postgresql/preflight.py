@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Finds what would refuse a new PostgreSQL, before the operator and its etcd are installed."""
+"""Find the reasons for which a new PostgreSQL would be refused, before the operator and its etcd exist."""
 
 from __future__ import annotations
 
@@ -31,7 +31,12 @@ from .volumes import check_claims
 
 
 def check_new_database(module: Module, etcd_cluster: Mapping[str, Any] | None) -> None:
-    """``etcd_cluster``: None if it does not exist yet. Raises ModuleError with all reasons against it."""
+    """Raise ModuleError with the reasons for which ``site`` would refuse to create this PostgreSQL.
+
+    ``etcd_cluster`` is the Cluster of the coordinator. If it is None, the etcd that the option ``preflight`` describes
+    is checked. If that option allows it, temporary Pods also try the image and the store. A Pod that cannot run only
+    causes a warning, unless its image is the cause.
+    """
     params, contexts, planned = module.params, Contexts(module.params), module.params["preflight"]
     etcd = parse_database(etcd_cluster, "etcd") if etcd_cluster else _plan_etcd(params, contexts)
     placement = params["placement"] or etcd.placement[:MEMBERS]
@@ -60,14 +65,19 @@ def check_new_database(module: Module, etcd_cluster: Mapping[str, Any] | None) -
 
 
 def _plan_etcd(params: Mapping[str, Any], contexts: Contexts) -> Database:
+    """Return the coordinator that ``site`` would create, as the option ``preflight`` describes it."""
     planned = params["preflight"]
     namespace, _slash, name = params["etcd"].partition("/")
     return Database(namespace, name, "etcd", planned["placement"] or contexts.data, planned["replicas"])
 
 
 def _try_in_pods(module: Module, database: Database, setup: Setup, settings: str, etcd_version: str) -> list[Finding]:
-    """Without a network, which site may have to install first, no node is ready. Backups of that name are no reason:
-    restore needs what site installs."""
+    """Try the image, the parameters and the store in temporary Pods, and return the findings.
+
+    Clusters without a ready node are skipped, because no node is ready without a network, which ``site`` may have to
+    install first. Earlier backups of the same name are no finding here, because ``restore`` needs what ``site``
+    installs.
+    """
     available = connect_unmarked(module)
     clients = {name: available[name] for name in database.placement if _has_ready_node(available[name])}
     if not clients:
@@ -82,4 +92,5 @@ def _try_in_pods(module: Module, database: Database, setup: Setup, settings: str
 
 
 def _has_ready_node(client: Client) -> bool:
+    """Return whether at least one node of the cluster is ready."""
     return any(map(is_ready, client.list("/api/v1/nodes")))

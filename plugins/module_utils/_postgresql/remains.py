@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Deletes what a PostgreSQL leaves when its Cluster is deleted. A record in the control plane says what that is."""
+"""Delete what a PostgreSQL leaves behind when its Cluster is deleted, and objects that it no longer uses.
+
+The record of setups, a ConfigMap in the operator's namespace of the control plane, says what there is to delete.
+"""
 
 from __future__ import annotations
 
@@ -44,21 +47,33 @@ _KINDS = (("apps/v1", "Deployment"), ("v1", "Service"), ("v1", "Secret"), ("v1",
 
 
 def read_setups(control: Client, namespace: str) -> dict[str, Setup]:
-    """By namespace/name. ``namespace``: of the operator."""
+    """Return the setup of each PostgreSQL in the record of setups, by ``namespace/name``.
+
+    ``namespace`` is that of the operator. These setups lack their parameters, values and restore. Raises ApiError.
+    """
     data = (control.get(object_path(make_record(namespace, {}))) or {}).get("data") or {}
     return {key.replace("_", "/"): Setup(**json.loads(text)) for key, text in data.items()}
 
 
 def list_etcds(control: Client, namespace: str) -> dict[str, str]:
-    """That of each database, both as namespace/name."""
+    """Return the coordinator of each PostgreSQL in the record of setups, with both as ``namespace/name``."""
     return {key: setup.etcd for key, setup in read_setups(control, namespace).items()}
 
 
 def extend_record(control: Client, namespace: str, database: Database, setup: Setup) -> dict[str, Any]:
+    """Read the record of setups, and return its ConfigMap with the setup of this database added or replaced.
+
+    Nothing is written. ``namespace`` is that of the operator. Raises ApiError.
+    """
     return make_record(namespace, read_setups(control, namespace) | {database.key: setup})
 
 
 def make_record(namespace: str, setups: Mapping[str, Setup]) -> dict[str, Any]:
+    """Return the ConfigMap with the record of these setups, which are by ``namespace/name``.
+
+    The parameters, their values from the trial and the source of a restore are left out. ``namespace`` is that of the
+    operator.
+    """
     metadata = {"namespace": namespace, "name": _RECORD, "labels": dict(OWN_LABELS)}
     data = {
         key.replace("/", "_"): str(replace(setup, parameters={}, values={}, restore={}))
@@ -70,7 +85,12 @@ def make_record(namespace: str, setups: Mapping[str, Setup]) -> dict[str, Any]:
 def delete_remains(
     module: Module, control: Client, open_store: OpenStore, is_meant: Callable[[str], bool]
 ) -> list[str]:
-    """Returns the databases as namespace/name. Nothing is deleted of one that still has a Pod or a volume."""
+    """Delete the remains of each PostgreSQL whose Cluster is gone, and return their names as ``namespace/name``.
+
+    Only the databases in the record of setups whose name ``is_meant`` accepts are considered. Nothing is deleted of a
+    database that still has a Pod or a volume. ``open_store`` opens the coordinator. Check mode only returns the names.
+    Raises ApiError and ModuleError.
+    """
     namespace, contexts, deleted = module.params["operator_namespace"], Contexts(module.params), []
     for key in filter(is_meant, read_setups(control, namespace)):
         database = Database(key.partition("/")[0], key.partition("/")[2], POSTGRESQL)
@@ -90,7 +110,10 @@ def delete_remains(
 def _delete(
     module: Module, control: Client, clients: Sequence[Client], database: Database, open_store: OpenStore
 ) -> None:
-    """The record comes last, so that an interrupted run is continued."""
+    """Delete the user and the keys of one database in its coordinator, and its objects in all clusters.
+
+    Its entry in the record of setups is deleted last, so that the next run continues an interrupted one.
+    """
     namespace = module.params["operator_namespace"]
     others = read_setups(control, namespace)
     setup = others.pop(f"{database.namespace}/{database.name}")
@@ -137,6 +160,7 @@ def _delete_labelled(
 
 
 def _list_secret_names(database: Database) -> list[str]:
+    """Return the names of the Secrets that this collection creates in the namespace of a PostgreSQL for its own use."""
     return [
         get_secret_name(database),
         get_store_secret_name(database),
@@ -148,7 +172,7 @@ def _list_secret_names(database: Database) -> list[str]:
 
 
 def _list_named(client: Client, path: str, prefix: str) -> list[str]:
-    """The paths of the objects whose names begin so, unless they are being deleted."""
+    """Return the paths of the objects under ``path`` whose names have this prefix, unless they are being deleted."""
     found = [each["metadata"] for each in client.list(path, metadata_only=True)]
     return [
         f"{path}/{each['name']}"
@@ -160,8 +184,11 @@ def _list_named(client: Client, path: str, prefix: str) -> list[str]:
 def delete_unused(
     control: Client, clients: Mapping[str, Client], database: Database, setup: Setup, lock: Callable[[], object]
 ) -> bool:
-    """The definitions, files and keys of earlier renderings, when all Pods are of this one. Returns whether it had
-    any."""
+    """Delete the ComponentDefinitions and ConfigMaps of earlier setups, and return whether any were deleted.
+
+    If backups are off, the Secret with the keys of the store is deleted too. Call this only when all Pods are of the
+    present setup. Nothing is deleted if another run has changed the setup meanwhile. Raises ApiError.
+    """
     trusted = read_files(control, database)[TRUSTED]
     files = [(each, path) for each in clients.values() for path in _list_other_files(each, database, setup, trusted)]
     definitions = _list_named(control, _DEFINITIONS, setup.definitions)
@@ -173,13 +200,14 @@ def delete_unused(
         return False
     lock()
     if get_setup(control.get(cluster_path(database.namespace, database.name), missing_ok=False)) != setup:
-        return False  # they may be those of another run
+        return False  # the other run may need these objects
     for client, path in unused:
         client.delete(path)
     return True
 
 
 def _list_other_files(client: Client, database: Database, setup: Setup, trusted: str) -> list[str]:
+    """Return the paths of the database's ConfigMaps in one data plane that the present setup does not render."""
     rendered = [*render(database, setup, "").config_maps, *make_proxy(database, setup, client.context, trusted)]
     path, labels = collection_path("v1", "ConfigMap", database.namespace), {**OWN_LABELS, LABEL: database.name}
     names = {each["metadata"]["name"] for each in client.list(path, metadata_only=True, labels=make_selector(labels))}

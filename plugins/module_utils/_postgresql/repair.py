@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Repairs the members of a PostgreSQL. The cures that delete nothing come first."""
+"""Repair the members of a PostgreSQL, beginning with the cures that delete nothing."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ from .rules.repair import (
 from .volumes import give_new_volume, require_claim, stopped, without_own_commits
 
 _WATCH_SECONDS = 30.0  # longer than the guard and Patroni need to help a member themselves
-_ROUNDS = 3  # that a member cannot follow may only show when it has a new Pod, or a primary
+_ROUNDS = 3  # a member may only turn out to be unable to follow when it has a new Pod, or when there is a primary
 _READ_ONLY = (
     "{key} is read-only, because its volumes are full. Raise postgresql_storage, and run site. Or drop tables after "
     "SET default_transaction_read_only = off, and run repair again"
@@ -47,17 +47,23 @@ _READ_ONLY = (
 
 
 class Repair(MemberRoll):
-    """Its ``steps`` are all that it has done, or would do in check mode."""
+    """Find out what is wrong with the members of one PostgreSQL, and cure them one after the other.
+
+    ``steps`` lists all that the repair has done, or would do in check mode.
+    """
 
     def __init__(
         self, module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
     ) -> None:
         super().__init__(module, clients, cluster, lock)
-        self._cures: dict[str, tuple[str, str]] = {}  # Pod → cure and reason, until it has got that
+        self._cures: dict[str, tuple[str, str]] = {}  # Pod → cure and reason, until the member has got that cure
         self._chosen: dict[str, str] = {}  # Pod → its latest cure
 
     def announce(self, text: str) -> bool:
-        """Whether to do it."""
+        """Display a step and add it to ``steps``, and return whether to carry it out.
+
+        In check mode, the result is False. Otherwise this takes the Lease, and returns True.
+        """
         self.steps.append(text)
         self.module.display(f"{self.database.key}: {'would ' if self.module.check_mode else ''}{text}")
         if not self.module.check_mode:
@@ -65,7 +71,11 @@ class Repair(MemberRoll):
         return not self.module.check_mode
 
     def use_reserves(self) -> None:
-        """All start again read-only, so that none can fill the others again."""
+        """Free the reserves on the volumes and restart the members read-only, if full volumes stop the database.
+
+        All members become read-only, so that none can fill the volumes of the others again. While two members may still
+        go on by themselves, this first watches them for up to 30 seconds. Raises ApiError and ModuleError.
+        """
         end = time.monotonic() + _WATCH_SECONDS
         while needs_reserve(self.members) and may_go_on(self.members) and time.monotonic() < end:
             time.sleep(2)
@@ -81,7 +91,10 @@ class Repair(MemberRoll):
             wait_until(self._find_missing_writes, self.module.params["wait_timeout"] / 5, self.module.display)
 
     def reset_passwords(self) -> bool:
-        """Whether it has changed one."""
+        """Give each of our roles that cannot log in its password from the Secret, and return whether any was changed.
+
+        Nothing happens in check mode, or if no primary has named its roles.
+        """
         primary = self.members.primary
         if primary is None or not primary.roles:
             return False
@@ -95,30 +108,41 @@ class Repair(MemberRoll):
         return True
 
     def adjust(self) -> None:
+        """Make the corrections that need no new Pod, and also drop the physical slots whose WAL is gone."""
         super().adjust()
         self._drop_lost_slots()
 
     def _drop_lost_slots(self) -> None:
-        """PostgreSQL 18 does not let a member stream through one. Patroni creates them again."""
+        """Drop the physical replication slots whose WAL is gone, in each member that has any.
+
+        PostgreSQL 18 does not let a member stream through such a slot. Patroni creates the slots again.
+        """
         for pod, report in self.members.reports.items():
             step = f"drop the slots in {pod} whose WAL is gone"
             if report.has_lost_slot and (step in self.steps or self.announce(step)):
                 run_sql(self.get_client(pod), self.database.namespace, pod, [DROP_LOST_SLOTS])
 
     def _find_missing_writes(self) -> list[str]:
-        """Not the third member: it may lack WAL that the others had no room for, and then needs a cure."""
+        """Read the members, and return their problems unless the primary has a replica that confirms its commits.
+
+        The third member is not awaited. It may lack WAL that the others had no room for, and then needs a cure.
+        """
         primary = self.read().primary
         return [] if primary and primary.report and primary.report.confirming else self.members.find_problems()
 
     def choose_cures(self, named: Sequence[str]) -> None:
-        """Watch the members that do not work for a while."""
+        """Watch the members for up to 30 seconds while any does not work, and choose and announce a cure for each.
+
+        ``named`` are the members that may get new volumes. If passwords are wrong, they are reset instead. A member
+        gets only one cure in a run, except that a new copy of the data may follow a new Pod.
+        """
         if not self.module.check_mode:
-            self.observe()  # which starts a member that a killed run has left stopped
+            self.observe()  # this starts a member that a killed run has left stopped
         history, end = [self.read()], time.monotonic() + _WATCH_SECONDS
         while history[-1].find_problems() and time.monotonic() < end:
             time.sleep(2)
             history.append(self.read())
-        if self.reset_passwords():  # which may have been the cause
+        if self.reset_passwords():  # a wrong password may have been the cause
             return
         for pod in self.members.by_pod:
             cure, reason = choose_cure(pod, history, is_named=pod in named)
@@ -130,9 +154,14 @@ class Repair(MemberRoll):
                     self._cures[pod], self._chosen[pod] = (cure, reason), cure
 
     def find_reason(self, member: Member) -> str:
+        """Return the reason for the cure that this member is still to get, or an empty string if there is none."""
         return self._cures.get(member.pod, ("", ""))[1]
 
     def replace(self, member: RollMember) -> None:
+        """Give a member the cure that was chosen for it: a new Pod, a new copy of the data or a new volume.
+
+        Raises ApiError, and ModuleError if the member may not lose its data, or could not get a copy or a volume.
+        """
         cure, client = self._cures.pop(member.pod)[0], self.get_client(member.pod)
         if cure == NEW_POD:
             super().replace(member)
@@ -146,7 +175,10 @@ class Repair(MemberRoll):
             give_new_volume(self, member)
 
     def _require_source(self, pod: str) -> None:
-        """Otherwise the network or a login is the cause, and no copy could be made either."""
+        """Raise ModuleError unless a primary accepts a connection for replication from this member.
+
+        If none does, the network or a login is the cause of the problem, and the data could not be copied either.
+        """
         primary = self.members.primary
         if not (primary and may_copy(self.get_client(pod), self.database.namespace, pod, primary.pod)):
             raise ModuleError(
@@ -154,7 +186,11 @@ class Repair(MemberRoll):
             )
 
     def repair(self, named: Sequence[str]) -> None:
-        """``named``: the members that may get new volumes. The members have been read."""
+        """Carry out the whole repair: use the reserves if needed, cure the members, and allow writes again.
+
+        ``named`` are the members that may get new volumes. The members must have been read. Check mode only announces
+        the steps. Raises ApiError and ModuleError.
+        """
         self.use_reserves()
         if self.module.check_mode:
             self._drop_lost_slots()
@@ -164,9 +200,11 @@ class Repair(MemberRoll):
         self.steps += [f"let {pod} write again" for pod in self.allow_writes()]
 
     def _rank(self, member: RollMember) -> tuple[bool, int]:
+        """Return the key by which a member is sorted among those that wait for a cure."""
         return rank_cure(self.members.by_pod[member.pod], self._cures[member.pod][0])
 
     def _cure_members(self, named: Sequence[str]) -> None:
+        """Choose and apply cures in up to three rounds, and then wait until all members work."""
         self.reset_passwords()
         for _round in range(_ROUNDS):
             self.choose_cures(named)
@@ -182,7 +220,11 @@ class Repair(MemberRoll):
 
 
 def repair(module: Module, database: Database) -> dict[str, Any]:
-    """The result of the module database_repair. Raises ModuleError unless all members work in the end."""
+    """Repair the members of a PostgreSQL outside marked clusters, and return the result of database_repair.
+
+    The result has ``changed``, the ``steps`` that were taken, the members that were ``left_out`` because of a mark, and
+    a ``table`` of the members before the repair. Raises ModuleError unless all those members work in the end.
+    """
     control, named = module.client(), module.params["new_volumes"]
     cluster = control.get(cluster_path(database.namespace, database.name), missing_ok=False)
     clients = {name: each for name, each in connect_unmarked(module).items() if name in database.placement}
@@ -205,6 +247,7 @@ def repair(module: Module, database: Database) -> dict[str, Any]:
 
 
 def _check_options(module: Module, database: Database, clients: Mapping[str, Client]) -> None:
+    """Raise ModuleError for options that are only for etcd, and for new volumes of unknown or marked members."""
     if used := [name for name in ("marked", "compact", "cluster_id") if module.params[name]]:
         raise ModuleError(f"{database.key}: repair_{used[0]} is only for etcd. Leave it out.")
     require_members(database, module.params["new_volumes"], "repair_new_volumes")
@@ -214,6 +257,7 @@ def _check_options(module: Module, database: Database, clients: Mapping[str, Cli
 
 
 def _format_members(database: Database, members: Members) -> list[str]:
+    """Return the lines of a table with the name, the context and the state of each member."""
     states = {each["pod"]: each["error"] or each["role"] for each in members.samples}
     rows = [(pod, database.get_context(pod), states.get(pod, "no Pod")) for pod in members.by_pod]
     return format_table([("MEMBER", "CONTEXT", "STATE"), *rows])

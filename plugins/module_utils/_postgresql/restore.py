@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Chooses what a new PostgreSQL is restored from, and waits until its first member has done that."""
+"""Choose the backup from which a new PostgreSQL is restored, and wait until its first member has restored it.
+
+The origin is the database whose backups are restored.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +58,12 @@ _ATTEMPTS = 2  # the first one may meet a failover
 
 
 def get_request(module: Module) -> dict[str, Any]:
-    """``scope``: of one archive, or empty. ``target``: None for the end. Raises ModuleError."""
+    """Return what the option ``restore`` asks for, as a dictionary with ``origin``, ``scope`` and ``target``.
+
+    ``origin`` is the ``namespace/name`` of the database that was backed up. ``scope`` names one archive, or is empty.
+    ``target`` is a time in seconds since the epoch, or None for the end of the archive. Raises ModuleError if the time
+    is invalid.
+    """
     options = module.params["restore"]
     try:
         target = parse_target_time(options["target_time"]) if options["target_time"] else None
@@ -71,7 +79,7 @@ def get_request(module: Module) -> dict[str, Any]:
 def _ask_store(
     module: Module, pod: Commands, origin: str, command: Callable[..., Any], *arguments: Any
 ) -> dict[str, Any]:
-    """Run a command of pod/backup_commands.py for the folder of this origin. Raises ModuleError."""
+    """Run a command of pod/backup_commands.py on the origin's folder, and return its answer or raise ModuleError."""
     try:
         return pod.run(command, get_folder(module.params["backup"], origin), *arguments)
     except CommandError as problem:
@@ -82,7 +90,11 @@ def _ask_store(
 
 
 def list_times(module: Module, pod: Commands) -> list[str]:
-    """Return a table of all archives of the origin's name, or no line if there is none. Raises ModuleError."""
+    """Return the lines of a table with the times to which the archives of the origin's name can be restored.
+
+    If the origin still exists, a last line names its archive. The list is empty if there is no archive. Raises
+    ModuleError if the store cannot be read.
+    """
     request = get_request(module)
     archives = _ask_store(module, pod, request["origin"], backup_commands.describe, request["target"])["archives"]
     if not archives:
@@ -93,15 +105,19 @@ def list_times(module: Module, pod: Commands) -> list[str]:
 
 
 def _read_origin(module: Module, key: str) -> dict[str, Any] | None:
-    """Return its Cluster. None if it is gone, also if a restore under its name has begun."""
+    """Return the Cluster of the origin, or None if it is gone or a restore under its name has begun."""
     cluster = module.client().get(cluster_path(*key.split("/")))
     return cluster if cluster and not get_setup(cluster).restore else None
 
 
 def choose_source(module: Module, clients: Mapping[str, Client], pod: Commands) -> dict[str, Any]:
-    """Return the field ``restore`` of a Setup. Raises ModuleError if no backup reaches what was asked for.
+    """Choose the archive and the base backup for a restore, and return them as the field ``restore`` of a setup.
 
-    Unless the request names an archive, it is that of the origin. If the origin is gone, its name must have only one.
+    The keys are ``request``, ``source``, the ``accepted`` risks and a random id of this ``attempt``. Unless the request
+    names an archive, the archive of the origin is taken. If the origin is gone, its name must have only one archive. An
+    origin that still runs is first made to archive its latest commits, except in check mode.
+
+    Raises ModuleError if no backup reaches what was asked for.
     """
     request = get_request(module)
     origin = _read_origin(module, request["origin"])
@@ -138,6 +154,7 @@ def choose_source(module: Module, clients: Mapping[str, Client], pod: Commands) 
 
 
 def _choose_cure(*, has_times: bool, has_archive: bool, is_living: bool) -> str:
+    """Return the advice for a refused restore, which depends on what the store has and on whether WAL is awaited."""
     if not has_times:
         return "Check its name and backup_s3."
     if not has_archive:
@@ -148,13 +165,20 @@ def _choose_cure(*, has_times: bool, has_archive: bool, is_living: bool) -> str:
 
 
 def _find_primary(clients: Mapping[str, Client], origin: Database) -> Report | None:
-    """Return the report of the latest primary. One that is cut off may not know yet that it has been replaced."""
+    """Return the report of the origin's primary with the highest timeline, or None if it has no primary.
+
+    A primary that is cut off may not know yet that it has been replaced.
+    """
     primaries = [each for each in read_reports(clients, origin).values() if each.is_primary and each.is_healthy]
     return max(primaries, key=lambda each: each.timeline, default=None)
 
 
 def _end_segment(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> str | None:
-    """Let this origin archive all its commits, and return the name of its last segment. None if it cannot."""
+    """Let the origin's primary commit and switch to a new WAL file, and return the name of the finished file.
+
+    The members then archive all commits so far. If no commit completes, this warns and only switches the file. Returns
+    None if that fails too, or if the origin has no backups.
+    """
     if not get_setup(cluster).backup_image:
         return None
     origin, ask = parse_database(cluster, POSTGRESQL), None
@@ -171,12 +195,17 @@ def _end_segment(module: Module, clients: Mapping[str, Client], cluster: Mapping
 
 
 def _parse_segment(output: str) -> str | None:
+    """Return the name of the WAL file in the output of a query, or None if there is none."""
     found = re.search(r"(?m)^[0-9A-F]{24}$", output)
     return found[0] if found else None
 
 
 def read_result(client: Client, database: Database, attempt: str) -> dict[str, Any]:
-    """Of this attempt: see pod/recovery.py. Empty if it has none yet."""
+    """Return the result of this attempt to restore, which pod/recovery.py writes to the first member's volume.
+
+    The result has the key ``error`` if the attempt has failed. It is empty if the attempt has no result yet, or if the
+    member cannot be asked. ``client`` must be for the cluster of the first member.
+    """
     with suppress(ApiError, ValueError, TypeError, RecursionError):
         output = client.execute(database.namespace, database.pods[0], POSTGRESQL, ["cat", str(RESTORE_RESULT)], 30)[1]
         result = dict(json.loads(output))
@@ -185,7 +214,10 @@ def read_result(client: Client, database: Database, attempt: str) -> dict[str, A
 
 
 def await_data(module: Module, clients: Mapping[str, Client], database: Database, restore: Mapping[str, Any]) -> str:
-    """Wait until it has an elected primary, and return a summary. ``restore``: of its Setup. Raises ModuleError."""
+    """Wait until a restored database has an elected primary, and return a summary of what was restored.
+
+    ``restore`` is that field of its setup. Raises ModuleError if the restore fails or takes too long.
+    """
     result, seconds, first = dict[str, Any](), module.params["restore"]["timeout"], database.placement[0]
 
     def find_missing() -> list[str]:

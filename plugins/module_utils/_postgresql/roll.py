@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Replaces the members of a PostgreSQL until all run as its setup says."""
+"""Replace the members of a PostgreSQL one after the other, until all run as its setup says."""
 
 from __future__ import annotations
 
@@ -39,8 +39,11 @@ _RELOAD_SECONDS = 8.0  # in which Patroni passes new parameters on by itself
 
 
 class MemberRoll(Roll):
-    """It only waits until all members work. Subclasses give reasons. ``members``: as they were last read.
-    ``steps``: what it has done besides, a line each."""
+    """Roll the members of a PostgreSQL, and replace those for which a subclass gives a reason.
+
+    This class itself gives no reasons, so it only waits until all members work. ``members`` has the members as they
+    were last read. ``steps`` has a line for each thing that the roll has done besides replacing members.
+    """
 
     def __init__(
         self, module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
@@ -52,16 +55,22 @@ class MemberRoll(Roll):
 
     @property
     def volumes(self) -> Volumes:
+        """Return the object that enlarges and replaces the members' volumes, with the size from the setup."""
         return Volumes(self.module, self.control, self.clients, self.database, self.setup.storage)
 
     def find_reason(self, member: Member) -> str:
+        """Return why a member must be replaced, which is always an empty string unless a subclass overrides this."""
         return ""
 
     def find_obstacles(self) -> list[str]:
-        """Called while a member has a reason."""
+        """Return why no member can get a new Pod now, which is never the case unless a subclass overrides this.
+
+        This is only called while a member has a reason to be replaced.
+        """
         return []
 
     def read(self) -> Members:
+        """Read all members again, keep them in ``members``, and return them."""
         self.members = read_members(self.clients, self.database)
         return self.members
 
@@ -79,10 +88,14 @@ class MemberRoll(Roll):
         return primary
 
     def list_outdated(self) -> list[RollMember]:
-        """The primary last."""
+        """Return the members that had a reason to be replaced when they were last read, with the primary last."""
         return sorted((each for each in self._make_view().members if each.reason), key=lambda each: each.is_leader)
 
     def observe(self) -> RollView:
+        """Read the members, make the corrections that need no new Pod, and return the view for the next step.
+
+        Raises ModuleError if a member must be replaced while Patroni is paused.
+        """
         self.read()
         with suppress(ApiError):  # the view says what is wrong, and the next round tries again
             self.adjust()
@@ -93,13 +106,17 @@ class MemberRoll(Roll):
         return replace(view, obstacles=self.find_obstacles())
 
     def _make_view(self) -> RollView:
+        """Return the view of the members as they were last read, each with its reason to be replaced."""
         return make_view(self.members, {pod: self.find_reason(each) for pod, each in self.members.by_pod.items()})
 
     def adjust(self) -> None:
-        """What needs no new Pod. A killed run may have left a member stopped, or without a claim."""
+        """Start the members that a killed run has left stopped, and ask the operator for missing claims and Pods.
+
+        These corrections replace no Pod. They take the Lease, and are added to ``steps``.
+        """
         for pod, member in self.members.by_pod.items():
             if member.report and member.report.is_held and member.uid:
-                self.lock()  # or the run that has stopped it is still at work
+                self.lock()  # without the Lease, the run that has stopped the member could still be at work
                 release(self.get_client(pod), self.database.namespace, pod)
                 self.steps.append(f"start {pod}, which an earlier run has stopped")
         members = self.members.by_pod.values()
@@ -112,6 +129,10 @@ class MemberRoll(Roll):
                 self.steps.append(_REQUEST_PODS)
 
     def move_leader(self, member: RollMember) -> None:
+        """Move the primary away from this member by a switchover.
+
+        Raises ApiError if the switchover fails, and ModuleError if no other member can take over.
+        """
         self.module.display(f"{self.database.key}: move the primary away from {self.describe(member)}")
         move = Switchover(self.clients, self.database, avoided=[self.database.get_context(member.pod)])
         choice = move.choose()
@@ -120,6 +141,10 @@ class MemberRoll(Roll):
         move.apply(choice)
 
     def replace(self, member: RollMember) -> None:
+        """Delete the Pod of a member without waiting for its turn, and wait briefly for the new Pod.
+
+        Raises ModuleError if the member's volume claim is being deleted, because the volume would go with the Pod.
+        """
         found = self.members.by_pod[member.pod]
         if is_doomed(found):
             raise ModuleError(
@@ -132,7 +157,10 @@ class MemberRoll(Roll):
         self._await_successor(member)
 
     def _await_successor(self, member: RollMember) -> None:
-        """For a while, with a request that costs far less than a command in each member."""
+        """Wait up to ten seconds for the new Pod of a member to run, and raise no error if it does not.
+
+        This only reads the Pod, which costs far less than a command in each member.
+        """
         client, path = self.get_client(member.pod), get_pod_path(self.database, member.pod)
 
         def find_missing() -> list[str]:
@@ -143,6 +171,7 @@ class MemberRoll(Roll):
             wait_until(find_missing, _SUCCESSOR_SECONDS, self.module.display, subject=self.database.key, pause=0.5)
 
     def require_unpaused(self) -> None:
+        """Raise ModuleError if Patroni is paused, because it would not start a member again after a restart."""
         if self.members.is_paused:
             raise ModuleError(
                 f"{self.database.key}: cannot restart a member: Patroni is paused, and would not start it again. Run "
@@ -150,7 +179,11 @@ class MemberRoll(Roll):
             )
 
     def allow_writes(self) -> list[str]:
-        """After full volumes. It takes no new Pod, so a cluster may be marked. Returns the restarted members."""
+        """Restart the members that full volumes have made read-only, once all volumes have room again.
+
+        Each member gets a new reserve on its volume, and the primary comes last. That takes no new Pod, so a cluster
+        may be marked. Returns the members that were restarted, or would be in check mode.
+        """
         pods, namespace = self.members.list_writable(), self.database.namespace
         for pod in pods if not self.module.check_mode else ():
             self.lock()
@@ -162,34 +195,41 @@ class MemberRoll(Roll):
 
 
 def is_doomed(member: Member) -> bool:
-    """Whether its claim has been deleted, and only its Pod still keeps the volume."""
+    """Return whether a member's volume claim has been deleted, so that only its Pod still keeps the volume."""
     return member.claim is not None and bool(member.claim["metadata"].get("deletionTimestamp"))
 
 
 class SetupRoll(MemberRoll):
-    """``retried``: the UIDs of Pods that get a successor if they do not run, because their settings have changed.
-    ``known``: members that were just read, so that a run without changes reads them only once."""
+    """Give Patroni the parameters of the setup, and replace the members that need a new Pod or a restart for it."""
 
     def __init__(
         self, module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
     ) -> None:
         super().__init__(module, clients, cluster, lock)
+        # A reading of the members that was just made, so that a run without changes reads them only once.
         self.known: Members | None = None
+        # The UIDs of the Pods that get a successor if they do not run, because their settings have changed.
         self.retried: set[str] = set()
         self.patches: list[dict[str, Any]] = []  # of Patroni's configuration, for --diff
         self._reloaded, self._patched = time.monotonic(), float("-inf")
 
     def read(self) -> Members:
+        """Read all members again and return them, or use up the reading in ``known`` if there is one."""
         self.members, self.known = self.known or super().read(), None
         return self.members
 
     def find_reason(self, member: Member) -> str:
+        """Return why a member needs a new Pod for this setup, or an empty string if it needs none.
+
+        Check mode also predicts the restarts for parameters that the member has not got yet.
+        """
         reason = find_reason(member, self.members, self.setup, self.database.definition)
         if self.module.check_mode:
             reason = reason or predict_reason(member, self.setup)
         return reason or ("it does not run" if member.is_down and member.uid in self.retried else "")
 
     def find_obstacles(self) -> list[str]:
+        """Return a line unless the operator's InstanceSet already makes Pods from the new ComponentDefinition."""
         try:
             workload = self.control.get(get_owner_path(self.database, "InstanceSet"))
         except ApiError as problem:
@@ -198,7 +238,11 @@ class SetupRoll(MemberRoll):
         return [] if is_known else ["the operator has not processed the new definition"]
 
     def observe(self) -> RollView:
-        """No member that works is replaced before all have read the parameters, or the order could be wrong."""
+        """Return the view for the next step, in which a member that has not read its parameters is a problem.
+
+        So no member that works is replaced before all have read the parameters, or the order could be wrong. That does
+        not hold while the parameters wait for Pods with more memory.
+        """
         view = super().observe()
         if must_delay_parameters(self.members, self.setup):
             return view
@@ -206,13 +250,21 @@ class SetupRoll(MemberRoll):
         return replace(view, problems=view.problems or [f"{pod} has not read its parameters" for pod in unread])
 
     def _has_read(self, member: Member) -> bool:
-        """If a patch only takes back what somebody has changed in Patroni, it had loaded the same ones before."""
+        """Return whether a member's server has read the parameters of the setup.
+
+        If a patch only takes back what somebody has changed in Patroni, the server had loaded the same parameters
+        before. So shortly after a patch, the member must also show no differences.
+        """
         is_early = time.monotonic() - self._patched < 2 * _RELOAD_SECONDS
         seen = member.report.settings if member.report else {}
         is_behind = member.compare(self.setup).overridden or (seen and make_patch(seen, self.setup.settings))
         return member.has_loaded(self.setup) and not (is_early and is_behind)
 
     def adjust(self) -> None:
+        """Make the corrections that need no new Pod, and give the parameters to Patroni and to each server.
+
+        The parameters are held back while they wait for Pods with more memory.
+        """
         super().adjust()
         if must_delay_parameters(self.members, self.setup):
             return
@@ -225,7 +277,11 @@ class SetupRoll(MemberRoll):
                     send(self.get_client(pod), self.database.namespace, pod, "POST reload", {})
 
     def apply_settings(self) -> None:
-        """Patroni's dynamic configuration, which reaches all members through etcd. Raises ApiError."""
+        """Replace Patroni's dynamic configuration with that of the setup, if the two differ.
+
+        The request goes to one member, and reaches all others through the coordinator. The first difference is kept in
+        ``patches``, also in check mode. Nothing happens if no member reaches the coordinator. Raises ApiError.
+        """
         report = next((each for each in self.members.reports.values() if each.settings), None)
         if report and (patch := make_patch(report.settings, self.setup.settings)):
             for body in () if self.module.check_mode else list_replacements(report.settings, self.setup.settings):
@@ -235,7 +291,11 @@ class SetupRoll(MemberRoll):
             self._reloaded = self._patched = time.monotonic()
 
     def move_leader(self, member: RollMember) -> None:
-        """A lower limit can only begin on the primary: as a standby, it would have to keep the higher one."""
+        """Move the primary away from this member, or restart it in place if a limit is being lowered.
+
+        A lower limit, such as ``max_connections``, can only begin on the primary. As a standby, the member would have
+        to keep the higher one.
+        """
         primary = self.members.by_pod[member.pod]
         if not primary.compare(self.setup).lowered:
             super().move_leader(member)
@@ -245,7 +305,7 @@ class SetupRoll(MemberRoll):
         self.replaced.append(member.pod)
 
     def require_parameters(self) -> None:
-        """Raises ModuleError for those that are not in effect."""
+        """Raise ModuleError if a parameter is overridden in a member, or if no member reaches the coordinator."""
         if not any(each.settings for each in self.members.reports.values()):
             raise ModuleError(
                 f"{self.database.key}: cannot compare its parameters: no member reaches {self.setup.etcd}. Run status, "

@@ -1,7 +1,8 @@
 # Private to this collection.
-"""Changes the passwords of this collection's own accounts, without a restart: see pod/passwords.py.
+"""Change the passwords of this collection's own accounts without a restart, as pod/passwords.py allows.
 
-First all Pods get the new ones beside the old. Then the servers get them, they change places, and the old ones go.
+First all Pods get the new passwords beside the old ones. Then the servers get the new passwords, the two kinds change
+places in the Secret, and the old ones are removed.
 """
 
 from __future__ import annotations
@@ -39,6 +40,7 @@ from .rules.setup import get_setup
 
 
 def _list_copies(database: Database) -> list[Copy]:
+    """Return which keys of the Secret of passwords the members and the poolers mount, and how to check them."""
     members = Reader(POSTGRESQL, database.labels, check=make_command(commands, commands.try_patroni.__name__))
     poolers = Reader("pgbouncer", {LABEL: database.name}, f"{database.name}-proxy-")
     return [
@@ -55,7 +57,11 @@ def _list_copies(database: Database) -> list[Copy]:
 
 
 def change_passwords(roll: MemberRoll, open_store: OpenStore) -> bool:
-    """Also finishes an earlier change. Returns whether there was any. Raises ApiError and ModuleError."""
+    """Give our own accounts the new passwords that the module's options set or ask to generate.
+
+    An unfinished earlier change is finished too. Returns whether there was anything to change. ``open_store`` opens the
+    coordinator. Raises ApiError and ModuleError.
+    """
     module, database = roll.module, roll.database
     passwords = read_passwords(roll.control, roll.clients, database)
     new = {each["name"]: each["password"] for each in module.params["users"] if each["name"] in ACCOUNTS}
@@ -77,7 +83,8 @@ def change_passwords(roll: MemberRoll, open_store: OpenStore) -> bool:
 def rotate_passwords(roll: MemberRoll, new: Mapping[str, str], open_store: OpenStore, *, is_confirmed: bool) -> None:
     """Finish an earlier change, and give these accounts their new passwords in the clusters of this roll.
 
-    ``is_confirmed``: whether a replica must have them before the old ones are dropped. Raises ApiError and ModuleError.
+    ``is_confirmed`` says whether a replica must have the new passwords before the old ones are dropped. Raises ApiError
+    and ModuleError.
     """
     roll.lock()
     change_servers = partial(_change_servers, roll, open_store, is_confirmed=is_confirmed)
@@ -88,6 +95,10 @@ def rotate_passwords(roll: MemberRoll, new: Mapping[str, str], open_store: OpenS
 def _finish(
     roll: MemberRoll, passwords: Mapping[str, str], change_servers: Callable[[Mapping[str, str]], None]
 ) -> Mapping[str, str]:
+    """Take a change of passwords through its remaining steps, and return the final content of the Secret.
+
+    Each step writes the Secret, and waits until the Pods use it.
+    """
     while True:
         _write(roll.control, roll.clients, roll.database, passwords)
         copies, timeout = _list_copies(roll.database), roll.module.params["wait_timeout"]
@@ -100,13 +111,17 @@ def _finish(
 
 
 def _write(control: Client, clients: Mapping[str, Client], database: Database, passwords: Mapping[str, str]) -> None:
+    """Write the Secret of passwords to the control plane, and to each of these data planes that has a member."""
     holders = [control, *(client for name, client in clients.items() if database.members_in(name))]
     steps = [step for client in holders for step in plan_objects(client, [make_secret(database, passwords)])]
     write_steps(steps)
 
 
 def _change_servers(roll: MemberRoll, open_store: OpenStore, new: Mapping[str, str], *, is_confirmed: bool) -> None:
-    """``new``: empty for those that stay."""
+    """Set the new passwords in the primary and in the coordinator.
+
+    ``new`` is by account, and has an empty string for a password that stays.
+    """
     roll.read()
     primary, store = roll.await_primary("change its passwords"), open_store(roll.setup.etcd)
     if store is None:
@@ -119,9 +134,10 @@ def _change_servers(roll: MemberRoll, open_store: OpenStore, new: Mapping[str, s
 
 
 def update_returned(module: Module, returned: Sequence[Client]) -> bool:
-    """Give these clusters the passwords, logins and settings of backups that they have missed.
+    """Give clusters that return the passwords, logins and settings of stores that they missed while marked.
 
-    Returns whether they had missed any. Raises ApiError and ModuleError.
+    This is done for each PostgreSQL. A cluster that was replaced gets nothing. Returns whether the clusters had missed
+    anything. Raises ApiError and ModuleError.
     """
     control, clients, is_changed = module.client(), {each.context: each for each in returned}, False
     for key in read_setups(control, module.params["operator_namespace"]):
@@ -136,7 +152,10 @@ def update_returned(module: Module, returned: Sequence[Client]) -> bool:
 
 
 def _update_store(module: Module, clients: Mapping[str, Client], database: Database) -> bool:
-    """Copy the settings, or a member would write the WAL to a bucket that was left, or be refused by the store."""
+    """Copy the settings of the store from the control plane to these clusters, and return whether any differed.
+
+    Without them, a member would write the WAL to a bucket that was left, or be refused by the store.
+    """
     name = places.STORE_SETTINGS.name
     files = decode_secret(module.client().get(object_path(make_store_secret(database, ""))))
     if name not in files:
@@ -152,6 +171,7 @@ def _update_store(module: Module, clients: Mapping[str, Client], database: Datab
 
 
 def _update_database(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> bool:
+    """Copy the passwords and logins of one database to these clusters, and return whether any differed."""
     control, database = module.client(), parse_database(cluster, POSTGRESQL)
     passwords = decode_secret(control.get(object_path(make_secret(database, {}))))
     holders = [client for name, client in clients.items() if passwords and database.members_in(name)]
@@ -172,7 +192,10 @@ def _update_database(module: Module, clients: Mapping[str, Client], cluster: Map
 
 
 def _update_logins(secrets: logins.LoginSecrets, known: Logins) -> Writes:
-    """Only warn of what fails in the namespace of a team, because no team may keep a cluster from returning."""
+    """Update the Secrets of all these logins, and return the writes.
+
+    What fails in the namespace of a team only causes a warning, because no team may keep a cluster from returning.
+    """
     for user, login in known.items():
         secrets.write(user, login)
     secrets.delete_obsolete(known)

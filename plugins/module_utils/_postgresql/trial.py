@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Lets the image and PostgreSQL itself check a setup, before any member gets it."""
+"""Run the trial, in which the image and PostgreSQL itself check a setup before any member gets it."""
 
 from __future__ import annotations
 
@@ -28,12 +28,15 @@ _SECONDS = 180.0
 
 
 def make_probe_settings(setup: Setup) -> dict[str, Any]:
-    """With the user of the members."""
+    """Return the settings for a temporary Pod, which is scheduled like the members and runs as their user."""
     return {**setup.pod_settings, "securityContext": POD_SECURITY}
 
 
 def try_in_new_pod(module: Module, client: Client, database: Database, setup: Setup) -> tuple[Setup, list[Finding]]:
-    """The setup with the result of its trial, and what speaks against it. Raises ApiError and ModuleError."""
+    """Run the trial of a setup in a temporary Pod, and return the setup with the result, and the findings.
+
+    Raises ApiError, and ModuleError if the Pod does not start.
+    """
     seconds = module.params["wait_timeout"] + 2 * _SECONDS
     # An empty server only touches a small part of its buffers.
     memory = f"{256 + get_memory(setup.resources) // 2**24}Mi"
@@ -50,7 +53,11 @@ def try_in_new_pod(module: Module, client: Client, database: Database, setup: Se
 
 
 def try_in_container(client: Client, container: tuple[str, str, str], setup: Setup) -> tuple[Setup, list[Finding]]:
-    """``container``: namespace, Pod and name of one with the image of the setup."""
+    """Run the trial of a setup in a running container, and return the setup with the result, and the findings.
+
+    ``container`` is the namespace, the Pod and the name of the container, whose image is what gets tried. The returned
+    setup has new ``tried``, ``patroni`` and ``values``. Raises ApiError.
+    """
     trial_command, patches_command = make_checks()
     trial = parse_trial(_run(client, container, trial_command, f"{json.dumps(_make_request(setup)._asdict())}\n"))
     findings = check_trial(setup.image, trial, _run(client, container, patches_command))
@@ -59,7 +66,7 @@ def try_in_container(client: Client, container: tuple[str, str, str], setup: Set
 
 
 def _make_request(setup: Setup) -> Request:
-    """Return the input of the trial. Its certificate is like that of a member, but nothing trusts its CA."""
+    """Return the input of the trial, with a certificate that is like a member's, but whose CA nothing trusts."""
     files = create_authority().make_files(["trial"], has_clients=False)
     return Request(
         programs=get_programs(setup.version),
@@ -73,7 +80,10 @@ def _make_request(setup: Setup) -> Request:
 
 
 def _run(client: Client, container: tuple[str, str, str], command: Sequence[str], stdin: str = "") -> str:
-    """An image without the program is a result of the trial."""
+    """Run a command of the trial in a container, and return its output.
+
+    If the image lacks the program, that is a result of the trial, and is returned as the output instead of raised.
+    """
     try:
         return client.execute(*container, command, _SECONDS, stdin)[1]
     except ApiError as problem:

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Gives a running PostgreSQL the users, databases, extensions and slots of the inventory."""
+"""Give a running PostgreSQL the users, SQL databases, extensions and slots of the inventory."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _SESSION = [*QUIET, *_LIMITS, "SET default_transaction_read_only = off"]
 
 @dataclass
 class Users:
-    """Changes one PostgreSQL whose members all work.
+    """Update the users, SQL databases, extensions and slots of one PostgreSQL, and the Secrets of its users.
 
     If something fails for one user or database, the others are still done, and ``update`` fails at its end. So no team
     can hold up another. All methods raise ApiError and ModuleError if the server itself cannot be asked.
@@ -49,21 +49,25 @@ class Users:
 
     @property
     def users(self) -> list[Entry]:
+        """Return the entries of the users in the inventory, without those of our own accounts."""
         return [each for each in self.roll.module.params["users"] if each["name"] not in ACCOUNTS]
 
     @property
     def databases(self) -> list[Entry]:
+        """Return the entries of the SQL databases in the inventory."""
         return list(self.roll.module.params["databases"])
 
     @cached_property
     def secrets(self) -> LoginSecrets:
+        """Return the object that writes the Secrets of applications, and collects its writes and failures."""
         return LoginSecrets(self.roll.module, self.roll.clients, self.roll.database, self._lock)
 
     def update(self) -> dict[str, Any]:
-        """Change the server and the Secrets, and return the result of the module.
+        """Update the server, the record of logins and the users' Secrets, and return the result of the module.
 
         A password is recorded before the server gets it, and is in the Secrets only afterwards. It stays in both until
-        its user has been dropped. Another database is only recorded, and in the Secrets, when it can be used.
+        its user has been dropped. Another SQL database is only recorded, and in the Secrets, when it can be used.
+        Raises ModuleError at the end if anything has failed.
         """
         roll, catalog = self.roll, self.read_catalog()
         recorded = read_logins(roll.control, roll.clients, roll.database)
@@ -90,9 +94,10 @@ class Users:
         )
 
     def change_server(self, catalog: Catalog, logins: Logins) -> set[str]:
-        """Do all that the inventory asks for, and return the absent users that the server no longer has.
+        """Create, change and drop the users, SQL databases, rights, extensions and slots, as the inventory asks.
 
-        A Secret is written as soon as its login works, whatever fails afterwards.
+        Returns the absent users that the server no longer has. What fails is added to ``failures``. A Secret is written
+        as soon as its login works, whatever fails afterwards.
         """
         catalog = self._reopen_databases(catalog)
         declared = select(self.databases)
@@ -117,19 +122,25 @@ class Users:
         return self._drop_absent(catalog, {declared[name]["template"] for name in failed})
 
     def _make_declared(self, entry: Entry, catalog: Catalog) -> Declared:
+        """Combine the entry of a SQL database with the catalog, and with the name and scope of the PostgreSQL."""
         return Declared(self.roll.database.key, self.roll.setup.scope, entry, catalog)
 
     def _lock(self) -> None:
-        """Take the Lease. A run only does that for its first write, so another run may have come in between."""
+        """Take the Lease, and check that the record of logins is still as it was read.
+
+        A run only takes the Lease for its first write, so another run may have come in between.
+        """
         self.roll.lock()
         self.check_record()
 
     def _require_record(self, expected: Logins | None) -> None:
+        """Raise ModuleError if another run has changed the record of logins since it was read as ``expected``."""
         roll = self.roll
         if read_logins(roll.control, roll.clients, roll.database) != expected:
             raise ModuleError(f"{roll.database.key}: another run has just changed its users. Run again.")
 
     def _record(self, logins: Logins) -> Writes:
+        """Save these logins as the record of logins, unless in check mode, and return the writes."""
         roll = self.roll
         writes = plan_record(roll.control, roll.clients, roll.database, logins)
         if writes and not roll.module.check_mode:
@@ -138,7 +149,10 @@ class Users:
         return writes
 
     def _choose_logins(self, recorded: Logins, catalog: Catalog) -> dict[str, Login]:
-        """A user that was made with SQL keeps its password, unless a Secret needs a known one."""
+        """Return the logins to record, with the password, namespaces and planned SQL database of each user.
+
+        A user that was made with SQL keeps its password, unless a Secret needs a known one.
+        """
         chosen = dict(recorded)
         for name, user in select(self.users).items():
             before, is_renewed = recorded.get(name, Login("")), name in self.roll.module.params["new_passwords"]
@@ -153,7 +167,10 @@ class Users:
         return chosen
 
     def _report_database(self, user: Entry, database: str, recorded: str) -> None:
-        """Say which database the Secrets of this user have, because --diff hides all their values."""
+        """Announce a new SQL database in a user's Secrets, or report that the choice is unclear or looks outdated.
+
+        This is said in words because ``--diff`` hides all values of a Secret.
+        """
         if not user["secret_namespaces"]:
             return
         name, meant = show(user["name"]), roles.list_databases_of(user, self.databases)
@@ -170,7 +187,10 @@ class Users:
             )
 
     def _update_users(self, catalog: Catalog, logins: Logins, unready: Collection[str]) -> list[str]:
-        """Return the users whose logins work. ``unready``: the databases to which no new Secret may lead yet."""
+        """Create and change the users, write their Secrets, and return the users whose logins work.
+
+        ``unready`` are the SQL databases to which no new Secret may lead yet.
+        """
         declared, working = select(self.users), []
         for name, user in declared.items():
             login, verifier = logins.get(name), ""
@@ -187,7 +207,7 @@ class Users:
         return working
 
     def _find_unlock_risk(self, user: Entry, catalog: Catalog) -> Finding | None:
-        """Ask each member whether NOLOGIN has taken effect there, if this entry ends it.
+        """Return a risk if this entry ends a NOLOGIN that has not taken effect in each member, or else None.
 
         A replica that was away would replay NOLOGIN and LOGIN at once, and its guard would end no session.
         """
@@ -198,6 +218,7 @@ class Users:
         return roles.make_unlock_risk(database.key, user["name"], catalog, pods) if pods else None
 
     def _is_locked_out(self, user: str, pod: str) -> bool:
+        """Return whether a member confirms that this user cannot log in to it, and has no session there."""
         database = self.roll.database
         client = self.roll.clients.get(database.get_context(pod))
         if client is None:  # its cluster is marked
@@ -208,14 +229,14 @@ class Users:
             return False
 
     def _check_database(self, entry: Entry, catalog: Catalog) -> bool:
-        """Return whether this entry fits what the server has."""
+        """Return whether the owner, encoding and locales in an entry fit the server, and note a failure if not."""
         problem = roles.find_owner_problem(entry, self.users, catalog) or self._find_fixed_option(entry, catalog)
         if problem:
             self._refuse(problem)
         return not problem
 
     def _prepare_database(self, entry: Entry, catalog: Catalog) -> bool:
-        """Create it, and give it to its owner. Return whether that has worked."""
+        """Create and open a SQL database as far as needed, give it to its owner, and return whether that has worked."""
         is_new = entry["name"] not in catalog.databases
         if is_new and not (self._check_template(entry) and self._run([roles.plan_creation(entry)])):
             return False
@@ -228,13 +249,13 @@ class Users:
         handover = [*contents.plan_owner(database, self.users)]
         if entry["extensions"] and (handover or not catalog.is_open(entry["name"])):
             found = self._read_contents(database)
-            # Those that are not trusted can only be created without a risk before an owner or other users get it.
+            # Untrusted extensions can only be created without a risk before an owner or other users get the database.
             if not found or (found.is_private and not self._run(contents.plan_untrusted_extensions(database, found))):
                 return False
         return self._run(handover)
 
     def _check_template(self, entry: Entry) -> bool:
-        """Return whether this new database may be copied from its template."""
+        """Return whether this new SQL database may be copied from its template, and note a failure if not."""
         if entry["template"] in ("", "template0"):
             return True
         catalog = self.read_catalog()  # this run may have created the template, and given it to a team
@@ -255,6 +276,7 @@ class Users:
         return True
 
     def _find_fixed_option(self, entry: Entry, catalog: Catalog) -> Problem | None:
+        """Return a problem if an entry asks for another encoding or locale than its SQL database has, or else None."""
         existing = catalog.databases.get(entry["name"])
         others = roles.list_other_options(entry, existing) if existing else {}
         for option, stored in others.items():
@@ -267,7 +289,11 @@ class Users:
         return None
 
     def _update_rights(self, name: str, catalog: Catalog, *, is_refused: bool) -> None:
-        """``is_refused``: its entry has failed. It may be a database that another team has made under that name."""
+        """Update who may connect to one SQL database, and shield the sessions of postgres from its settings.
+
+        ``is_refused`` says that the entry of the database has failed. Its rights then stay as they are, because another
+        team may have made a database under that name.
+        """
         if catalog.databases[name]["datconnlimit"] == INVALID_DATABASE:
             return
         rights = [] if is_refused else roles.plan_rights(name, self.users, self.databases, catalog)
@@ -278,6 +304,7 @@ class Users:
                 (self.failures.append if is_declared else self.roll.module.warn)(failure)
 
     def _update_extensions(self, database: Declared) -> None:
+        """Create and drop the extensions of one SQL database, as its entry says."""
         if not (found := self._read_contents(database)):
             return
         steps = [*contents.plan_trusted_extensions(database, found)]
@@ -288,6 +315,10 @@ class Users:
                 self._run([step])
 
     def _read_contents(self, database: Declared) -> Contents | None:
+        """Return what a SQL database contains, or note a failure and return None if it cannot be read.
+
+        In check mode, a database that is not open yet counts as empty.
+        """
         if self.roll.module.check_mode and not database.catalog.is_open(database.name):
             return Contents()
         try:
@@ -297,7 +328,10 @@ class Users:
             return None
 
     def _drop_absent(self, catalog: Catalog, needed: Collection[str]) -> set[str]:
-        """Return the absent users that the server no longer has. ``needed``: the templates of entries that failed."""
+        """Drop the absent SQL databases and users, and return the absent users that the server no longer has.
+
+        ``needed`` are the templates of entries that have failed, which are not dropped.
+        """
         for name, entry in select(self.databases, ABSENT).items():
             if name not in catalog.databases:
                 continue
@@ -310,7 +344,11 @@ class Users:
         return {name for name in absent if name not in catalog.roles or self._run([roles.plan_user_drop(name)])}
 
     def _drop_database(self, database: Declared) -> None:
-        """Drop it. If it looks empty, look again when no open transaction can still commit a table."""
+        """Drop a SQL database, unless it has data and that risk is not accepted.
+
+        A database that looks empty is closed and read again, when no open transaction can still commit a table. It is
+        opened again if it is not dropped.
+        """
         step = self._plan_drop(database)
         if step.risk or self.roll.module.check_mode or database.row["datconnlimit"] == INVALID_DATABASE:
             self._run([step])
@@ -326,20 +364,25 @@ class Users:
             self._reopen_databases(self.read_catalog())
 
     def _reopen_databases(self, catalog: Catalog) -> Catalog:
-        """Open those that a run has closed and not dropped, and return the catalog as it is then."""
+        """Open the SQL databases that a run has closed and not dropped, and return the catalog as it is then."""
         steps = [*contents.plan_reopening(catalog)]
         for step in steps:
             self._run([step])
         return self.read_catalog() if steps else catalog
 
     def _plan_drop(self, database: Declared) -> Step:
+        """Read what a SQL database contains, and return the step that drops it, with a risk if data may be lost."""
         found = None
         with suppress(ApiError):  # a person must then accept the drop
             found = Contents(**self._ask([contents.READ_CONTENTS], database.name))
         return contents.plan_database_drop(database, found)
 
     def _update_slots(self, failed: Collection[str]) -> None:
-        """``failed``: the databases that may not exist. Patroni could not create a slot there."""
+        """Give Patroni the replication slots of the inventory, and wait until all members have them.
+
+        Slots of the SQL databases in ``failed`` are skipped. Those databases may not exist, and Patroni could not
+        create a slot there.
+        """
         roll, requested = self.roll, []
         primary = self._await_primary_report()
         for slot in roll.module.params["slots"]:
@@ -357,7 +400,11 @@ class Users:
             self._await_slots(select(requested), select(requested, ABSENT))
 
     def _await_slots(self, present: Mapping[str, Entry], absent: Mapping[str, Entry]) -> None:
-        """Patroni restarts a replica to give it a logical slot, and drops none: see make_settings."""
+        """Drop the absent slots, and wait until all members work and have the present slots.
+
+        A timeout is added to ``failures``. Patroni restarts a replica to give it a logical slot, and drops no logical
+        slot: see ``make_settings``.
+        """
         roll = self.roll
 
         def find_missing() -> list[str]:
@@ -382,21 +429,25 @@ class Users:
 
     @property
     def _primary(self) -> str:
+        """Return the name of the primary's Pod, and wait for a primary that answers if necessary."""
         return self.roll.await_primary("check its users").pod
 
     def _await_primary_report(self) -> Report:
+        """Return the report of the primary, and wait for a primary that answers if necessary."""
         pod = self._primary  # this can read the members again, so it comes first
         return self.roll.members.reports[pod]
 
     def read_catalog(self) -> Catalog:
+        """Read the roles, SQL databases and available extensions from the primary, and return them."""
         return Catalog(**self._ask([roles.READ_CATALOG]))
 
     def _ask(self, statements: Sequence[str], database: str = "postgres") -> Any:
-        """Return the value that these statements print in JSON."""
+        """Run statements in the primary, and return the value that they print in JSON."""
         client, namespace = self.roll.get_client(self._primary), self.roll.database.namespace
         return json.loads(run_sql(client, namespace, self._primary, statements, database))
 
     def _announce(self, lines: Iterable[str]) -> None:
+        """Display these steps and add them to ``lines``, after taking the Lease unless in check mode."""
         module = self.roll.module
         for line in lines:
             if not module.check_mode:
@@ -405,7 +456,7 @@ class Users:
             self.lines.append(line)
 
     def _run(self, steps: Iterable[Step]) -> bool:
-        """Run these steps until one fails, and note that. Return whether all have worked."""
+        """Run these steps until one fails, note that failure, and return whether all have worked."""
         for step in steps:
             if failure := self._try(step):
                 self.failures.append(failure)
@@ -427,11 +478,14 @@ class Users:
         return ""
 
     def _execute(self, statements: Sequence[str], database: str = "postgres") -> None:
+        """Run statements in the primary, in a session that may write, has time limits and logs no statement."""
         client, namespace = self.roll.get_client(self._primary), self.roll.database.namespace
         run_sql(client, namespace, self._primary, [*_SESSION, *statements], database)
 
     def _describe_failure(self, action: str, problem: ApiError) -> str:
+        """Return the message which says that an action in the server has failed, and why."""
         return f"{self.roll.database.key}: cannot {action}: {problem.reason.rstrip('.')}. Correct that, and run again."
 
     def _refuse(self, problem: Problem) -> None:
+        """Add a problem of the inventory to ``failures``, so that the run goes on and fails at its end."""
         self.failures.append(str(FatalFinding("postgresql.option", self.roll.database.key, *problem)))

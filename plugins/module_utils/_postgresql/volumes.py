@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Makes the volumes of a PostgreSQL larger, and takes its data away from a member when both others have all of it."""
+"""Enlarge the volumes of a PostgreSQL, and take a member's data away only when both others have all of it."""
 
 from __future__ import annotations
 
@@ -35,15 +35,16 @@ from .trial import make_probe_settings
 _STORAGE_CLASSES = "/apis/storage.k8s.io/v1/storageclasses"
 _VOLUMES = "/api/v1/persistentvolumes"
 _LIMITS = "Check the ResourceQuota and the LimitRange there, or lower postgresql_storage"
-_TRIED_CLAIM = re.compile(f"{PROBE_PREFIX}.*-tmp")  # that of a restore test of a backup has had data
+_TRIED_CLAIM = re.compile(f"{PROBE_PREFIX}.*-tmp")  # not the claim of a restore test, whose volume has had data
 _STOP_SECONDS, _CATCH_UP_SECONDS = 120.0, 30.0
 
 
 @contextmanager
 def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
-    """These members stay stopped until the block ends, and in a Pod that is ending.
+    """Stop the servers of these members, and keep them stopped until the block ends.
 
-    Raises ApiError and ModuleError.
+    A member whose Pod is being deleted stays stopped afterwards. Raises ApiError, and ModuleError if a member does not
+    stop in time.
     """
     namespace = roll.database.namespace
 
@@ -62,7 +63,7 @@ def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
         yield
     finally:
         for pod in pods:
-            with suppress(ApiError):  # it has no Pod any more, or the next run does it
+            with suppress(ApiError):  # the member has no Pod any more, or the next run releases it
                 client = roll.get_client(pod)
                 if Member(pod, client.get(get_pod_path(roll.database, pod))).uid:
                     release(client, namespace, pod)
@@ -70,8 +71,11 @@ def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
 
 @contextmanager
 def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
-    """In this block the member is stopped, and both others have all that it had, or the primary if a person has
-    accepted that. Raises ApiError and ModuleError."""
+    """Keep a member stopped during a block in which its data may be deleted without losing a commit.
+
+    The block only begins when both other members have all that this member had. The primary alone is enough if a person
+    has accepted that. Raises ApiError, and ModuleError if the member may have the only copy of a commit.
+    """
     _await_others(roll, pod, lambda _members: "")  # before anything stops
     with stopped(roll, [pod]):
         _await_others(roll, pod, lambda members: "" if is_stopped(members, pod) else "it runs again")
@@ -100,6 +104,10 @@ def _require_shared_history(roll: MemberRoll, pod: str) -> None:
 
 
 def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], str]) -> None:
+    """Wait until the other members have all commits of the member ``pod``, or raise ModuleError.
+
+    ``find_other`` returns a further obstacle, or an empty string.
+    """
     earlier, accepted = roll.read().reports, roll.module.params["accept"]
 
     def find_missing() -> list[str]:
@@ -119,6 +127,10 @@ def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], st
 
 
 def give_new_volume(roll: MemberRoll, member: RollMember) -> None:
+    """Replace the volume and the Pod of a member, once the other members have all its commits.
+
+    The member is added to ``roll.replaced``. Raises ApiError, and ModuleError if it may not lose its data.
+    """
     roll.module.display(f"{roll.database.key}: give a new volume to {roll.describe(member)}")
     with without_own_commits(roll, member.pod):
         # A Pod that is given up could still run, and vote a second time.
@@ -128,13 +140,17 @@ def give_new_volume(roll: MemberRoll, member: RollMember) -> None:
 
 @dataclass(frozen=True)
 class Growth:
-    """The members whose volumes are too small: those that can grow ``in_place``, and those that need ``new`` ones."""
+    """List the members whose volumes are too small, by the way in which they get larger ones."""
 
-    in_place: list[str]
-    new: list[str]
+    in_place: list[str]  # The members whose volumes can grow.
+    new: list[str]  # The members that need new volumes.
 
 
 def plan_growth(clients: Mapping[str, Client], database: Database, members: Members, size: str) -> Growth:
+    """Return the members whose volumes are smaller than ``size``, and which of those can grow in place.
+
+    A volume can grow if its StorageClass allows that, and its claim is bound and not being deleted. Raises ApiError.
+    """
     growth = Growth([], [])
     for pod, member in members.by_pod.items():
         if member.claim is None or not (is_smaller(member.claim, size) or _is_growing(member.claim, size)):
@@ -147,15 +163,20 @@ def plan_growth(clients: Mapping[str, Client], database: Database, members: Memb
 
 
 def _is_growing(claim: Mapping[str, Any], size: str) -> bool:
+    """Return whether a claim is bound to a volume that is still smaller than ``size``."""
     return 0 < get_capacity(claim) < parse_size(size)
 
 
 def _make_request(size: str) -> dict[str, Any]:
+    """Return the patch with which a PersistentVolumeClaim asks for this size."""
     return {"spec": {"resources": {"requests": {"storage": size}}}}
 
 
 def check_growth(clients: Mapping[str, Client], database: Database, pods: Collection[str], size: str) -> list[Finding]:
-    """Whether their clusters would let these claims grow. Once the first has, the size cannot be taken back."""
+    """Return a refusal for each of these members whose cluster would not let its claim grow to ``size``.
+
+    Each cluster is asked with a dry run, because the size cannot be taken back once the first claim has grown.
+    """
     findings = list[Finding]()
     for pod in pods:
         try:
@@ -167,7 +188,11 @@ def check_growth(clients: Mapping[str, Client], database: Database, pods: Collec
 
 
 def check_claims(clients: Mapping[str, Client], database: Database, setup: Setup) -> list[Finding]:
-    """Whether its clusters would accept the claims of a new database, whose size cannot be lowered afterwards."""
+    """Return a refusal for each cluster that would forbid the volume claim of a new database, as a quota can.
+
+    Each cluster is asked with a dry run, because the size cannot be lowered afterwards. Other errors, such as a missing
+    permission, are ignored.
+    """
     findings, path = list[Finding](), collection_path("v1", "PersistentVolumeClaim", database.namespace)
     claim = {"metadata": {"generateName": "data-"}, "spec": make_claim(setup.storage, setup.storage_class)["spec"]}
     for context in database.placement:
@@ -181,7 +206,10 @@ def check_claims(clients: Mapping[str, Client], database: Database, setup: Setup
 
 
 def require_claim(module: Module, client: Client, database: Database, setup: Setup) -> None:
-    """Raises ModuleError unless a Pod in this cluster gets a volume of this size. It is given back at once."""
+    """Raise ModuleError unless a temporary Pod in this cluster gets a volume of the size in the setup.
+
+    The volume is given back at once.
+    """
     volumes = {"volumes": [make_temporary_volume("tmp", setup)]}
     probe = ProbePod(database.namespace, setup.image, ["true"], {}, make_probe_settings(setup) | volumes)
     module.display(f"{database.key}: check that {client.context} has room for a volume of {setup.storage}")
@@ -196,22 +224,24 @@ def require_claim(module: Module, client: Client, database: Database, setup: Set
 
 
 def _free_tried_volumes(client: Client, namespace: str) -> list[str]:
-    """One that is retained would stay unused for ever, and may be the only one of its size. Returns a line for each
-    that is not free yet."""
+    """Free the retained volumes that ``require_claim`` has used, and return a line for each that is not free yet.
+
+    A retained volume would otherwise stay unused for ever, and it may be the only one of its size.
+    """
     missing = []
     for volume in client.list(_VOLUMES):
         name, claim = volume["metadata"]["name"], volume["spec"].get("claimRef") or {}
         is_tried = claim.get("namespace") == namespace and _TRIED_CLAIM.fullmatch(claim.get("name", ""))
         if is_tried and volume["spec"].get("persistentVolumeReclaimPolicy") == "Retain":
             missing.append(f"the volume {name} is not free again")
-            # The second: it was made for a claim that has got another one meanwhile.
+            # An Available volume was made for a claim that has got another volume meanwhile.
             if volume["status"].get("phase") in ("Released", "Available"):
                 _free_volume(client, volume["metadata"])
     return missing
 
 
 def _free_volume(client: Client, metadata: Mapping[str, Any]) -> None:
-    """Unless it has changed or gone since it was read."""
+    """Remove the ``claimRef`` of a PersistentVolume, unless the volume has changed or gone since it was read."""
     patch = {"metadata": {"resourceVersion": metadata["resourceVersion"]}, "spec": {"claimRef": None}}
     try:
         client.patch(f"{_VOLUMES}/{metadata['name']}", patch)
@@ -221,18 +251,27 @@ def _free_volume(client: Client, metadata: Mapping[str, Any]) -> None:
 
 
 class GrowthRoll(MemberRoll):
-    """It gives new volumes to those that are smaller than the setup says."""
+    """Enlarge the volumes of a PostgreSQL, and replace those that cannot grow one after the other."""
 
     def find_reason(self, member: Member) -> str:
+        """Return a reason if the member's claim asks for less than the setup says, or else an empty string."""
         return f"it gets {self.setup.storage}" if is_smaller(member.claim, self.setup.storage) else ""
 
     def replace(self, member: RollMember) -> None:
+        """Give a member a new, larger volume.
+
+        From the second member on, this first checks again that its cluster can provide such a volume.
+        """
         if self.replaced:  # clusters may share their storage, or a quota
             require_claim(self.module, self.get_client(member.pod), self.database, self.setup)
         give_new_volume(self, member)
 
     def grow(self, growth: Growth, size: str) -> None:
-        """Before all other changes: the operator applies none meanwhile, and the WAL must not outgrow a volume."""
+        """Save the new size in the setup of the Cluster, and enlarge or replace the volumes in ``growth``.
+
+        This must come before all other changes, because the operator applies none meanwhile, and the WAL must not
+        outgrow a volume. Raises ApiError and ModuleError.
+        """
         module, database, self.setup = self.module, self.database, replace(self.setup, storage=size)
         for pod in growth.new:
             require_claim(module, self.get_client(pod), database, self.setup)
@@ -247,6 +286,7 @@ class GrowthRoll(MemberRoll):
             self.run()
 
     def _grow_in_place(self, pods: Collection[str]) -> None:
+        """Ask the operator and the claims of these members for the new size, and wait until the volumes have it."""
         self.volumes.request(self.setup.storage)  # first, or the operator would take the request back
         for pod in pods:
             self.get_client(pod).patch(get_claim_path(self.database, pod), _make_request(self.setup.storage))
@@ -256,6 +296,7 @@ class GrowthRoll(MemberRoll):
         await_volume(self.module, self.database.key, lambda: self._list_growing(pods), cure)
 
     def _list_growing(self, pods: Collection[str]) -> list[str]:
+        """Return a line for each of these members whose volume has not reached the new size yet."""
         claims = {pod: self.get_client(pod).get(get_claim_path(self.database, pod)) for pod in pods}
         growing = [pod for pod, claim in claims.items() if claim and _is_growing(claim, self.setup.storage)]
         return [f"the volume of {pod} has not grown to {self.setup.storage}" for pod in growing]

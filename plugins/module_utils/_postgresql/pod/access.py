@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Ends the sessions of users who could not log in there any more.
+"""End the PostgreSQL sessions of users who would no longer be allowed to log in.
 
-PostgreSQL checks a user only at the login. Without this, a user who has been dropped or locked out would go on reading
-through an open session, and one in a replica could even write after the next failover.
+PostgreSQL checks a user only at the login. Without this module, a user who has been dropped or locked out would go on
+reading through an open session, and a session in a replica could even write after the next failover.
 """
 
 from __future__ import annotations
@@ -13,8 +13,9 @@ import time
 from .places import GUARDED, OUTSIDERS
 from .session import Session
 
-# Our own accounts keep their sessions until repair has corrected them. If one of them is the missing replicator, the
-# replicas look like a dropped user. A new session may be that of a user whom this statement does not see yet.
+# Our own accounts keep their sessions until repair has corrected them. If the role replicator is missing, the sessions
+# of the replicas look like those of a dropped user, and are kept too. A session that is newer than this statement is
+# kept, because the statement may not see its user yet.
 END_SESSIONS = f"""
 SELECT pid, usesysid, pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL) LEFT JOIN pg_authid ON oid = usesysid
 WHERE backend_type IN ('client backend', 'walsender') AND usesysid IS NOT NULL AND backend_start < statement_timestamp()
@@ -37,20 +38,26 @@ _logger = logging.getLogger(__name__)
 
 
 def end_refused_sessions(session: Session) -> None:
-    """End the sessions whose users were dropped, or have lost LOGIN, CONNECT or REPLICATION. Raises ServerError."""
+    """End the sessions whose users were dropped, or have lost LOGIN, CONNECT or REPLICATION.
+
+    The sessions of this collection's own accounts are never ended. Raises ServerError.
+    """
     # This needs a lock on pg_authid, and must not keep locks.py from ending a session that blocks that.
     for pid, user, _is_ended in session.query(f"SET LOCAL lock_timeout = '2s'; {END_SESSIONS}"):
         _logger.warning("ending the session %d: the user with the ID %d may not log in there any more", pid, user)
 
 
 class LoginWatch:
-    """Ends logins that last too long. With ``post_auth_delay``, any client can pause its login after all checks."""
+    """Watch the logins that are in progress in PostgreSQL, and end those that last too long.
+
+    With ``post_auth_delay``, any client can pause its login after all checks.
+    """
 
     def __init__(self) -> None:
-        self._first_seen: dict[tuple[int, str], float] = {}  # by process and transaction
+        self._first_seen: dict[tuple[int, str], float] = {}  # (process ID, transaction) -> monotonic time
 
     def end_delayed_logins(self, session: Session) -> None:
-        """End those that earlier calls have seen for too long. Raises ServerError."""
+        """End the logins that an earlier call first saw more than 30 seconds ago. Raises ServerError."""
         now = time.monotonic()
         self._first_seen = {login: self._first_seen.get(login, now) for login in session.query(_LIST_LOGINS)}
         for (pid, _transaction), began in self._first_seen.items():

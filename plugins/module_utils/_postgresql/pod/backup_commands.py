@@ -1,7 +1,8 @@
 # Private to this collection.
-"""What the playbooks do with the store: the first two commands in a member, the others in a temporary Pod.
+"""Run the commands with which the playbooks use the store.
 
-Each reads a line with its arguments in JSON. Its last line is its result, or an ``error``, in JSON.
+``take`` and ``survey`` run in a member, and the other commands in a temporary Pod. Each command reads one line with its
+arguments in JSON. The last line that it prints is a JSON object with its result, or with the key ``error``.
 """
 
 from __future__ import annotations
@@ -26,16 +27,29 @@ _QUIET_SECONDS = 20  # load balancers before an API server end connections that 
 
 
 def take() -> dict[str, Any]:
+    """Take a base backup of this member, and delete the backups that have expired.
+
+    Returns the path of the new backup as ``name``, and the number of deleted base backups as ``expired``.
+    """
     base, expired = backups.take(Store())
     return {"name": base.tar, "expired": expired}
 
 
 def survey() -> dict[str, Any]:
+    """List the archive of this database again, and return as ``is_whole`` whether it can be restored to its end.
+
+    This also updates the summary of the archive that ``status`` and the metrics show.
+    """
     return {"is_whole": backups.survey(Store()).is_whole}
 
 
 def prove(version: int) -> dict[str, Any]:
-    """Restore the archive of this database to its end, and check all tables and indexes."""
+    """Restore the archive of this database to its end, check all tables and indexes, and delete the data again.
+
+    ``version`` is the major version of PostgreSQL. A success is noted in the store as the object ``tested``. Returns
+    ``last_commit``, the time of the last replayed commit in seconds since the epoch, or None if the base backup has
+    that commit.
+    """
     store = Store()
     try:
         recovered = recover(choose_source(store.folder, store.read_archive(), None, version), check_data)
@@ -46,7 +60,11 @@ def prove(version: int) -> dict[str, Any]:
 
 
 def _check_key(store: Store, paths: Sequence[str]) -> None:
-    """Decrypt the mark of the last base backup, or the last WAL before the first one ends. Raises StoreError."""
+    """Raise StoreError unless the encryption key can decrypt an object of the archive with these paths.
+
+    The object is the completion marker of the last base backup, or the last WAL file if no base backup has ended yet.
+    An empty archive fits any key.
+    """
     marks = [base.mark for base in list_bases(paths)]
     of_wal = sorted(copy.path for copies in list_copies(paths).values() for copy in copies)
     for path in (marks or of_wal)[-1:]:
@@ -54,7 +72,10 @@ def _check_key(store: Store, paths: Sequence[str]) -> None:
 
 
 def try_store() -> dict[str, Any]:
-    """Whether a member could use it, and with the key that its archive has."""
+    """Check that a member could write, read and delete in the store, and that its key fits the archive.
+
+    Returns an empty dictionary, or raises StoreError.
+    """
     store, path, content = Store(seconds=30), f"trial-{secrets.token_hex(8)}", secrets.token_bytes(16)
     _check_key(store, [*store.read_archive().objects])
     store.write(path, content)
@@ -66,12 +87,13 @@ def try_store() -> dict[str, Any]:
 
 
 def list_archives(folder: str) -> dict[str, Any]:
-    """Those in this folder that have a base backup."""
+    """Return as ``archives`` the folders of those archives in this folder that have a base backup."""
     archives = [Store(each, 30) for each in Store(folder, 30).list_folders()]
     return {"archives": [each.folder for each in archives if list_bases([*each.list_objects("done/")])]}
 
 
 def _describe(whole: Archive, part: Archive) -> dict[str, Any]:
+    """Return the restorable periods of a part of an archive, and the timeline and last segment of the whole."""
     is_whole = part is whole and whole.is_whole
     end = {"timeline": whole.timeline, "last": max(whole.segments, default=-1)}
     return {"spans": part.list_spans(), "is_whole": is_whole, **end}
@@ -84,7 +106,13 @@ def _list_used(folder: str) -> list[Store]:
 
 
 def describe(folder: str, target: float | None) -> dict[str, Any]:
-    """Return what each archive in this folder reaches, or its ``error``, for example if it has another key."""
+    """Return what can be restored from each archive in this folder.
+
+    ``archives`` maps the folder of each archive to its ``spans`` (the restorable periods), ``is_whole``, ``timeline``
+    and ``last`` (the number of its last WAL segment). An archive that cannot be read has only an ``error``, for example
+    if it has another key. With a ``target`` time, the periods are those of the part of the archive that a restore to
+    that time would use.
+    """
     archives = {}
     for store in _list_used(folder):
         try:
@@ -96,9 +124,13 @@ def describe(folder: str, target: float | None) -> dict[str, Any]:
 
 
 def plan(folder: str, scope: str, target: float | None, version: int) -> dict[str, Any]:
-    """Return the ``source`` of a restore, or a ``refusal``. Also what its ``archive`` reaches, once that is chosen.
+    """Choose the archive, the base backup and the WAL for a restore to the time ``target``.
 
-    ``scope``: the name of the archive. It may be empty if this folder has only one.
+    ``scope`` is the name of the archive, and may be empty if this folder has only one archive. A ``target`` of None
+    means the end of the archive. ``version`` is the major version of PostgreSQL.
+
+    Returns either ``source``, which is a ``Source``, or ``refusal``, a sentence that says why there is none. Once an
+    archive is chosen, ``archive`` says what it can restore, in the form of ``describe``.
     """
     found: dict[str, Any] = {}
     try:
@@ -117,6 +149,7 @@ COMMANDS: list[Callable[..., dict[str, Any]]] = [take, survey, prove, try_store,
 
 
 def _answer(name: str) -> dict[str, Any]:
+    """Run the named command with the arguments from standard input, and return its result or its ``error``."""
     try:
         return {each.__name__: each for each in COMMANDS}[name](*json.loads(sys.stdin.readline()))
     except (RecoveryError, ServerError, StoreError, UnreachableError, OSError) as problem:
@@ -124,6 +157,7 @@ def _answer(name: str) -> dict[str, Any]:
 
 
 def main(name: str) -> None:
+    """Run the named command and print its result as JSON, with an empty line every 20 seconds until then."""
     if name in (take.__name__, survey.__name__):  # the others have their Pod to themselves, and time limits
         os.nice(backups.NICE)
     with ThreadPoolExecutor() as pool:

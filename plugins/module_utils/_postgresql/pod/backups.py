@@ -1,9 +1,9 @@
 # Private to this collection.
 # pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
-"""Takes base backups, and deletes those that have expired.
+"""Take the scheduled base backups of a PostgreSQL, and delete the backups that have expired.
 
-This program runs beside the guard in each member. They agree by the store alone, and if two take a backup at once,
-that only costs room.
+This program runs beside the guard in each member. The members only use the store to agree on who takes a backup. If two
+take a backup at once, that only costs space.
 """
 
 from __future__ import annotations
@@ -37,14 +37,18 @@ NICE = 10  # the guard and PostgreSQL come first
 _LOCK = TEMPORARY / "backup-lock"
 _RUNNING = "running/"
 _STEP_SECONDS = 2
-_SURVEY_SECONDS, _DUE_SECONDS = 900, 15  # between two listings of the archive: while all is well, and otherwise
-_TURN_SECONDS = 60  # for each member that comes before this one, and between two signs that it is at work
+_SURVEY_SECONDS, _DUE_SECONDS = 900, 15  # between two listings of the archive: normally, and while a backup is due
+# How long a member waits for each member that comes before it, and how often it renews its object in running/.
+_TURN_SECONDS = 60
 _RETRY_SECONDS = 300
 _logger = logging.getLogger(__name__)
 
 
 def survey(store: Store) -> Archive:
-    """Also note for status what it has. Raises StoreError."""
+    """List the archive in the store and return it, and write a summary of it for ``status`` and the metrics.
+
+    The note that a WAL file was given up is deleted as soon as the listing itself can show the hole. Raises StoreError.
+    """
     archive = store.read_archive()
     base = archive.bases[-1].ended if archive.bases else None
     times = {"base": base, "wal": archive.latest or None, "tested": archive.objects.get(TESTED)}
@@ -59,7 +63,10 @@ def survey(store: Store) -> Archive:
 
 
 def _read_copy(store: Store, messages: IO[bytes]) -> Iterator[bytes]:
-    """The output of pg_basebackup. Raises ServerError at its end unless it is whole."""
+    """Run pg_basebackup and yield its compressed tar output, and raise ServerError at the end if it failed.
+
+    Meanwhile, this renews the object in the store that tells the other members that a backup is running.
+    """
     options = ["--verbose", "--checkpoint=fast", "--format=tar", "--pgdata=-", "--wal-method=fetch", "--compress=1"]
     command, signed = ["pg_basebackup", "--username=postgres", *options], time.monotonic()
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=messages, env={**os.environ, "LC_ALL": "C"}) as copy:
@@ -75,9 +82,10 @@ def _read_copy(store: Store, messages: IO[bytes]) -> Iterator[bytes]:
 
 
 def _upload_base(store: Store) -> Base:
+    """Upload a base backup of this member without its completion marker, and return its description."""
     began = int(time.time())
     with closing(Session()) as own, tempfile.TemporaryFile() as messages:
-        # Or the backup of a quiet standby could end long before the WAL that it has, and before a hole.
+        # Without this, the backup of a quiet standby could end long before the standby's WAL does, and before a hole.
         own.query("CHECKPOINT")
         own.query("SELECT pg_create_physical_replication_slot('kubeblocks_backup', true, true)")  # for this session
         ((version,),) = own.query("SELECT current_setting('server_version_num')::int / 10000")
@@ -96,7 +104,11 @@ def _read_keep_days(store: Store) -> float:
 
 
 def take(store: Store) -> tuple[Base, int]:
-    """The new backup, and how many have expired. Raises StoreError and ServerError."""
+    """Take a base backup of this member, and then delete the backups and WAL files that have expired.
+
+    Returns the new backup, and the number of base backups that were deleted. Waits first for another backup that is
+    running in this container. Raises StoreError and ServerError.
+    """
     with _LOCK.open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         store.write(_RUNNING + get_name(), b"")
@@ -117,7 +129,11 @@ def take(store: Store) -> tuple[Base, int]:
 
 
 def find_turn(own: State, others: Sequence[State]) -> int | None:
-    """How many members come before this one. None if it may not have the latest WAL."""
+    """Return how many members may try to take a due base backup before this member does.
+
+    The standbys come first, in the order of their names, and the primary is the last. Returns None if this member must
+    take no backup, because it may not have the latest WAL.
+    """
     primary = next((each for each in [own, *others] if election.is_winner(each)), None)
     if primary is None:
         return None
@@ -128,14 +144,20 @@ def find_turn(own: State, others: Sequence[State]) -> int | None:
 
 
 class Schedule:
+    """Take a base backup in this member when one is due and no other member takes it."""
+
     def __init__(self) -> None:
         self._timeline = 0
-        self._next = 0.0  # when to list the archive
-        self._due: float | None = None  # since when a backup is, and nobody takes it
+        self._next = 0.0  # when to list the archive next, on the monotonic clock
+        self._due: float | None = None  # since when a backup has been due while no member takes it
         self._seen: tuple[object, ...] = ()
 
     def step(self) -> None:
-        """Raises StoreError and ServerError."""
+        """List the archive if it is time for that, and take a base backup if one is due for this member.
+
+        Call this every few seconds. On a new primary, it also ends the current WAL segment, so that the failover is
+        archived at once. Raises StoreError and ServerError.
+        """
         own, others = ask_own_guard()
         if own is None or (turn := find_turn(own, others)) is None:
             return
@@ -151,6 +173,7 @@ class Schedule:
             self._take_if_due(Store(), own, turn)
 
     def _take_if_due(self, store: Store, own: State, turn: int) -> None:
+        """Take a base backup if one is due, none is running, and the ``turn`` members before this one had time."""
         archive = survey(store)
         if not archive.is_due(time.time(), store.settings["hour"]):
             BACKUP_ERROR.unlink(missing_ok=True)
@@ -167,18 +190,20 @@ class Schedule:
             self._take(store)
 
     def _take(self, store: Store) -> None:
+        """Take a base backup. If that fails, note the error for ``status``, and wait five minutes for the next."""
         _logger.info("taking a base backup")
         try:
             base, expired = take(store)
         except (StoreError, ServerError) as problem:
             BACKUP_ERROR.write_text(str(problem))
-            self._next = time.monotonic() + _RETRY_SECONDS  # meanwhile the others have their turn
+            self._next = time.monotonic() + _RETRY_SECONDS  # meanwhile the other members can try
             raise
         _logger.info("%s is complete, and %d have expired", base.tar, expired)
         self._due, self._next = None, time.monotonic() + _DUE_SECONDS
 
 
 def main() -> None:
+    """Run the schedule of base backups for ever, at a low priority, and log each new error once."""
     os.nice(NICE)
     Path("/proc/self/comm").write_text("backups")
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s: backups: %(message)s")

@@ -1,9 +1,9 @@
 # Private to this collection.
-"""Carries requests to cancel a query from this PgBouncer to its peers.
+"""Carry requests to cancel a query from this PgBouncer to its peers.
 
 PgBouncer opens one connection to a peer at a time, and opens none for a request that arrives in the meantime (see
-``launch_new_connection`` in version 1.24). So of several requests that arrive together, only one would be passed on.
-A connection to a Unix socket is open at once. Therefore PgBouncer knows each peer by a Unix socket of this Pod.
+``launch_new_connection`` in version 1.24). So of several requests that arrive together, only one would be passed on. A
+connection to a Unix socket is open at once. Therefore PgBouncer knows each peer by a Unix socket of this Pod.
 """
 
 from __future__ import annotations
@@ -31,6 +31,8 @@ def get_folder(address: str) -> Path:
 
 
 class _Relay(socketserver.ThreadingUnixStreamServer):
+    """Forward each connection to a Unix socket of this Pod to the PgBouncer at one IP address."""
+
     daemon_threads = True
     request_queue_size = MOST_REQUESTS
 
@@ -38,11 +40,14 @@ class _Relay(socketserver.ThreadingUnixStreamServer):
         self._address = address
         path = get_folder(address) / f".s.PGSQL.{POOL_PORT}"
         path.parent.mkdir(exist_ok=True)
-        path.unlink(missing_ok=True)  # of an earlier container in this Pod
+        path.unlink(missing_ok=True)  # an earlier container in this Pod may have left its socket
         super().__init__(str(path), socketserver.BaseRequestHandler)
 
     def finish_request(self, request: Any, client_address: Any) -> None:
-        """Copy bytes until one side closes. The peer does that when the server has the request."""
+        """Copy bytes in both directions until one side closes, or nothing arrives for ten seconds.
+
+        The peer closes its side when the PostgreSQL server has the request.
+        """
         with suppress(OSError), socket.create_connection((self._address, POOL_PORT), _SECONDS) as peer:
             directions = {request.fileno(): (request, peer), peer.fileno(): (peer, request)}
             poller = select.poll()
@@ -57,7 +62,7 @@ class _Relay(socketserver.ThreadingUnixStreamServer):
 
 
 class Relays:
-    """Keeps a socket for each peer."""
+    """Keep a Unix socket open for each peer of this PgBouncer, which forwards requests to that peer."""
 
     def __init__(self) -> None:
         self._by_address: dict[str, _Relay] = {}

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""When this member takes the leader key, and what it does with it. A wrong decision here costs seconds, never data."""
+"""Decide when this member takes Patroni's leader key, and hold an election while it has the key.
+
+A wrong decision here costs seconds, never data.
+"""
 
 from __future__ import annotations
 
@@ -23,16 +26,17 @@ _logger = logging.getLogger(__name__)
 
 
 def choose_delay(own: State, others: Sequence[State], holder: str) -> float | None:
-    """Return for how many seconds this must stay so until this member takes the leader key. None if it does not.
+    """Return for how many seconds the present situation must last before this member takes the leader key.
 
-    ``others``: the guards that answer. ``holder``: who has the key, or an empty string.
+    Returns None if the member has no reason or no right to take the key. ``others`` are the states of the guards that
+    answer. ``holder`` is the member that has the key, or an empty string.
     """
     if own.role not in STANDBYS or own.vote is None or holder == own.name:
         return None
     if election.may_promote_alone(own):
         return 0.0
     voters = [each for each in others if election.can_vote(each)]
-    # A primary whose disk hangs cannot stop, and still calls itself that after this member has voted for a later one.
+    # A primary whose disk hangs cannot stop. It still calls itself the primary after this member has voted for another.
     has_primary = any(election.follow(own, each) and each.name not in own.unreachable for each in others)
     if holder not in list_siblings(own.name):
         return _VACANT_SECONDS if voters and not has_primary else None
@@ -50,13 +54,15 @@ def choose_delay(own: State, others: Sequence[State], holder: str) -> float | No
 
 
 def _choose_courtesy(own: State, voters: Sequence[State]) -> float:
+    """Return the seconds for which this member lets a voter with more WAL take the key first, or 0."""
     return _COURTESY_SECONDS if any(each.position.lsn > own.position.lsn for each in voters) else 0.0
 
 
 class Candidacy:
-    """For one thread. Its methods raise OSError, ServerError and WalError.
+    """Take the leader key for this member when the primary is lost, and try to get the member elected.
 
-    ``is_asked``: returns whether Patroni has the key, and waits in its hook for the promotion.
+    Only one thread may use an instance. Its methods raise OSError, ServerError and WalError. ``is_asked`` returns
+    whether Patroni has the key, and waits in its hook ``pre_promote`` for the promotion.
     """
 
     def __init__(self, member: Member, peers: Peers, etcd: Etcd, is_asked: Callable[[], bool]) -> None:
@@ -68,7 +74,10 @@ class Candidacy:
         self._content = time.monotonic()  # when there was last no reason to act
 
     def seek_election(self) -> None:
-        """Take the leader key if that is due, or try to be elected with it. Call this several times in a second."""
+        """Take the leader key if that is due, or try to be elected with it.
+
+        Call this several times in a second. It does not read the keys from the coordinator in each call.
+        """
         is_asked = self._is_asked()
         own = self._member.describe()
         delay = 0.0 if is_asked else self._choose_delay()
@@ -87,6 +96,7 @@ class Candidacy:
             self._take_key()
 
     def _read_keys(self) -> None:
+        """Read Patroni's keys from the coordinator, and begin the delay again if the leader key has a new holder."""
         holder = self._keys.holder
         self._read = time.monotonic()
         self._keys = self._etcd.read()
@@ -95,12 +105,14 @@ class Candidacy:
             self._content = time.monotonic()
 
     def _is_due(self) -> bool:
+        """Check that the reason to take the key or to stand has lasted long enough, and Patroni is not paused."""
         delay = self._choose_delay()
         if delay is None or self._keys.is_paused or self._member.describe().vote != self._vote:
             return False
         return time.monotonic() - self._content >= delay
 
     def _take_key(self) -> None:
+        """Take the leader key unless it has changed since it was read, and then hold an election."""
         if not self._etcd.give_leader_key(get_name(), self._keys):
             return
         _logger.warning("took the leader key from %s", self._keys.holder or "nobody")
@@ -110,21 +122,23 @@ class Candidacy:
         self._try_election(hook_deadline=time.monotonic() + _HOOK_SECONDS)
 
     def _set_failover_seconds(self, seconds: object) -> None:
+        """Adopt the failover time from Patroni's dynamic configuration, if it is a positive integer."""
         if isinstance(seconds, int) and 0 < seconds != self._member.failover_seconds:
             _logger.info("replacing a primary after %d s without a response", seconds)
             self._member.failover_seconds = seconds
 
     def _choose_delay(self) -> float | None:
-        """Return after how many seconds this member takes the key, or stands with it. None if it does neither."""
+        """Return after how many seconds this member takes the key or stands with it, or None if it does neither."""
         own = self._member.describe()
         if self._keys.holder == own.name:
             return _HOOK_SECONDS if own.role in STANDBYS else None
         return choose_delay(own, self._peers.list_recent(), self._keys.holder)
 
     def _try_election(self, hook_deadline: float = 0) -> None:
-        """Hold one round of the election. Only the holder of the key does, or two would outbid each other.
+        """Hold one round of the election, and promote this member or pass the key to a voter with more WAL.
 
-        ``hook_deadline``: until when the result waits for Patroni's hook, on the monotonic clock.
+        Only the holder of the leader key does this, or two candidates would outbid each other. ``hook_deadline`` is the
+        time on the monotonic clock until which the promotion waits for Patroni's hook.
         """
         if election.may_promote_alone(self._member.describe()):
             self._await_hook(hook_deadline)
@@ -146,11 +160,15 @@ class Candidacy:
             self._pass_key(max(ahead)[-1])
 
     def _await_hook(self, deadline: float) -> None:
+        """Wait until Patroni calls its hook ``pre_promote``, at most until this time of the monotonic clock."""
         while not self._is_asked() and time.monotonic() < deadline:
             time.sleep(0.01)
 
     def _pass_key(self, member: str) -> None:
-        """Patroni then cancels the promotion. If the hook failed instead, Patroni would not stand again for long."""
+        """Give the leader key to another member, if this member still has it.
+
+        Patroni then cancels the promotion. If the hook failed instead, Patroni would not stand again for a long time.
+        """
         keys = self._etcd.read()
         if keys.holder == get_name() and self._etcd.give_leader_key(member, keys):
             _logger.info("passed the leader key to %s, which has more WAL", member)

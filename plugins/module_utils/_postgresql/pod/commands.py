@@ -1,9 +1,9 @@
 # Private to this collection.
 # pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
-"""What the playbooks run in the container of a member.
+"""Run the commands that the playbooks execute in the container of a member.
 
-The next version of the collection asks these Pods before it replaces them, so a command keeps its arguments. Secrets
-come by standard input, because API servers log the command.
+The next version of the collection asks these Pods before it replaces them, so a command must keep its arguments.
+Secrets come by standard input, because API servers log the command line.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ WHERE NOT rolsuper AND p.transaction IN (
 _LIST_REPLAYED = "SELECT application_name FROM pg_stat_replication WHERE usename = 'replicator' AND replay_lsn >= %s"
 # A pooler that has paused waits for the end of this session, and goes on when it has a new one.
 _RESUME_POOLERS = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = %s AND application_name = %s"
-# Each user can take that lock, and all clients would wait for it.
+# Each user can take the advisory lock of the poolers, and all clients would then wait for that user.
 _END_STRANGERS = (
     "SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) "  # noqa: S608 - constants
     f"WHERE locktype = 'advisory' AND classid::int8 << 32 | objid::int8 = {HOLD_LOCK} AND usename <> '{places.POOLER}'"
@@ -57,12 +57,13 @@ _END_STRANGERS = (
 
 
 def _say(*words: object) -> None:
+    """Print these words as one line, and flush the output."""
     sys.stdout.write(" ".join(map(str, words)) + "\n")
     sys.stdout.flush()
 
 
 def _connect(seconds: int, **address: str) -> Any:
-    """``seconds``: for each statement."""
+    """Connect to the local PostgreSQL as the superuser, with a timeout of ``seconds`` for each statement."""
     import psycopg2  # the image has it, and the Ansible host does not
 
     own = {"host": str(places.TEMPORARY), "user": "postgres", "dbname": "postgres", "connect_timeout": min(seconds, 5)}
@@ -74,7 +75,10 @@ def _connect(seconds: int, **address: str) -> Any:
 
 
 def _read_rows(connection: Any, statement: str) -> list[str]:
-    """Return a line for each row of this statement. A name that a team has chosen can have bytes that are not UTF-8."""
+    """Run a statement, and return each of its rows as a line with spaces between the values.
+
+    Invalid bytes are replaced, because a name that a team has chosen can have bytes that are not UTF-8.
+    """
     from psycopg2.extensions import BYTES, register_type
 
     cursor = connection.cursor()
@@ -88,11 +92,15 @@ def _read_rows(connection: Any, statement: str) -> list[str]:
 
 
 def _connect_to_patroni(seconds: float) -> HTTPConnection:
+    """Return an HTTPS connection to the local Patroni that does not check its certificate."""
     return HTTPSConnection("127.0.0.1", API_PORT, timeout=seconds, context=tls.make_unverified_context())
 
 
 def _get(path: str, seconds: float) -> str:
-    """From Patroni, or ``state`` from the guard."""
+    """Return the first line of Patroni's answer for this path, or "" unless the status is 200.
+
+    The path ``state`` is asked of the guard instead.
+    """
     with closing(_connect_to_patroni(seconds)) as connection:
         if path == "state":
             connection.sock = socket.socket(socket.AF_UNIX)
@@ -103,7 +111,10 @@ def _get(path: str, seconds: float) -> str:
 
 
 def _reach(url: str) -> str:
-    """Any response counts. Nothing secret is sent, so the certificate does not matter."""
+    """Return ``yes`` if this URL gives any HTTP response, and raise the error of the connection otherwise.
+
+    Nothing secret is sent, so the certificate is not checked.
+    """
     parts, context = urlsplit(url), tls.make_unverified_context()
     connect = partial(HTTPSConnection, context=context) if parts.scheme == "https" else HTTPConnection
     with closing(connect(parts.netloc, timeout=_REACH_SECONDS)) as connection:
@@ -113,7 +124,10 @@ def _reach(url: str) -> str:
 
 
 def _ask_all(questions: Mapping[str, Callable[[], str]], seconds: float) -> dict[str, str]:
-    """At once, because some wait for etcd or for a lost cluster. Those without an answer in time are left out."""
+    """Call all functions in parallel, and return by name the answers that arrive within ``seconds``.
+
+    They run in parallel because some wait for etcd or for a lost cluster. A function that fails is left out.
+    """
     answers = {}
 
     def ask(name: str) -> None:
@@ -130,6 +144,7 @@ def _ask_all(questions: Mapping[str, Callable[[], str]], seconds: float) -> dict
 
 
 def _say_container() -> None:
+    """Print a line for each fact about this container, such as its name, its free space and whether it is held."""
     _say("name", places.get_name())
     _say("definition", os.environ[places.DEFINITION_VARIABLE])
     names = {name.strip() for name in places.read_processes("comm").values()}
@@ -149,6 +164,7 @@ def _say_container() -> None:
 
 
 def _say_state(seconds: float, targets: Mapping[str, str]) -> None:
+    """Print whether each URL in ``targets`` responds, what Patroni and the guard say, and the container's facts."""
     paths = {"patroni": "patroni", "cluster": "cluster", "config": "config", "guard": "state"}
     questions = {name: partial(_get, path, seconds) for name, path in paths.items()}
     answers = _ask_all(questions | {name: partial(_reach, url) for name, url in targets.items()}, seconds)
@@ -179,9 +195,11 @@ def _query_until(end: float, queries: Sequence[str]) -> list[str]:
 
 
 def report(seconds: str, *queries: str) -> None:
-    """Print a line for each fact, with its name first, and the rows of those queries that work.
+    """Print the state of this member, and then the rows of those SQL queries that succeed.
 
-    Patroni and the guard get ``seconds`` for their answers. The caller must wait at least three times as long.
+    Each line of the state has the name of a fact and then its value. The facts come from Patroni, the guard and the
+    container. Patroni and the guard get ``seconds`` for their answers. The caller must wait at least three times as
+    long.
     """
     end = time.monotonic() + _REPORT_TIMEOUTS * float(seconds)
     _say_state(float(seconds), {})
@@ -190,7 +208,10 @@ def report(seconds: str, *queries: str) -> None:
 
 
 def _log_in(user: str, **address: Any) -> Any:
-    """With the settings of a client: PgBouncer refuses those of ``_connect``."""
+    """Connect to PostgreSQL as this account with each of its passwords, and return the first connection.
+
+    This uses the settings of a normal client, because PgBouncer refuses those of ``_connect``.
+    """
     import psycopg2
 
     *first, last = list_passwords(user)
@@ -201,6 +222,7 @@ def _log_in(user: str, **address: Any) -> Any:
 
 
 def _is_primary_behind(port: int) -> str:
+    """Return ``yes`` if this port of the Service for clients leads to a primary, and "" otherwise."""
     import psycopg2
 
     host = places.get_host(places.get_database_name(places.get_name()))
@@ -216,13 +238,19 @@ def _is_primary_behind(port: int) -> str:
 
 
 def try_ports(seconds: str) -> None:
-    """Print those on which a client in this cluster reaches the primary."""
+    """Print ``open`` and the ports on which a client in this cluster reaches the primary within ``seconds``.
+
+    The ports that are tried are those of PostgreSQL and PgBouncer, in the Service for clients.
+    """
     questions = {str(port): partial(_is_primary_behind, port) for port in (places.PORT, places.POOL_PORT)}
     _say("open", *(port for port, answer in _ask_all(questions, float(seconds)).items() if answer))
 
 
 def _say_certificates() -> None:
-    """Those that its servers show, and those that are read for each connection."""
+    """Print in one line the certificates that PostgreSQL and Patroni show, and those in the mounted files.
+
+    The files count too, because some programs read them again for each connection.
+    """
     found = tls.read_all_certificates()
     for port in (places.PORT, API_PORT):
         with suppress(OSError):
@@ -231,7 +259,11 @@ def _say_certificates() -> None:
 
 
 def inspect(seconds: str, *queries: str) -> None:
-    """All that status needs. Starting a command takes longer than any of this."""
+    """Print all that ``status`` needs: the report, the open ports, the certificates and the state of archiving.
+
+    This is one command because starting a command in a Pod takes longer than any of these parts. The arguments are
+    those of ``report``.
+    """
     report(seconds, *queries)
     try_ports(str(_REACH_SECONDS))
     _say_certificates()
@@ -240,7 +272,11 @@ def inspect(seconds: str, *queries: str) -> None:
 
 
 def probe(*apis: str) -> None:
-    """Also print which of the other members it reaches, and of these API servers, each CONTEXT,URL."""
+    """Print the state of this member, and which of the other members and of these API servers it reaches.
+
+    Each argument is ``CONTEXT,URL``. The additional lines are such as ``api k8s-1 yes`` and ``peer db-postgresql-1
+    no``.
+    """
     servers = dict(each.split(",", 1) for each in apis)
     targets = {f"api {context}": f"{url}/livez" for context, url in servers.items()}
     for peer in {*places.list_siblings(places.get_name())} - {places.get_name()}:
@@ -249,7 +285,10 @@ def probe(*apis: str) -> None:
 
 
 def _time_connection(target: str) -> str:
-    """Microseconds of each attempt. DNS can take longer than the network, and clients seldom ask it."""
+    """Open five TCP connections to ``HOST:PORT``, and return the microseconds of each, separated by spaces.
+
+    The name is resolved before that, because DNS can take longer than the network, and clients seldom ask it.
+    """
     host, _colon, port = target.rpartition(":")
     address, times = socket.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_STREAM)[0][4], []
     for _attempt in range(5):
@@ -260,15 +299,16 @@ def _time_connection(target: str) -> str:
 
 
 def time_connections(*targets: str) -> None:
-    """Print a line for each HOST:PORT that it reaches."""
+    """Print a line for each ``HOST:PORT`` that can be reached, with the microseconds of five TCP connects."""
     for target, times in _ask_all({each: partial(_time_connection, each) for each in targets}, _REACH_SECONDS).items():
         _say(target, times)
 
 
 def _end_blockers(pid: int) -> None:
-    """End the sessions and prepared transactions of teams for which this session waits, every few seconds.
+    """End the sessions and prepared transactions that block the server process ``pid``, every five seconds.
 
-    A team can lock the row of its user or of a database in an open transaction, and so keep a right or a password.
+    This never returns, and leaves superusers alone. A team can lock the row of its user or of a SQL database in an open
+    transaction, and so keep a right or a password.
     """
     import psycopg2
 
@@ -292,9 +332,11 @@ def _roll_back_prepared(database: str, transaction: str) -> None:
 
 
 def run_sql(database: str = "postgres") -> None:
-    """Read a line with a list of statements in JSON, and print nothing but their rows, or the error.
+    """Run SQL statements as the superuser in this SQL database, and print nothing but their rows.
 
-    An error does not show the statements.
+    The statements come from standard input, as one line with a JSON list. After an error, this prints the message of
+    PostgreSQL without the statements, and exits with 1. In the SQL database ``postgres``, sessions of other users that
+    block a statement are ended.
     """
     import psycopg2
 
@@ -314,7 +356,11 @@ def run_sql(database: str = "postgres") -> None:
 
 
 def send(method: str, path: str, seconds: str) -> None:
-    """To Patroni. It reads a line with the body, and prints the response, and its status in the last line."""
+    """Send a request to the local Patroni, with one line of standard input as its body.
+
+    Prints the body of the response, and its HTTP status in the last line. Prints nothing if the connection fails, or
+    times out after ``seconds``.
+    """
     headers = {"Authorization": make_authorization()}
     with suppress(OSError, HTTPException):
         connection = _connect_to_patroni(float(seconds))
@@ -324,9 +370,10 @@ def send(method: str, path: str, seconds: str) -> None:
 
 
 def make_hold_command(*last: str) -> list[str]:
-    """Return a command that lets the poolers pause before a primary stops: see pooler.py.
+    """Return a command that lets the poolers pause before a primary stops, and waits until they have paused.
 
-    Clients wait for it, and psql starts fast. ``last``: statements that follow.
+    See pooler.py. The command uses psql, which starts fast, because clients wait for it. ``last`` are further SQL
+    statements, which run at the end.
     """
     statements = (
         f"SET statement_timeout = '{HOLD_SECONDS}s'; SET synchronous_commit = local; SET search_path = pg_catalog",
@@ -358,10 +405,10 @@ def await_replay(seconds: float) -> bool:
 
 @contextmanager
 def pausing_poolers(seconds: int) -> Iterator[None]:
-    """Make a checkpoint within this time, and let the poolers pause for a block that asks Patroni to stop the primary.
+    """Make a checkpoint, and let the poolers pause during a block that asks Patroni to stop the primary.
 
-    Patroni holds the poolers too, but the proxies may end sessions before that. If the primary still runs after the
-    block, for example because Patroni has refused, the poolers go on at once.
+    ``seconds`` limits the checkpoint. Patroni lets the poolers pause too, but the proxies may end sessions before that.
+    If the primary still runs after the block, for example because Patroni has refused, the poolers go on at once.
     """
     import psycopg2
 
@@ -379,24 +426,30 @@ def pausing_poolers(seconds: int) -> Iterator[None]:
 
 
 def stop_primary(method: str, path: str, seconds: str) -> None:
-    """Do what ``send`` does, for a request that stops the primary."""
+    """Let the poolers pause, and send Patroni a request that stops the primary, in the same way as ``send``."""
     with pausing_poolers(int(float(seconds))):
         send(method, path, seconds)
 
 
 def hold() -> None:
-    """Let the server stop, and not start again: see launcher.py."""
+    """Ask the launcher to stop Patroni and PostgreSQL, and keep them stopped while the file ``STOP`` exists.
+
+    This does not wait for the stop. See launcher.py.
+    """
     STOP.touch()
     os.kill(1, signal.SIGUSR1)
 
 
 def try_copy(primary: str) -> None:
-    """It fails unless that member accepts a connection for replication from this one."""
+    """Open a replication connection from this member to the primary, and fail if the primary does not accept it."""
     _log_in("replicator", host=places.get_host(primary), replication="true").close()
 
 
 def try_patroni() -> None:
-    """It fails while Patroni runs with another password than the present one."""
+    """Ask Patroni to reload, and exit with 1 if it refuses the present password of its API.
+
+    A Patroni that does not answer is no failure.
+    """
     with suppress(OSError):
         if reload() == HTTPStatus.UNAUTHORIZED:
             raise SystemExit(1)

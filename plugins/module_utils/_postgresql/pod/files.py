@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The vote of this member, the passwords that follow from it, and the link to its data."""
+"""Manage the files with this member's vote and its passwords for the primary, and its data directory."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from .places import COPY_PASSWORD, DATA, FILES, REWINDER, STREAM_PASSWORD, TEMPO
 
 
 def write_file(path: Path, text: str) -> None:
-    """Whole or not at all, also if the power fails."""
+    """Replace a file with this text, whole or not at all, also if the power fails. Only its owner may read it."""
     partial = path.with_name(f".{path.name}.partial")
     with open(partial, "w", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
         file.write(text)
@@ -52,24 +52,26 @@ def allow_many_files() -> None:
 
 
 def link_data() -> None:
+    """Create the symbolic link through which Patroni finds the data, and so declare that the data is whole."""
     DATA.symlink_to(FILES.name)
     sync(DATA.parent)
 
 
 def unlink_data() -> None:
-    """From now on the member counts as empty, also if the power fails."""
+    """Remove the symbolic link to the data, so that the member counts as empty, also if the power fails."""
     DATA.parent.mkdir(exist_ok=True)
     DATA.unlink(missing_ok=True)
     sync(DATA.parent)
 
 
 def delete_tablespace(folder: Path) -> None:
-    """pg_basebackup needs this folder empty."""
+    """Delete PostgreSQL's data in the folder of a tablespace, because pg_basebackup needs that folder empty."""
     for content in folder.glob("PG_[0-9]*_[0-9]*"):
         shutil.rmtree(content)
 
 
 def delete_data() -> None:
+    """Delete the data of this member with its tablespaces, after the symbolic link to it. The vote stays."""
     unlink_data()
     for link in FILES.glob("pg_tblspc/*"):
         delete_tablespace(link)
@@ -78,12 +80,15 @@ def delete_data() -> None:
 
 
 def get_owner() -> str:
-    """A volume that was copied from another member or another database has another one."""
+    """Return ``SCOPE/MEMBER``, which says in the file of a vote whose vote it is.
+
+    A volume that was copied from another member or from another database has another owner.
+    """
     return f"{os.environ['PATRONI_SCOPE']}/{get_name()}"
 
 
 def read_vote() -> Vote | None:
-    """None if the volume has none of this member."""
+    """Return the vote on this member's volume, or None if it is missing, damaged or that of another owner."""
     try:
         content = json.loads(VOTE.read_text())
         return Vote(**content["vote"]) if content["owner"] == get_owner() else None
@@ -92,17 +97,25 @@ def read_vote() -> Vote | None:
 
 
 def write_vote(vote: Vote) -> None:
+    """Save this vote on the member's volume, so that it survives a loss of power."""
     write_file(VOTE, json.dumps({"owner": get_owner(), "vote": vote._asdict()}))
 
 
 def take_passwords() -> None:
-    """Connections that exist are not ended by this."""
+    """Delete the files with the passwords for streaming, copying and rewinding from the primary.
+
+    This does not end the connections that exist.
+    """
     STREAM_PASSWORD.unlink(missing_ok=True)
     COPY_PASSWORD.unlink(missing_ok=True)
 
 
 def allow_copies(primary: str) -> None:
-    """If the replicator has a new password meanwhile, a standby that may stream gets that too."""
+    """Write the file of passwords with which pg_basebackup and pg_rewind can connect to this primary.
+
+    If the standby may already stream, its password file for that is updated too, because the replicator may have a new
+    password.
+    """
     text = _make_line(primary, "replicator") + _make_line(primary, REWINDER)
     if not COPY_PASSWORD.exists() or COPY_PASSWORD.read_text() != text:
         write_file(COPY_PASSWORD, text)
@@ -111,9 +124,11 @@ def allow_copies(primary: str) -> None:
 
 
 def allow_streaming(primary: str) -> None:
+    """Write the password file with which the WAL receiver can connect to this primary."""
     write_file(STREAM_PASSWORD, _make_line(primary, "replicator"))
 
 
 def _make_line(primary: str, account: str) -> str:
+    """Return the line of a libpq password file that lets this account connect to this primary only."""
     password = get_password(account).replace("\\", "\\\\").replace(":", "\\:")
     return f"{get_host(primary)}:*:*:{account}:{password}\n"

@@ -1,18 +1,18 @@
 # Private to this collection.
-"""The guard: a program beside Patroni that lets a member become the primary only with the vote of a second one.
+"""Run the guard, which lets a member become the primary only with the vote of a second member.
 
-The other guards ask it on its port. Anybody may ask these there:
+The guard runs beside Patroni. The other guards send signed requests to its port. Anybody may send these requests there:
 
 - ``GET /metrics``, for Prometheus.
 - ``GET /write`` and ``GET /read``, for HAProxy: the status is 200 if new clients may be sent to this member.
 
-Programs in its own container ask it on a Unix socket:
+Programs in its own container ask the guard on a Unix socket:
 
-- ``GET /state``: what it tells the others, with the last answers of those that it reaches in ``others``.
+- ``GET /state``: what it tells the other guards, with the last answers of those that it reaches in ``others``.
 - ``POST /promote``: Patroni's hook ``pre_promote``. It starts the election, and waits until that is over.
 - ``POST /alone/NUMBER/USED``: go on without the other members, if NUMBER is that of the present vote. USED is the
   highest number with which any member has done that.
-- ``POST /cancel-switchover``.
+- ``POST /cancel-switchover``: delete Patroni's request for a switchover from the coordinator.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ from .session import ServerError, Session, accepts
 from .wal_files import WalError
 
 _REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
-# Between two checks of each.
+# The time between two runs of each of the guard's periodic checks.
 _CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS, _HELP_SECONDS, _SESSION_SECONDS = 2.0, 0.5, 2.0, 1.0, 2.0
 # Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
 _BUSY_SECONDS, _PRIMARY_SECONDS, _REPLICA_SECONDS = 0.08, 0.25, 1.0
@@ -65,6 +65,8 @@ _logger = logging.getLogger(__name__)
 
 
 class Guard:
+    """Hold the state that the threads of the guard share, and provide the steps that those threads repeat."""
+
     def __init__(self) -> None:
         self.peers = Peers(on_news=self.wake)
         self.member, self.etcd = Member(self.peers), Etcd(self.peers)
@@ -75,13 +77,16 @@ class Guard:
         self._woken = threading.Condition()
         self._problems: dict[str, str] = {}
         self._patience = health.Patience()
-        self._stuck_checks = 0  # in a row
+        self._stuck_checks = 0  # how many checks in a row have found Patroni's main loop stuck
         self._session = Session()
         self._logins = access.LoginWatch()
         self._shown = ""  # the certificate when Patroni and PostgreSQL were last seen to have it
 
     def attempt(self, step: Callable[..., Any], *arguments: Any) -> Any:
-        """None if it fails, as steps do while PostgreSQL or etcd are away. The same problem is logged once."""
+        """Call ``step`` and return its result, or log its exception and return None.
+
+        Steps often fail while PostgreSQL or etcd are away, so a problem that repeats is only logged once.
+        """
         try:
             result = step(*arguments)
         except Exception as problem:
@@ -94,7 +99,11 @@ class Guard:
         return result
 
     def check_its_certificate(self) -> None:
-        """A server that does not listen yet may have read the old one already, so Patroni must have answered."""
+        """Make Patroni and PostgreSQL reload if one of them shows another certificate than the mounted file has.
+
+        The check waits until Patroni answers, because a server that does not listen yet may have read the old
+        certificate already.
+        """
         certificate = CERTIFICATE.read_text()
         if certificate == self._shown or not patroni_api.is_alive():
             return
@@ -105,6 +114,10 @@ class Guard:
             patroni_api.reload()
 
     def choose_passwords(self) -> None:
+        """Find out which passwords of the replicator and the rewinder the member that has this vote accepts.
+
+        That member is only asked while a password is being changed.
+        """
         vote = self.member.describe().vote
         if vote and vote.member:
             for account in GUARDED:
@@ -113,7 +126,8 @@ class Guard:
     def check_the_sessions(self) -> None:
         """End the sessions whose locks block all logins, and those of users who have lost their access.
 
-        While logins are blocked, the server seems to be away. So a session of the guard that is still open goes on.
+        Logins that last too long are ended too. While logins are blocked, the server seems to be away. So the checks go
+        on for as long as the guard's own session is still open.
         """
         if self.member.server.seen.is_serving or self._session.is_connected:
             locks.free_lock_table(self._session)
@@ -122,15 +136,20 @@ class Guard:
             self._logins.end_delayed_logins(self._session)
 
     def list_heard(self) -> list[election.State]:
+        """Return the last states of the other members whose guards have answered within the failover time."""
         away = self.peers.list_unreachable(self.member.failover_seconds)
         return [each for each in self.peers.list_known() if each.name not in away]
 
     def probe(self) -> None:
-        """Ask the other guards, and tell the proxies. This never waits, so it goes on while the disk hangs."""
+        """Ask the other guards for their states, and update the routes that the proxies may use.
+
+        This never waits, so it goes on while the disk hangs.
+        """
         self.peers.probe(is_calm=self.is_calm())
         self._update_routes()
 
     def adjust(self) -> None:
+        """Let the member act on the latest states of all members, and then update the routes for the proxies."""
         own = self.member.describe()
         if own.role in election.STANDBYS and not own.has_primary:
             self.peers.ask_again()  # a failover waits twice for the news of the other replica
@@ -143,7 +162,7 @@ class Guard:
         """Restart or copy a standby that is blocked, but only if etcd says now that Patroni is not paused.
 
         A person who has paused Patroni may be working on this data. And a Patroni that is paused, or has no etcd, would
-        not start the server again. This has a thread of its own, because no vote may wait for etcd.
+        not start the server again. This step has a thread of its own, because no vote may wait for etcd.
         """
         if self.member.is_blocked() and not self.etcd.read().is_paused:
             self.member.adjust(may_help=True)
@@ -177,12 +196,17 @@ class Guard:
             _restart_patroni("its main loop is stuck")
 
     def check_whether_kept_stopped(self) -> bool:
+        """Check whether Patroni keeps PostgreSQL stopped although another member needs this member's vote.
+
+        That only counts while Patroni is not paused, and another member has the leader key. Raises OSError.
+        """
         if self.member.server.seen.run or not health.is_missed(self.member.describe(), self.peers.list_recent()):
             return False
         keys = self.etcd.read()
         return not keys.is_paused and keys.holder not in ("", get_name()) and not patroni_api.is_starting_server()
 
     def _update_routes(self) -> None:
+        """Decide again whether the proxies may send readers and writers here, and wake their checks on a change."""
         is_cut_off = len(self.peers.list_unreachable(health.CONFIRM_SECONDS)) == election.MEMBERS - 1
         is_cut_off = is_cut_off and not self.member.server.was_confirmed_lately()
         with self._changed:
@@ -192,16 +216,20 @@ class Guard:
                 self._changed.notify_all()
 
     def await_route(self, route: str, *, was_open: bool) -> bool:
-        """Return whether this route is open, as soon as that is news to the proxy, or after a while.
+        """Wait until the route ``read`` or ``write`` differs from what a proxy knows, and return whether it is open.
 
-        So a proxy learns of a change at once, although it seldom asks.
+        ``was_open`` is what the proxy knows. Without a change, this returns after the time in ``CHECK_SECONDS``. So a
+        proxy learns of a change at once, although it seldom asks.
         """
         with self._changed:
             self._changed.wait_for(lambda: (route in self._routes) != was_open, CHECK_SECONDS[route])
             return route in self._routes
 
     def choose_pause(self) -> float:
-        """Return the seconds until the next step. A guard whose database works should cost next to nothing."""
+        """Return the seconds until the guard's next step, which are fewer while something is amiss.
+
+        A guard whose database works should cost next to nothing.
+        """
         own = self.member.describe()
         if own.role == election.PRIMARY:
             return _PRIMARY_SECONDS if own.progress.is_confirmed else _BUSY_SECONDS
@@ -213,7 +241,11 @@ class Guard:
         return self.choose_pause() != _BUSY_SECONDS
 
     def repeat(self, step: Callable[[], None], pause: float = 0) -> None:
-        """``pause``: the seconds from the start of one step to the next. By default they depend on what is going on."""
+        """Call ``step`` for ever, and log its errors.
+
+        ``pause`` is the seconds from the start of one call to the next. By default the pause depends on the state of
+        the member, and ``wake`` ends it.
+        """
         while True:
             began = time.monotonic()
             self.attempt(step)
@@ -224,34 +256,41 @@ class Guard:
                     self._woken.wait(self.choose_pause())
 
     def wake(self) -> None:
-        """Take the next steps at once."""
+        """End the pause of the steps that have no fixed interval, so that they run again at once."""
         with self._woken:
             self._woken.notify_all()
 
 
 def _restart_patroni(reason: str) -> None:
+    """Log the reason, and ask the launcher to kill Patroni and start it again. PostgreSQL keeps running."""
     _logger.warning("restarting Patroni: %s", reason)
     os.kill(os.getppid(), signal.SIGUSR2)  # see launcher.py
 
 
 @lru_cache(maxsize=1)
 def _measure(guard: Guard, _second: int) -> bytes:
-    """Once a second, however often strangers ask."""
+    """Return the body for ``GET /metrics``, which is computed once a second however often strangers ask."""
     of_members = metrics.measure_members(guard.member.describe(), guard.list_heard())
     of_container = metrics.measure_container(has_backups=MEMBER_VARIABLE in os.environ)
     return metrics.format_samples([*of_members, *of_container]).encode()
 
 
 class _LimitedReader(RawIOBase):
-    """Python accepts megabytes of headers from anybody, as slowly as they like, before the signature is checked."""
+    """Read one request from a socket, and end the input after 2,048 bytes or five seconds.
+
+    Without this, Python accepts megabytes of headers from anybody, as slowly as they like, before the signature is
+    checked.
+    """
 
     def __init__(self, connection: socket.socket) -> None:
         self._connection, self._left, self._end = connection, _REQUEST_BYTES, time.monotonic() + _REQUEST_SECONDS
 
     def readable(self) -> bool:
+        """Return True, because ``BufferedReader`` only accepts a stream that says it can be read."""
         return True
 
     def readinto(self, buffer: Any) -> int:
+        """Receive bytes into the buffer and return their number, or 0 once the bytes or the time are used up."""
         if not self._left or time.monotonic() > self._end:
             return 0
         size = self._connection.recv_into(buffer, min(len(buffer), self._left))
@@ -260,11 +299,14 @@ class _LimitedReader(RawIOBase):
 
 
 class Handler(BaseHTTPRequestHandler):
+    """Provide what the guard's handlers for its port and for its Unix socket have in common."""
+
     guard: Guard
     timeout = _REQUEST_SECONDS
     wbufsize = -1  # an answer in one packet
 
     def answer(self, status: HTTPStatus, body: bytes = b"", headers: Mapping[str, str] | None = None) -> None:
+        """Send an HTTP response with this status, body and additional headers."""
         self.send_response_only(status)
         for name, value in {"Content-Length": str(len(body)), **(headers or {})}.items():
             self.send_header(name, value)
@@ -272,18 +314,23 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, *_arguments: Any) -> None:
-        """There are several requests in each second."""
+        """Log nothing about a request, because there are several requests in each second."""
 
 
 class PeerHandler(Handler):
-    """The connection only stays open after a signed request."""
+    """Answer the requests of the other guards, the proxies and Prometheus on the guard's port.
+
+    A connection only stays open after a signed request.
+    """
 
     def handle_one_request(self) -> None:
+        """Handle the next request of this connection, with new limits for its size and its duration."""
         self.rfile.close()
         self.rfile = BufferedReader(_LimitedReader(self.connection))
         super().handle_one_request()
 
     def do_GET(self) -> None:
+        """Answer a request for the metrics, or a proxy's check of the route ``read`` or ``write``."""
         if self.path == "/metrics":
             body = _measure(self.guard, int(time.monotonic()))
             self.answer(HTTPStatus.OK, body, {"Content-Type": metrics.CONTENT_TYPE})
@@ -295,6 +342,10 @@ class PeerHandler(Handler):
             self.answer(HTTPStatus.NOT_FOUND)
 
     def do_POST(self) -> None:
+        """Answer another guard's signed request for a vote or for this member's state, and sign the answer.
+
+        The status is 401 without a valid signature, and 421 if the request is meant for another member.
+        """
         length = self.headers.get("Content-Length", "")
         request = self.rfile.read(int(length)) if length.isdecimal() else b""
         if not is_signed(self.headers.get(SIGNATURE, ""), b"request", request):
@@ -314,16 +365,23 @@ class PeerHandler(Handler):
 
 
 class LocalHandler(Handler):
+    """Answer the requests of the programs in this container on the guard's Unix socket."""
+
     def do_GET(self) -> None:
+        """Answer with this member's state in JSON, with the states of the members that it hears in ``others``."""
         own, others = format_state(self.guard.member.describe()), [*map(format_state, self.guard.list_heard())]
         self.answer(HTTPStatus.OK, json.dumps({**own, "others": others}).encode())
 
     def do_POST(self) -> None:
+        """Carry out the command ``promote``, ``alone`` or ``cancel-switchover`` that the path names.
+
+        The status is 200 if the command is done, 409 if it is refused or unknown, and 503 after an error.
+        """
         command, *numbers = self.path[1:].split("/")
         try:
             if command == "promote":
                 self._await_promotion()
-                is_done = True  # or Patroni would give the key up. It cannot promote anyway
+                is_done = True  # after a failed hook, Patroni would give the key up. It cannot promote anyway
             elif command == "alone" and len(numbers) == 2:
                 is_done = self.guard.member.go_on_alone(*map(int, numbers))
             elif is_done := command == "cancel-switchover":
@@ -348,27 +406,38 @@ class LocalHandler(Handler):
 
 
 class _Threads(socketserver.ThreadingMixIn, socketserver.BaseServer):
+    """Serve each connection in a thread of its own, which does not keep the guard from ending."""
+
     daemon_threads, block_on_close = True, False
 
     def handle_error(self, request: Any, client_address: Any) -> None:
+        """Log the exception of a request at the level debug only, in place of printing a traceback."""
         _logger.debug("no answer for %s", client_address, exc_info=True)  # as a rule, the caller has given up
 
 
 class PeerServer(_Threads, socketserver.TCPServer):
+    """Serve the guard's TCP port with TLS."""
+
     allow_reuse_address, request_queue_size = True, 128
 
     def finish_request(self, request: Any, client_address: Any) -> None:
-        """In the thread of this request, because a stranger can take its time for the handshake."""
+        """Make the TLS handshake, and then handle the requests of this connection.
+
+        The handshake is in the thread of the connection, because a stranger can take its time for it.
+        """
         request.settimeout(_REQUEST_SECONDS)
         with tls.load_server_context().wrap_socket(request, server_side=True) as secure:
             super().finish_request(secure, client_address)
 
 
 class LocalServer(_Threads, socketserver.UnixStreamServer):
+    """Serve the guard's Unix socket, which only the programs in this container can reach."""
+
     request_queue_size = 32
 
 
 def main() -> None:
+    """Start the guard's two servers and a thread for each of its periodic steps, and run for ever."""
     Path("/proc/self/comm").write_text("guard")
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s: guard: %(message)s")
     allow_many_files()

@@ -1,13 +1,14 @@
 # Private to this collection.
 # pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
-"""The first process in the container of a member. It keeps the guard and the schedule of backups running, and ends
-when Patroni does.
+"""Run Patroni, the guard and the schedule of backups, as the first process in the container of a member.
+
+The launcher starts the guard and the schedule again if they end, and itself ends when Patroni does.
 
 SIGUSR1 stops Patroni and PostgreSQL. The container then stays while the file ``STOP`` exists. If they do not stop in
-time, the container ends, and they with it: PostgreSQL can hang in a shutdown that follows a crash. Before that,
-Patroni gets SIGQUIT, on which it logs where each of its threads waits.
+time, the container ends, and they with it: PostgreSQL can hang in a shutdown that follows a crash. Before that, Patroni
+gets SIGQUIT, on which it logs where each of its threads waits.
 
-SIGUSR2 kills Patroni and the tools that it runs, and starts it again. That also works while Patroni waits for the
+SIGUSR2 kills Patroni and the tools that it runs, and starts Patroni again. That also works while Patroni waits for the
 answer to a query, when it handles no signal.
 """
 
@@ -27,9 +28,11 @@ _RESTARTS = {signal.SIGUSR1, signal.SIGUSR2}
 
 
 def _start(module: str) -> int:
-    """Patroni finds those passwords for members that the guard allows in a file.
+    """Start a module of this package as a program in its own process group, and return its process ID.
 
-    It has its own settings for TLS, and the subscriptions of users must not inherit ours.
+    All programs but the guard get ``PGPASSFILE``, the file in which Patroni finds the passwords that the guard allows.
+    They do not get libpq's variables for TLS: Patroni has its own settings for TLS, and the subscriptions of users must
+    not inherit ours.
     """
     unverified = {name: value for name, value in os.environ.items() if name not in VERIFIED}
     variables = dict(os.environ) if module == "guard" else {**unverified, "PGPASSFILE": str(COPY_PASSWORD)}
@@ -37,7 +40,8 @@ def _start(module: str) -> int:
 
 
 def main() -> int:
-    LEAVING.unlink(missing_ok=True)  # a probe has restarted this container
+    """Start and supervise the programs of a member, and return Patroni's exit code when it ends for good."""
+    LEAVING.unlink(missing_ok=True)  # it is still there if a failed probe has restarted this container
     make_reserve()
     patroni, received = _start("start_patroni"), set[int]()
     others = {_start(name): name for name in (["guard", "backups"] if MEMBER_VARIABLE in os.environ else ["guard"])}

@@ -1,11 +1,11 @@
 # Private to this collection.
-"""Ends sessions whose locks keep everybody from logging in.
+"""End the PostgreSQL sessions whose locks keep everybody from logging in.
 
 All sessions share the lock table, and each user can fill it, for example with advisory locks that it never releases.
 Then nobody can log in, not even a superuser, and a standby stops at the next lock that it has to replay.
 
 Some statements also wait for an exclusive lock before PostgreSQL checks their rights. So each user can queue for a
-shared catalog or for any database, and all logins then wait behind that request.
+shared catalog or for any SQL database, and all logins then wait behind that request.
 """
 
 from __future__ import annotations
@@ -34,9 +34,10 @@ _logger = logging.getLogger(__name__)
 
 
 def free_lock_table(session: Session) -> None:
-    """If the table is full, end the session with the most locks. Raises ServerError and OSError.
+    """End the session with the most locks if PostgreSQL's lock table is full.
 
-    ``session`` must have been used before, because it could not connect now.
+    ``session`` must be connected already, because it could not connect while the table is full. Raises ServerError and
+    OSError.
     """
     try:
         session.query(_TAKE_LOCKS)
@@ -49,9 +50,10 @@ def free_lock_table(session: Session) -> None:
 
 
 def free_logins(session: Session) -> None:
-    """End the sessions behind whose requests for a lock all logins wait. Raises ServerError and OSError.
+    """End the sessions that have waited over a second for an exclusive lock on something that logins need.
 
-    ``session`` must have been used before, because it could not connect now.
+    All logins wait behind such a request. The sessions of the user postgres are never ended. ``session`` must be
+    connected already, because it could not connect now. Raises ServerError and OSError.
     """
     for (pid,) in session.query(_LIST_QUEUED):
         _logger.warning("ending the session %d: it waits for a lock that logins need", pid)

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Carries out the rules of the election for this member. It is the only code that changes its vote or its passwords."""
+"""Carry out the rules of the election for this member.
+
+This is the only code that changes the member's vote, or its passwords for the primary.
+"""
 
 from __future__ import annotations
 
@@ -31,16 +34,16 @@ from .session import ServerError
 
 # The election that this member has won, until its promotion has ended. Like a promotion, it outlives the guard.
 _WON = TEMPORARY / "won"
-_TURN_SECONDS = 5.0  # for which one decision waits for another
+_TURN_SECONDS = 5.0  # for which a decision waits for the lock that another decision holds
 _LOOK_SECONDS = 0.5  # between two checks whether a standby may stream
 _CHORE_SECONDS = 2.0  # between two checks of a primary's roles, slots and oldest WAL
-# Without streaming or replaying, after which a standby is helped. The first is for when waiting cannot help.
+# The times without streaming or replaying after which a standby is helped. The first applies if waiting cannot help.
 _BRIEF_SECONDS, _RESTART_SECONDS, _STUCK_SECONDS = 2.0, 12.0, 30.0
 _logger = logging.getLogger(__name__)
 
 
 class Candidate(NamedTuple):
-    """A member that has voted for itself. Its position is only true for this run of its server."""
+    """Describe a member that has voted for itself. Its position is only true for this run of its server."""
 
     number: int
     position: Position
@@ -48,9 +51,11 @@ class Candidate(NamedTuple):
 
 
 class Member:
-    """Carry out the decisions of this member. Several threads may use it.
+    """Vote, follow a primary and get promoted for this member, as the rules of the election allow.
 
-    It gives up a primary after ``failover_seconds`` without a response.
+    Several threads may use an instance. The member gives up a primary after ``failover_seconds`` without a response. A
+    method that makes a decision raises OSError, WalError and ServerError, the last also if another decision holds it up
+    for five seconds.
     """
 
     def __init__(self, peers: Peers) -> None:
@@ -69,7 +74,10 @@ class Member:
         self._next_look = self._next_chore = 0.0
 
     def describe(self) -> State:
-        """Return what this guard tells others. This waits neither for PostgreSQL nor for the disk."""
+        """Return the state of this member as its guard reports it, from the last observation of the server.
+
+        This waits neither for PostgreSQL nor for the disk.
+        """
         seen = self.server.seen
         unreachable = {*self._peers.list_unreachable(self.failover_seconds)}
         primary = self._vote.member if self._vote else ""
@@ -97,11 +105,12 @@ class Member:
         )
 
     def _get_role(self) -> str:
+        """Return the observed role of the server, or ``promoting`` between a won election and the promotion."""
         return PROMOTING if self._won and self.server.seen.role != PRIMARY else self.server.seen.role
 
     @contextmanager
     def _decide(self) -> Iterator[State]:
-        """Make one decision at a time, on a new observation."""
+        """Take the lock for one decision, observe the server again, and yield the member's state for that decision."""
         if not self._lock.acquire(timeout=_TURN_SECONDS):
             raise ServerError("the volume or PostgreSQL does not answer")
         try:
@@ -111,6 +120,7 @@ class Member:
             self._lock.release()
 
     def _observe(self) -> None:
+        """Observe the server, note its progress, and forget a won election after the promotion or a restart."""
         earlier = self.server.seen
         seen = self.server.observe()
         if seen.replay != earlier.replay:
@@ -122,7 +132,10 @@ class Member:
             self._won = None
 
     def _cast(self, vote: Vote) -> None:
-        """The passwords go first. The receiver ends before the next position is read."""
+        """Save this vote on the volume, and first delete the passwords if it is for another member or timeline.
+
+        The WAL receiver is not ended here. It ends before the next position is read.
+        """
         if self._vote is None or vote[:2] != self._vote[:2]:
             files.take_passwords()
             self._advanced = time.monotonic()
@@ -134,6 +147,7 @@ class Member:
             self._vote = vote
 
     def _read_final_position(self) -> Position | None:
+        """Stop this standby from streaming, and return where its WAL ends, or None if that is not certain yet."""
         STREAM_PASSWORD.unlink(missing_ok=True)
         return self.server.read_final_position()
 
@@ -142,9 +156,11 @@ class Member:
         return self._blocked > _BRIEF_SECONDS
 
     def adjust(self, *, may_help: bool = False) -> None:
-        """Act on what the others say. This is called several times in a second.
+        """Observe the server, and take the next step that the states of the members call for.
 
-        ``may_help``: the caller has just seen that Patroni is not paused, so a blocked standby may be stopped.
+        The step is to finish a promotion, to cast a first vote, to lead as the primary, or to follow the elected
+        primary. This is called several times in a second. ``may_help`` says that the caller has just seen that Patroni
+        is not paused, so a blocked standby may be restarted or copied again.
         """
         with self._decide() as own:
             known, recent = self._peers.list_known(), self._peers.list_recent()
@@ -165,6 +181,7 @@ class Member:
                 self._follow(own, primary, vote, may_help=may_help)
 
     def _lead(self, own: State, vote: Vote, others: list[State]) -> None:
+        """Take the next step of a primary: step down, finish a new database, update its vote, or do repairs."""
         if election.must_step_down(own, others):
             _logger.warning("stopping the primary of timeline %d: there is a newer vote", own.position.timeline)
             self.server.stop_as_standby()
@@ -182,6 +199,10 @@ class Member:
             self.server.repair_primary()
 
     def _follow(self, own: State, primary: State, vote: Vote, *, may_help: bool) -> None:
+        """Vote for the elected primary, and give PostgreSQL the passwords to copy and to stream when that is safe.
+
+        With ``may_help``, a standby that is blocked is also restarted or copied again.
+        """
         self._cast(vote)
         if self._is_rewind_put_off or not health.is_source(primary):
             COPY_PASSWORD.unlink(missing_ok=True)  # this member could not vote during a rewind
@@ -202,6 +223,10 @@ class Member:
             self._help_to_stream(own, primary)
 
     def _may_stream(self, own: State, primary: State) -> bool:
+        """Check whether this member's WAL is a part of the primary's history, so that the member may stream.
+
+        A standby that has heard of a timeline outside of that history is restarted.
+        """
         if own.role == STARTING:
             # After a copy or a rewind, PostgreSQL needs WAL before its data is whole.
             needed = wal_files.read_control().minimum
@@ -219,11 +244,11 @@ class Member:
 
     @staticmethod
     def _waits_for_wal(needed: Position) -> bool:
-        """Check whether a server that starts may lack WAL up to this position. Otherwise it gets there by itself."""
+        """Check whether a starting server may lack WAL up to this position, and so cannot get there by itself."""
         return bool(needed.timeline) and not wal_files.has_record_after(needed)
 
     def _help_to_stream(self, own: State, primary: State) -> None:
-        """Do for a member that neither streams nor replays what Patroni does not."""
+        """Restart a member that neither streams nor replays, or ask for new data, where Patroni does not do so."""
         may_stream = STREAM_PASSWORD.exists()
         if self._blocked > _RESTART_SECONDS and may_stream and self._is_too_far_behind(own, primary):
             self._request_copy("the primary no longer has the WAL that it needs")
@@ -237,6 +262,7 @@ class Member:
             self._restart("it does not stream")
 
     def _is_too_far_behind(self, own: State, primary: State) -> bool:
+        """Check whether the primary no longer has the WAL that this member needs, and it may be copied again now."""
         position = None
         if own.role != STARTING:
             position = self.server.read_end_of_wal()
@@ -247,18 +273,21 @@ class Member:
         return health.may_copy_again(own._replace(position=position), primary, self._peers.list_recent())
 
     def _restart(self, reason: str) -> None:
+        """Log the reason and stop this standby's server, which Patroni then starts again."""
         _logger.warning("restarting this standby: %s", reason)
         self.server.stop_as_standby()
 
     def _request_copy(self, reason: str) -> None:
+        """Log the reason, and ask Patroni to replace this member's data by a new copy of the primary."""
         _logger.warning("asking for a new copy: %s", reason)
         self._advanced = time.monotonic()
         patroni_api.reinitialize()
 
     def put_rewind_off(self) -> bool:
-        """Allow no rewind while the server is stopped and an election needs it. Return whether that is still so.
+        """Forbid a rewind if the server is stopped and an election needs its vote, and return whether that is so.
 
-        If a rewind is interrupted while the primary answers, Patroni gives the data up.
+        After True, Patroni can be restarted safely. If a rewind is interrupted while the primary answers, Patroni gives
+        the data up.
         """
         with self._decide() as own, files.lock_starts():
             if not DATA.exists() or read_run()[0] or not health.is_missed(own, self._peers.list_recent()):
@@ -268,7 +297,11 @@ class Member:
             return True
 
     def vote(self, number: int, candidate: str) -> Position | None:
-        """Return its final position. None if it refuses, or does not know that yet."""
+        """Vote for a candidate for the timeline ``number``, stop streaming, and return where this member's WAL ends.
+
+        Returns None if the member refuses, or does not know its final position yet. An empty member of a new database
+        returns the position zero.
+        """
         with self._decide() as own:
             vote = election.grant_vote(own, number, candidate)
             # If it already follows this candidate, the request is an old one, and would only end the stream.
@@ -278,7 +311,10 @@ class Member:
             return self._read_final_position() if own.role in STANDBYS else Position()
 
     def stand(self) -> Candidate | None:
-        """Vote for itself. Return None if it cannot be promoted yet."""
+        """Cast this member's vote for itself, stop streaming, and return it as a candidate with its final position.
+
+        Returns None if the member cannot be promoted yet.
+        """
         with self._decide() as own:
             if own.role not in STANDBYS or own.vote is None:
                 return None
@@ -286,6 +322,10 @@ class Member:
             return self._make_candidate()
 
     def _make_candidate(self) -> Candidate | None:
+        """Return this member as a candidate with its final position, or None if it cannot be promoted yet.
+
+        A standby that has heard of a timeline that it has not reached is restarted.
+        """
         position = self._read_final_position()
         if position is None or self._vote is None:
             return None
@@ -295,7 +335,11 @@ class Member:
         return Candidate(self._vote.number, position, self.server.seen.run)
 
     def promote_if_elected(self, candidate: Candidate, voter: Position) -> bool:
-        """``candidate``: from ``stand``. It still counts if neither its vote nor the run of its server has changed."""
+        """Begin the promotion if the candidate has at least the WAL of its voter, and return whether it has won.
+
+        ``candidate`` is the result of ``stand``. It only counts if neither the member's vote nor the run of its server
+        has changed since. ``voter`` is the final position of the member that has voted for it.
+        """
         with self._decide() as own:
             final = own._replace(position=candidate.position)
             is_elected = candidate.run == self.server.seen.run and election.has_won(final, candidate.number, voter)
@@ -304,13 +348,18 @@ class Member:
             return is_elected
 
     def promote_if_alone(self) -> None:
+        """Begin the promotion of this member without a voter, if a person has allowed it to go on alone."""
         with self._decide() as own:
             if election.may_promote_alone(_add_timeline(own)) and (candidate := self._make_candidate()):
                 self._promote(candidate)
 
     def go_on_alone(self, number: int, used: int) -> bool:
-        """``number``: of the vote that a person has seen. Returns whether that is still the present one.
-        ``used``: see ``choose_lone_number``."""
+        """Cast the vote with which this member is promoted without the other two, and return whether it was cast.
+
+        ``number`` is the timeline of the vote that a person has seen. Returns False if that is no longer the present
+        vote, or if the server is neither a primary nor a standby. ``used`` is the highest timeline with which any
+        member has gone on alone: see ``choose_lone_number``.
+        """
         with self._decide() as own:
             if own.number != number or own.role not in (PRIMARY, *STANDBYS):
                 return False
@@ -319,6 +368,7 @@ class Member:
             return True
 
     def _promote(self, winner: Candidate) -> None:
+        """Note the won election in a file that outlives the guard, and ask PostgreSQL to promote."""
         _logger.info("elected for timeline %d", winner.number)
         files.write_file(_WON, json.dumps(winner))
         self._won = winner
@@ -326,6 +376,7 @@ class Member:
         server.promote(winner.run, winner.number)
 
     def _finish_promotion(self, winner: Candidate, others: Sequence[State]) -> None:
+        """Push a promotion on that has not ended yet, or restart the standby if a later election has begun."""
         if self.server.seen.role not in STANDBYS:
             return  # it is stopping
         if any(each.number > winner.number for each in others):
@@ -336,6 +387,7 @@ class Member:
 
 
 def _read_won() -> Candidate | None:
+    """Return the election that this member won before its guard restarted, or None if no promotion is open."""
     if not _WON.exists():
         return None
     number, position, run = json.loads(_WON.read_text())
@@ -343,7 +395,10 @@ def _read_won() -> Candidate | None:
 
 
 def _add_timeline(own: State) -> State:
-    """Give a standby the highest timeline of which it has heard, which it must never try to win."""
+    """Return the state of a standby with the highest timeline of which it has heard, and any other unchanged.
+
+    A standby must never try to win that timeline.
+    """
     if own.role not in STANDBYS:
         return own
     return own._replace(position=Position(wal_files.find_highest_timeline(), own.position.lsn))

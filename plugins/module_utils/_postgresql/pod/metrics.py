@@ -1,7 +1,8 @@
 # Private to this collection.
-"""What the guard tells Prometheus: all three members as this one hears them, its volume, backups and certificates.
+"""Compute the metrics that the guard serves to Prometheus.
 
-So each cluster alone can tell that another one is gone. docs/reference/metrics.md lists them.
+They describe all three members as this guard hears them, and this member's volume, backups and certificates. So each
+cluster alone can tell that another cluster is gone. docs/reference/metrics.md lists the metrics.
 """
 
 from __future__ import annotations
@@ -28,7 +29,14 @@ _AGES = {"base": "base_backup", "wal": "archived_wal", "tested": "restore_test"}
 
 
 def describe_archiving() -> dict[str, Any]:
-    """``ages``: seconds by the clock of this Pod."""
+    """Return the state of this member's backups and WAL archiving, from the notes that its programs leave.
+
+    ``ages`` has the seconds, by the clock of this Pod, since the last base backup (``base``), archived WAL file
+    (``wal``), restore test (``tested``) and listing of the archive (``survey``), and the age of the oldest WAL file
+    that is not archived yet (``waiting``). ``has_hole`` is from the last listing. ``archive-error`` and
+    ``backup-error`` say why the last attempts have failed, and ``dropped`` names a WAL file that was given up. Keys for
+    which nothing is known are missing.
+    """
     times, notes = dict[str, float](), dict[str, Any]()
     with suppress(OSError):
         survey = json.loads(places.SURVEY.read_text())
@@ -46,7 +54,10 @@ def describe_archiving() -> dict[str, Any]:
 
 
 def measure_members(own: State, others: Sequence[State]) -> Iterator[Sample]:
-    """``others``: those that it hears."""
+    """Yield the metrics of the database: whether it can write, which members work, and their waits and lags.
+
+    ``others`` are the states of the members that this guard hears.
+    """
     primary = max(filter(is_winner, [own, *others]), key=lambda each: each.number, default=None)
     standbys = [each for each in (own, *others) if each.role in STANDBYS]
     streaming = [each for each in standbys if primary and each.is_serving and each.number == primary.number]
@@ -62,13 +73,16 @@ def measure_members(own: State, others: Sequence[State]) -> Iterator[Sample]:
 
 
 def parse_expiry(certificate: str) -> float:
-    """Seconds since the epoch. ``certificate``: in PEM."""
+    """Return when a certificate in PEM expires, in seconds since the epoch."""
     digits = _VALIDITY.findall(ssl.PEM_cert_to_DER_cert(certificate))[0].decode()
     return datetime.strptime(f"20{digits}Z"[-15:], "%Y%m%d%H%M%S%z").timestamp()
 
 
 def measure_container(*, has_backups: bool) -> Iterator[Sample]:
-    """Raises OSError while a Secret is being replaced."""
+    """Yield the metrics of this member's volume, its certificates and, if it has backups, its archive.
+
+    Raises OSError while a Secret is being replaced.
+    """
     space = shutil.disk_usage(places.VOLUME)
     yield "volume_free_bytes", space.free
     yield "volume_size_bytes", space.used + space.free
@@ -82,5 +96,5 @@ def measure_container(*, has_backups: bool) -> Iterator[Sample]:
 
 
 def format_samples(samples: Sequence[Sample]) -> str:
-    """In the text format of Prometheus."""
+    """Return the samples in the text format of Prometheus, with ``kubeblocks_postgresql_`` before each name."""
     return "".join(f"kubeblocks_postgresql_{name} {float(value)}\n" for name, value in samples)

@@ -1,8 +1,9 @@
 # Private to this collection.
-"""Changes to Patroni, for its known bugs, for security and for speed. No commit depends on any of them.
+"""Patch Patroni in memory, against its known bugs, for security and for speed.
 
-Each ends the program if it does not fit this version. Run alone, this file only checks that. For that it is also passed
-to an image as text, so it imports nothing of the collection.
+No commit depends on any of the patches. Each patch ends the program if it does not fit this version of Patroni. Run as
+a program, this file only checks that all patches fit. For that it is also passed to an image as text, so it imports
+nothing of the collection.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ _UNAVAILABLE = 14  # a status of gRPC, on which Patroni asks the next etcd membe
 
 
 def _get_function(owner: Any, name: str, *parameters: str) -> Any:
+    """Return a function of Patroni, or end the program if it is missing or begins with other parameters."""
     function = getattr(owner, name, None)
     if not callable(function) or [*inspect.signature(function).parameters][: len(parameters)] != [*parameters]:
         raise SystemExit(
@@ -29,8 +31,11 @@ def _get_function(owner: Any, name: str, *parameters: str) -> Any:
 
 
 def fix_etcd_errors() -> None:
-    """Before 4.1.1, Patroni does not understand the errors of etcd 3.6, and so never replaces an expired token. Before
-    4.1.3, it demotes the primary if etcd loses its leader while a lease is renewed (patroni/patroni#3595)."""
+    """Patch a Patroni before 4.1.3 so that it understands the errors of etcd.
+
+    Before 4.1.1, Patroni does not understand the errors of etcd 3.6, and so never replaces an expired token. Before
+    4.1.3, it demotes the primary if etcd loses its leader while a lease is renewed (patroni/patroni#3595).
+    """
     from patroni.dcs import etcd3
     from patroni.version import __version__
 
@@ -55,7 +60,10 @@ def fix_etcd_errors() -> None:
 
 
 def drop_token_after_errors() -> None:
-    """A restored etcd does not refuse a token of the earlier one. Each request with it runs into its timeout."""
+    """Make Patroni forget its token for etcd whenever it fails to read its keys, so that it logs in again.
+
+    A restored etcd does not refuse a token of the earlier etcd. Each request with that token runs into its timeout.
+    """
     from patroni.dcs.etcd3 import Etcd3, Etcd3Client
 
     read = _get_function(Etcd3, "get_cluster", "self")
@@ -73,7 +81,10 @@ def drop_token_after_errors() -> None:
 
 
 def try_etcd_passwords(list_passwords: Callable[[], Sequence[str]]) -> None:
-    """Patroni demotes a primary at once if etcd refuses its password, long before it could reload a new one."""
+    """Make Patroni try each password that ``list_passwords`` returns when it logs in to etcd.
+
+    Patroni demotes a primary at once if etcd refuses its password, long before it could reload a new password.
+    """
     from patroni.dcs.etcd3 import AuthFailed, Etcd3Client
 
     authenticate = _get_function(Etcd3Client, "authenticate", "self")
@@ -91,7 +102,11 @@ def try_etcd_passwords(list_passwords: Callable[[], Sequence[str]]) -> None:
 
 
 def return_to_etcd_member(host: str, is_healthy: Callable[[str], bool]) -> None:
-    """After one error, Patroni stays with another etcd member. If that is lost with the primary, seconds pass."""
+    """Make Patroni return to the etcd member at ``host``, in its own cluster, whenever that member is healthy.
+
+    After one error, Patroni would stay with another etcd member. If that member is lost together with the primary, the
+    failover takes seconds longer.
+    """
     from patroni.dcs.etcd3 import Etcd3, PatroniEtcd3Client
 
     watch = _get_function(Etcd3, "watch", "self", "leader_version", "timeout")
@@ -110,8 +125,11 @@ def return_to_etcd_member(host: str, is_healthy: Callable[[str], bool]) -> None:
 
 
 def widen_failsafe(hears_a_member: Callable[[], bool]) -> None:
-    """Without etcd, Patroni demotes a primary unless all members answer at once, which a few lost packets prevent.
-    With the guard, one is enough."""
+    """Make Patroni keep a primary without etcd for as long as ``hears_a_member`` returns True.
+
+    Without etcd, Patroni demotes a primary unless all members answer at once, which a few lost packets prevent. With
+    the guard, one other member is enough.
+    """
     from patroni.ha import Ha
 
     check = _get_function(Ha, "check_failsafe_topology", "self")
@@ -119,9 +137,12 @@ def widen_failsafe(hears_a_member: Callable[[], bool]) -> None:
 
 
 def keep_slots_on_their_timeline() -> None:
-    """Patroni moves the logical slots of a replica to the positions that it has last heard of. Those of a former
-    primary can lie past changes of the new one, which a reader would skip after the next failover. It also copies a
-    slot to a replica that lacks the WAL up to its position, where it is useless after a failover."""
+    """Make Patroni advance and copy a replica's logical slots only to positions that fit the replica's WAL.
+
+    Patroni moves the logical slots of a replica to the positions that it has last heard of. The positions of a former
+    primary can lie past changes of the new primary, which a reader would skip after the next failover. Patroni also
+    copies a slot to a replica that lacks the WAL up to the slot's position, where the slot is useless after a failover.
+    """
     from patroni.dcs import Cluster
     from patroni.postgresql import Postgresql
     from patroni.postgresql.slots import SlotsAdvanceThread, SlotsHandler
@@ -150,7 +171,10 @@ def keep_slots_on_their_timeline() -> None:
 
 
 def limit_headers() -> None:
-    """Python keeps 6 MB of them for each connection to Patroni, so a few hundred strangers would end the container."""
+    """Limit the HTTP headers that Patroni accepts to 24 lines of 2,048 bytes.
+
+    Python keeps 6 MB of headers for each connection to Patroni, so a few hundred strangers would end the container.
+    """
     for name, limit in {"_MAXLINE": 2048, "_MAXHEADERS": 24}.items():
         if not hasattr(http.client, name):
             raise SystemExit(f"cannot patch this Patroni: its Python has no {name}. Use an image with another version.")
@@ -169,7 +193,10 @@ def verify_members() -> None:
 
 
 def notice_stop_at_once() -> None:
-    """In a switchover, Patroni looks once a second whether the primary has stopped, while all clients wait."""
+    """Make Patroni watch for up to two seconds whether PostgreSQL has stopped, right after it has asked for that.
+
+    In a switchover, Patroni would only look once a second whether the primary has stopped, while all clients wait.
+    """
     from patroni.postgresql.postmaster import PostmasterProcess
 
     signal_stop = _get_function(PostmasterProcess, "signal_stop", "self", "mode")

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""What the guard asks of the Patroni in its container, and the HTTPS that it uses for that and for etcd."""
+"""Send requests to the REST API of the Patroni in this container, and HTTPS requests to etcd."""
 
 from __future__ import annotations
 
@@ -19,7 +19,11 @@ _API = f"127.0.0.1:{API_PORT}"
 
 
 def send(host: str, path: str, body: Any = None, authorization: str = "", seconds: float = 2.0) -> tuple[int, bytes]:
-    """Status and body of the answer. It is a POST if there is a body. Raises OSError."""
+    """Send an HTTPS request to the local Patroni or to an etcd member, and return the status and the body.
+
+    ``host`` is ``HOST:PORT``. With a ``body``, the request is a POST of that value as JSON, and otherwise a GET. The
+    certificate of etcd is checked, and that of the local Patroni is not. Raises OSError.
+    """
     headers: Mapping[str, str] = {"Authorization": authorization} if authorization else {}
     context = make_unverified_context() if host == _API else load_etcd_context()
     try:
@@ -35,12 +39,14 @@ def send(host: str, path: str, body: Any = None, authorization: str = "", second
 
 
 def answers(host: str, path: str, seconds: float) -> bool:
+    """Check whether a GET of this path at the local Patroni or an etcd member is answered with status 200."""
     with suppress(OSError):
         return send(host, path, seconds=seconds)[0] == 200
     return False
 
 
 def is_alive() -> bool:
+    """Check whether the local Patroni passes its liveness check within two seconds."""
     return answers(_API, "/liveness", 2.0)
 
 
@@ -52,6 +58,7 @@ def is_stuck() -> bool:
 
 
 def is_leader() -> bool:
+    """Check whether the local Patroni says that it has the leader key. No answer counts as no."""
     return answers(_API, "/leader", 2.0)
 
 
@@ -67,20 +74,30 @@ def count_streaming() -> int:
 
 
 def make_authorization() -> str:
+    """Return the value of the header ``Authorization`` for Patroni's API, with the present password."""
     account = f"{API_USER}:{get_password(API_USER)}"
     return f"Basic {base64.b64encode(account.encode()).decode()}"
 
 
 def reinitialize() -> None:
-    """Patroni replaces the data by a new copy. Raises OSError."""
+    """Ask the local Patroni to replace this member's data by a new copy of the primary.
+
+    A refusal is not noticed. Raises OSError.
+    """
     send(_API, "/reinitialize", {"force": True}, make_authorization())
 
 
 def switch_over(primary: str, seconds: float) -> None:
-    """Let Patroni move the primary to a replica of its choice, and wait for that. Raises OSError."""
+    """Ask Patroni to move the primary to a replica of its choice, and wait up to ``seconds`` for its answer.
+
+    A refusal is not noticed. Raises OSError.
+    """
     send(_API, "/switchover", {"leader": primary}, make_authorization(), seconds)
 
 
 def reload() -> int:
-    """Patroni and PostgreSQL read their files again. Returns the status. Raises OSError."""
+    """Ask Patroni to read its files again, which PostgreSQL then does too, and return the HTTP status.
+
+    Raises OSError.
+    """
     return send(_API, "/reload", {}, make_authorization())[0]

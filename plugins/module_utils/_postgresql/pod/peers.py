@@ -1,7 +1,8 @@
 # Private to this collection.
-"""How guards talk to each other: HTTPS, with each request and each answer signed by their common password.
+"""Exchange states and votes with the guards of the other members.
 
-The password itself is never sent. An answer is signed together with its request, so it fits no other one.
+The guards talk HTTPS, and sign each request and each answer with their common password. The password itself is never
+sent. An answer is signed together with its request, so it fits no other request.
 """
 
 from __future__ import annotations
@@ -30,27 +31,32 @@ _RECENT_PROBES = 6
 # A handshake for each question would take most of the guard's processor time. A vote needs a new connection, so the
 # questions must soon notice when none can be made.
 _LINK_SECONDS = 4.0
-# Where each member has answered its last question. Without this, the DNS of a cluster gets a query for each connection.
+# The IP address at which each member has last answered. Without this, each connection would need a DNS query.
 _addresses: dict[str, str] = {}
 
 
 def _list_signatures(parts: Sequence[bytes]) -> list[str]:
+    """Return the HMAC of these parts for each password of the guards, that of the present password first."""
     return [hmac.new(each.encode(), b"\n".join(parts), "sha256").hexdigest() for each in list_passwords("guard")]
 
 
 def sign(*parts: bytes) -> str:
+    """Return the HMAC-SHA256 of these parts with the guards' present password, in hexadecimal digits."""
     return _list_signatures(parts)[0]
 
 
 def is_signed(signature: str, *parts: bytes) -> bool:
+    """Check whether this is the signature of these parts with one of the guards' passwords."""
     return any(hmac.compare_digest(signature.encode(), each.encode()) for each in _list_signatures(parts))
 
 
 def format_state(state: State) -> dict[str, Any]:
+    """Convert the state of a member to a dictionary that can be sent as JSON."""
     return {**state._asdict(), "vote": state.vote and state.vote._asdict()}
 
 
 def parse_state(content: Mapping[str, Any]) -> State:
+    """Convert a dictionary that ``format_state`` has made, and that came as JSON, to the state of a member."""
     stalled, waiting, is_confirmed = content["progress"]
     return State(
         name=content["name"],
@@ -69,14 +75,17 @@ def parse_state(content: Mapping[str, Any]) -> State:
 
 
 class Link:
-    """A connection to another guard, which is opened by the first question. One thread uses it at a time."""
+    """Keep a connection to another guard, which the first question opens. One thread may use it at a time."""
 
     def __init__(self, member: str) -> None:
         self._member, self._address, self._opened = member, "", time.monotonic()
         self._connection: HTTPConnection | None = None
 
     def ask(self, question: str, **values: Any) -> Any:
-        """None without an answer that this member has signed."""
+        """Send the signed question ``state`` or ``vote`` to the other guard, and return its decoded JSON answer.
+
+        ``values`` are further fields of the request. Returns None if no answer with a valid signature arrives.
+        """
         content = {"to": self._member, "question": question, "nonce": secrets.token_hex(16), **values}
         request = json.dumps(content).encode()
         with suppress(OSError, HTTPException):
@@ -90,6 +99,7 @@ class Link:
         return None
 
     def _connect(self) -> HTTPConnection:
+        """Open a TLS connection to the other guard, at its last known IP address if there is one."""
         host = get_host(self._member)
         self._address = _addresses.pop(self._member, "") or socket.gethostbyname(host)
         self._connection = connection = HTTPConnection(self._address, GUARD_PORT, timeout=_ANSWER_SECONDS)
@@ -99,21 +109,27 @@ class Link:
         return connection
 
     def is_old(self) -> bool:
+        """Check whether this connection was made more than four seconds ago, and so should not be used again."""
         return time.monotonic() - self._opened > _LINK_SECONDS
 
     def close(self) -> None:
+        """Close the connection to the other guard, if it was opened."""
         if self._connection:
             self._connection.close()
 
 
 def _ask_for_vote(voter: str, number: int) -> Any:
+    """Ask one guard to vote for this member for the timeline ``number``, and return its position or None."""
     with closing(Link(voter)) as link:
         return link.ask("vote", number=number, candidate=get_name())
 
 
 def ask_own_guard() -> tuple[State | None, list[State]]:
-    """For other programs in its container: its state, or None without an answer, and those of the others that it
-    hears."""
+    """Ask the guard in this container for its member's state, and for the states of the members that it hears.
+
+    This is for the other programs in the container. Returns ``(None, [])`` if the guard does not answer within two
+    seconds.
+    """
     try:
         with closing(HTTPConnection("guard")) as connection:
             connection.sock = socket.socket(socket.AF_UNIX)
@@ -139,7 +155,10 @@ def ask_others() -> list[State]:
 
 
 def ask_for_votes(voters: Sequence[str], number: int) -> Iterator[tuple[str, Position]]:
-    """The voters that agree and their final positions, as their answers arrive."""
+    """Ask these members in parallel to vote for this member for the timeline ``number``.
+
+    Yields the name and the final WAL position of each voter that agrees, as the answers arrive.
+    """
     pool = ThreadPoolExecutor(len(voters))
     futures = {pool.submit(_ask_for_vote, name, number): name for name in voters}
     pool.shutdown(wait=False)
@@ -149,10 +168,10 @@ def ask_for_votes(voters: Sequence[str], number: int) -> Iterator[tuple[str, Pos
 
 
 class Peers:
-    """What the other two guards have last said. Time without a response is counted in questions, so that a member
-    which was paused itself accuses nobody.
+    """Ask the other two guards for their states, and remember what they have last said.
 
-    ``on_news``: is called when one of them has another role, or has changed its mind about who is unreachable.
+    The time without a response is counted in questions, so that a member which was paused itself accuses nobody.
+    ``on_news`` is called when another member has a new role, or has changed its mind about who is unreachable.
     """
 
     def __init__(self, on_news: Callable[[], None] = lambda: None) -> None:
@@ -165,9 +184,10 @@ class Peers:
         self._lock = threading.Lock()
 
     def probe(self, *, is_calm: bool) -> None:
-        """Ask both other guards. ``is_calm``: all is well, so one that answers is only asked every second time.
+        """Ask both other guards for their states in the background. Call this once in ``PROBE_SECONDS``.
 
-        A question never waits for a connection that is in use, so that a lost packet delays no other.
+        ``is_calm`` says that all is well, so a guard that answers is only asked in every second call. A question never
+        waits for a connection that is in use, so that a lost packet delays no other question.
         """
         self._may_skip = is_calm and not self._may_skip
         for name in self._missed:
@@ -179,12 +199,16 @@ class Peers:
             threading.Thread(target=self._ask, args=[name], daemon=True).start()
 
     def ask_again(self) -> None:
-        """Ask the guards that have no open question once more, without waiting. This does not count as a turn."""
+        """Ask the guards that have no open question once more, in the background.
+
+        This question does not count towards the time without a response.
+        """
         for name in self._missed:
             if name in self._idle and not self._missed[name]:
                 threading.Thread(target=self._ask, args=[name], daemon=True).start()
 
     def _ask(self, name: str) -> None:
+        """Ask one guard for its state and remember the answer, on an idle connection if there is one."""
         asked, link = time.monotonic(), self._idle.pop(name, None) or Link(name)
         answer = link.ask("state")
         if not answer or link.is_old() or self._idle.setdefault(name, link) is not link:
@@ -193,6 +217,7 @@ class Peers:
             self._accept(name, asked, parse_state(answer))
 
     def _accept(self, name: str, asked: float, state: State) -> None:
+        """Note that a guard has answered, and keep its state unless a later question was answered already."""
         with self._lock:
             self._missed[name] = self._turns[name] = 0
             last_asked, last = self._answers.get(name, (float("-inf"), state))
@@ -203,19 +228,22 @@ class Peers:
             self._on_news()
 
     def list_known(self) -> list[State]:
+        """Return the last state of each other member whose guard has ever answered, however long ago."""
         with self._lock:
             return [state for _asked, state in self._answers.values()]
 
     def list_recent(self) -> list[State]:
+        """Return the last state of each other member whose guard has missed fewer than six questions in a row."""
         return [state for state in self.list_known() if self._missed[state.name] < _RECENT_PROBES]
 
     def list_unreachable(self, seconds: float) -> list[str]:
+        """Return the names of the members whose guards have been asked in vain for more than ``seconds``."""
         return [name for name in self._missed if self.count_unanswered(name) > seconds]
 
     def count_unanswered(self, name: str) -> float:
-        """Return the seconds for which this guard has been asked in vain."""
+        """Return the seconds for which the guard of this member has been asked in vain."""
         return self._missed.get(name, 0) * PROBE_SECONDS
 
     def count_unheard(self, name: str) -> float:
-        """Return the seconds since this guard has last answered, which include a turn in which it was not asked."""
+        """Return the seconds since this member's guard last answered, including a probe that did not ask it."""
         return self._turns.get(name, 0) * PROBE_SECONDS

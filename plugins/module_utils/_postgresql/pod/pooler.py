@@ -1,9 +1,10 @@
 # Private to this collection.
 # pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
-"""The first process in the container of PgBouncer. It holds back transactions while the primary stops on purpose.
+"""Run PgBouncer, and hold back its transactions while the primary stops on purpose.
 
-It keeps a shared lock on the primary. Before that stops, it sends a notification and waits for the lock: see
-``make_hold_command`` in commands.py. So nobody must know where the poolers are, and none stays paused.
+This program is the first process in the container of PgBouncer. It keeps a shared advisory lock on the primary. Before
+the primary stops, it sends a notification and waits for that lock: see ``make_hold_command`` in commands.py. So nobody
+needs to know where the poolers are, and no pooler stays paused.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ _IS_SUPERUSER = "SELECT FROM pg_stat_activity WHERE pid = ANY (%s) AND usename =
 
 
 def _try_connection(password: str) -> Any:
-    """To the primary, through the HAProxy of this Pod. None if that fails."""
+    """Connect to the primary through the HAProxy of this Pod, and return the connection, or None if that fails."""
     import psycopg2  # the image has it, and the Ansible host does not
 
     address = f"host=127.0.0.1 port={PORT} dbname=postgres user={POOLER} connect_timeout=3"
@@ -59,7 +60,7 @@ def _try_connection(password: str) -> Any:
 
 
 def _connect(seconds: float) -> Any:
-    """None if there is no primary within this time."""
+    """Return a connection to the primary, or None if all attempts within ``seconds`` have failed."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         with suppress(OSError):  # its Secret is just being replaced
@@ -70,7 +71,10 @@ def _connect(seconds: float) -> Any:
 
 
 def _await_request(connection: Any) -> None:
-    """Each user can send a notification, so its sender is checked."""
+    """Take the shared advisory lock, and wait for the notification that the primary is about to stop.
+
+    Each user can send a notification, so only a notification from the user postgres counts.
+    """
     cursor = connection.cursor()
     cursor.execute(f"LISTEN {HOLD_CHANNEL}; SELECT pg_advisory_lock_shared({HOLD_LOCK})")
     while True:
@@ -85,7 +89,11 @@ def _await_request(connection: Any) -> None:
 
 
 def _pause(connection: Any) -> None:
-    """Returns or raises when the primary has stopped. Open transactions have some time to end before that."""
+    """Pause PgBouncer, release the advisory lock, and wait up to ten seconds for the primary to stop.
+
+    Open transactions get some time to end before the lock is released. When the primary stops, this returns or raises
+    an error of psycopg2.
+    """
     command = ["psql", "-Xq", f"--host={TEMPORARY}", f"--port={POOL_PORT}", "-U", "pgbouncer", "-c", "PAUSE"]
     with suppress(subprocess.TimeoutExpired):
         subprocess.run(command, timeout=HOLD_SECONDS, check=False)
@@ -96,6 +104,10 @@ def _pause(connection: Any) -> None:
 
 
 def _follow_primary(pgbouncer: subprocess.Popen[bytes]) -> None:
+    """Pause PgBouncer each time that the primary announces its stop, and resume it when there is a primary.
+
+    This never returns. If no primary appears within ten seconds, PgBouncer resumes anyway.
+    """
     import psycopg2
 
     connection = None
@@ -130,6 +142,7 @@ def _update_peers(relays: Relays) -> str:
 
 
 def _is_accepted(password: str) -> bool:
+    """Check whether the primary lets the pooler's account log in with this password."""
     connection = _try_connection(password)
     if connection:
         connection.close()
@@ -137,7 +150,11 @@ def _is_accepted(password: str) -> bool:
 
 
 def _update_files(relays: Relays) -> str:
-    """Returns all that PgBouncer only reads at a reload. Raises OSError while a Secret is being replaced."""
+    """Write PgBouncer's files with its password, pool size and peers, and return all that needs a reload.
+
+    The result also has the certificates, so it changes whenever PgBouncer must reload. Raises OSError while a Secret is
+    being replaced.
+    """
     choose_password(POOLER, _is_accepted)
     password = get_password(POOLER).replace('"', '""')
     size = POOL_SIZE.read_text()
@@ -151,6 +168,7 @@ def _update_files(relays: Relays) -> str:
 
 
 def _reload(pgbouncer: subprocess.Popen[bytes], relays: Relays, loaded: str) -> None:
+    """Update PgBouncer's files every second for ever, and make it reload whenever their content has changed."""
     while True:
         time.sleep(1)
         with suppress(OSError):
@@ -160,6 +178,7 @@ def _reload(pgbouncer: subprocess.Popen[bytes], relays: Relays, loaded: str) -> 
 
 
 def main() -> int:
+    """Start PgBouncer with the threads that pause and reload it, and return its exit code when it ends."""
     allow_many_files()
     relays = Relays()
     loaded = _update_files(relays)

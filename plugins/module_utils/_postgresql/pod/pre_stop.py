@@ -1,7 +1,8 @@
 # Private to this collection.
-"""The hook preStop of a member. PostgreSQL goes on working until this program ends: see turns.py.
+"""Delay the stop of an evicted member until the other members can do without it.
 
-Its argument is the number of seconds after which the member stops in any case.
+This program is the member's hook ``preStop``, and PostgreSQL goes on working until it ends: see turns.py. Its argument
+is the number of seconds after which the member stops in any case.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ from .turns import Step
 
 _BUSY_SECONDS, _ROUND_SECONDS = 0.1, 1.0  # between two steps while it has announced itself, and otherwise
 _PATRONI_SECONDS, _REPLAY_SECONDS = 5.0, 3.0
-# For which a member may be of no use before it stops: if it never was, and if it was, as before a switchover.
+# For how long a member may be of no use before it stops without a turn: the first time applies if it has never been of
+# use during this hook, and the second if it has, as before a switchover.
 _BRIEF_SECONDS, _PATIENT_SECONDS = 3.0, 60.0
 _DISMISSAL_SECONDS = 60.0  # from the moment in which a playbook dismisses a member until it has deleted the Pod
 _RETRY_SECONDS = 20.0  # after a switchover that has failed. Each attempt lets the poolers pause
@@ -34,7 +36,7 @@ def _log(text: str) -> None:
 
 
 def _is_dismissed(began: float) -> bool:
-    """Check whether a playbook is stopping this member. ``began``: when this hook did, in seconds since the epoch."""
+    """Check whether a playbook is stopping this member. ``began`` is when this hook began, since the epoch."""
     with suppress(FileNotFoundError):
         if DISMISSED.stat().st_mtime > began - _DISMISSAL_SECONDS:
             return True
@@ -74,14 +76,17 @@ def _hand_over() -> bool:
 
 
 class Departure:
-    """Follows the rules in turns.py for this member."""
+    """Lead this member through the steps that turns.py prescribes, until it may stop."""
 
     def __init__(self) -> None:
         self._useless_after = time.monotonic() + _BRIEF_SECONDS
         self._next_switchover = time.monotonic()
 
     def take_step(self) -> str:
-        """Take one step, and return why this member may stop now. The text is empty if it must wait."""
+        """Ask all guards, take one step towards this member's stop, and return why the member may stop now.
+
+        Returns "" if the member must wait.
+        """
         own = ask_own_guard()[0]
         others = ask_others()
         if own and turns.is_of_use(own, others):
@@ -91,6 +96,7 @@ class Departure:
         return self._follow_rules(own, others) if own else ""
 
     def _follow_rules(self, own: State, others: list[State]) -> str:
+        """Carry out the step that turns.py chooses, and return the reason if the member may stop, or else ""."""
         step = turns.choose_step(own, others)
         if step is Step.WITHDRAW:
             LEAVING.unlink(missing_ok=True)
@@ -105,7 +111,11 @@ class Departure:
 
 
 def await_turn(seconds: float) -> str:
-    """Wait until this member may stop, at most for this long, and return the reason."""
+    """Wait up to ``seconds`` until this member may stop, and return the reason for the log.
+
+    A primary first hands over to a replica. The member does not wait for its turn if a playbook stops it, if its
+    Patroni does not work, or if it is of no use to the database.
+    """
     began, end = time.time(), time.monotonic() + seconds
     if not _is_dismissed(began) and _has_failed_probe():
         return "its Patroni does not work"
@@ -120,6 +130,7 @@ def await_turn(seconds: float) -> str:
 
 
 def main() -> None:
+    """Wait for this member's turn to stop, and then announce to the other members that it is leaving."""
     _log("this member is asked to stop, and waits until the others can do without it")
     reason = await_turn(float(sys.argv[1]))
     LEAVING.touch()  # it may still serve for a moment, and nobody must count on that

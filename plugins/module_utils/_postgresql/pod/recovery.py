@@ -1,8 +1,8 @@
 # Private to this collection.
 # pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
-"""Restores an archive into the volume, with a server that nobody else can reach and that never archives.
+"""Restore an archive into the volume, with a server that nobody else can reach and that never archives.
 
-As a program, it is Patroni's command for a new database.
+Run as a program, this is the command with which Patroni creates a new database from a backup.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ _PARAMETERS = {
     "max_wal_size": "128MB",
     "max_logical_replication_workers": "0",  # a subscription would take changes away from the original
     "autovacuum": "off",
-    # For all that the data may have.
+    # These limits are high enough for all that the restored data may have.
     "max_prepared_transactions": "1000",
     "max_replication_slots": "1000",
 }
@@ -51,7 +51,7 @@ _MOST_STARTS = 2
 _PADDING = bytes(1024)  # pg_basebackup 14 leaves it out after the last file, and not each tar accepts that
 # A team can put any bytes into the name of a database or of a prepared transaction, and psql does not print them all.
 _PREPARED = "SELECT json_agg(json_build_array(database, encode(textsend(gid), 'hex'))) FROM pg_prepared_xacts"
-# For a copy that is thrown away. Those of initdb have lower IDs.
+# This is only for restored data that is thrown away. The SQL databases of initdb have IDs below 16384.
 _MAKE_PLAIN = """
 UPDATE pg_database SET datname = '{prefix}' || oid, datallowconn = true WHERE oid >= 16384;
 DELETE FROM pg_db_role_setting
@@ -66,10 +66,12 @@ FROM pg_database
 
 
 class RecoveryError(Exception):
-    """The data in the volume must not be used."""
+    """Report that a restore or its check has failed, so the data in the volume must not be used."""
 
 
 class RestoredDatabase(NamedTuple):
+    """Describe one SQL database in the restored data."""
+
     oid: str
     name: str
     is_half_dropped: bool  # DROP DATABASE had begun to delete its files, and had not committed
@@ -77,11 +79,14 @@ class RestoredDatabase(NamedTuple):
 
 
 class Recovered(NamedTuple):
+    """Describe the result of a restore: the time of its last commit, and its SQL databases."""
+
     last_commit: float | None  # seconds since the epoch. None if that commit is in the base backup
     databases: Sequence[RestoredDatabase]
 
 
 def _run(*command: str | Path, database: str = "postgres") -> str:
+    """Run a program of PostgreSQL as the superuser and return its output, or raise RecoveryError if it fails."""
     options = "-c default_transaction_read_only=off -c statement_timeout=0 -c search_path=pg_catalog"
     variables = {**os.environ, "PGUSER": "postgres", "PGDATABASE": database, "PGOPTIONS": options, "LC_ALL": "C"}
     done = subprocess.run(command, env=variables, capture_output=True, text=True, errors="replace", check=False)
@@ -91,14 +96,17 @@ def _run(*command: str | Path, database: str = "postgres") -> str:
 
 
 def _query(socket: Path, statement: str, database: str = "postgres") -> str:
+    """Run a statement with psql in the server whose socket is in this folder, and return the bare output."""
     return _run("psql", f"--host={socket}", "-XAtc", statement, database=database)
 
 
 def _list_databases(socket: Path) -> list[RestoredDatabase]:
+    """Return the SQL databases of the restored server, in the order of their names."""
     return [RestoredDatabase(*row) for row in json.loads(_query(socket, _DATABASES))]
 
 
 def _unpack(store: Store, path: str) -> None:
+    """Replace the data in the volume by the base backup with this path, and verify it with pg_verifybackup."""
     delete_data()
     FILES.mkdir(0o700)
     with suppress(BrokenPipeError), subprocess.Popen(["tar", "-x", "-C", FILES], stdin=subprocess.PIPE) as tar:
@@ -114,7 +122,10 @@ def _unpack(store: Store, path: str) -> None:
 
 
 def _configure(folder: Path, timeline: int, stop: int | None) -> None:
-    """``stop``: the LSN before which all records are replayed, or None for the end of the WAL."""
+    """Write the configuration of the recovering server into this folder, and request an archive recovery.
+
+    ``stop`` is the LSN before which all WAL records are replayed, or None for the end of the WAL.
+    """
     parameters = {
         **_PARAMETERS,
         "unix_socket_directories": str(folder),
@@ -132,13 +143,18 @@ def _configure(folder: Path, timeline: int, stop: int | None) -> None:
 
 
 def _explain(log: str) -> str:
+    """Return the first error in a log of PostgreSQL, or a general sentence if the log has none."""
     errors = re.findall(r"(?:ERROR|FATAL|PANIC):  (.*)", log)
     return errors[0] if errors else "PostgreSQL has ended"
 
 
 @contextmanager
 def _run_server(folder: Path) -> Iterator[None]:
-    """The block begins when it has recovered. What ALTER SYSTEM has set does not count for it."""
+    """Start PostgreSQL on the restored data, run the block when it has recovered, and stop the server again.
+
+    This server ignores what ALTER SYSTEM has set. After a success, those settings are written back, without the
+    settings for replication, archiving, recovery and read-only transactions.
+    """
     automatic, log = FILES / "postgresql.auto.conf", folder / "log"
     of_people = _OWN_LINES.sub("", automatic.read_text())
     automatic.write_text("")
@@ -158,7 +174,7 @@ def _run_server(folder: Path) -> Iterator[None]:
 
 
 def _unpack_any(store: Store, bases: Sequence[Base]) -> Base:
-    """The first that is not damaged."""
+    """Unpack the first of these base backups that is not damaged, and return it."""
     for base in bases[:-1]:
         try:
             _unpack(store, base.tar)
@@ -171,7 +187,10 @@ def _unpack_any(store: Store, bases: Sequence[Base]) -> Base:
 
 
 def _find_stop(source: Source, archive: Archive, base: Base) -> int | None:
-    """Return the LSN before which all records are to be replayed, or None for the end of the WAL."""
+    """Return the LSN before which all WAL records are to be replayed, or None for the end of the WAL.
+
+    The search for that LSN deletes the data in the volume.
+    """
     if source.is_to_last or source.target is None:
         return None
     delete_data()
@@ -183,9 +202,11 @@ def _find_stop(source: Source, archive: Archive, base: Base) -> int | None:
 
 
 def recover(source: Source, finish: Callable[[Path], object], spare: int = 0) -> Recovered:
-    """Restore this source into the volume. Raises RecoveryError and StoreError.
+    """Replace the data in the volume by a restore of this source, and return its last commit and SQL databases.
 
-    ``finish``: gets the folder with the socket of the server. ``spare``: how many earlier base backups may be tried.
+    ``finish`` is called while the restored server runs, with the folder of its socket. ``spare`` is how many earlier
+    base backups may be tried if the chosen backup is damaged. Afterwards the server is stopped, and the data has no
+    symbolic link yet. Raises RecoveryError and StoreError.
     """
     store = Store(source.archive)
     archive = store.go_back(store.read_archive(), source.target)
@@ -212,6 +233,7 @@ def recover(source: Source, finish: Callable[[Path], object], spare: int = 0) ->
 
 
 def _check_all(socket: Path) -> None:
+    """Roll back all prepared transactions, and run pg_amcheck on all SQL databases of the restored server."""
     for database, name in json.loads(_query(socket, _PREPARED) or "[]"):  # pg_amcheck would wait for their locks
         escaped = re.sub("(..)", r"\\x\1", name)
         _query(socket, f"ROLLBACK PREPARED E'{escaped}'", database)
@@ -223,9 +245,10 @@ def _check_all(socket: Path) -> None:
 
 
 def check_data(socket: Path) -> None:
-    """Check all tables and indexes, in a copy that is then thrown away. Raises RecoveryError.
+    """Check all tables and indexes of a restored server with pg_amcheck, and raise RecoveryError for damage.
 
-    The databases first lose the names and the settings that their owners have given them.
+    The data must be thrown away afterwards, because the SQL databases first lose the names and the settings that their
+    owners have given them. ``socket`` is the folder with the server's socket.
     """
     prefix = f"d{secrets.token_hex(4)}_"
     names = {f"{prefix}{each.oid}": each.name for each in _list_databases(socket)}
@@ -237,7 +260,10 @@ def check_data(socket: Path) -> None:
 
 
 def _prepare_roles(socket: Path) -> None:
-    """site sets the passwords of the new Secret. And Patroni must write, also if a person has stopped all writes."""
+    """Remove the restored passwords of postgres, the pooler and the exporter, and make sure postgres can write.
+
+    ``site`` sets the passwords of the new Secret later. Patroni must write, also if a person had stopped all writes.
+    """
     if _query(socket, "SELECT 1 FROM pg_db_role_setting WHERE setconfig::text LIKE '%default_transaction_read_only%'"):
         _query(socket, "ALTER ROLE postgres IN DATABASE postgres SET default_transaction_read_only = off")
     for role in OUTSIDERS:
@@ -246,7 +272,7 @@ def _prepare_roles(socket: Path) -> None:
 
 
 def _read_state() -> tuple[dict[str, Any], dict[str, Any]]:
-    """The request, and the result that this attempt has had before."""
+    """Return the request for a restore, and the earlier result of the same attempt, which is empty if none."""
     request = json.loads(RESTORE_SOURCE.read_text())
     result = json.loads(RESTORE_RESULT.read_text()) if RESTORE_RESULT.exists() else {}
     return request, result if result.get("attempt") == request["attempt"] else {}
@@ -264,7 +290,11 @@ def _require_whole(databases: Sequence[RestoredDatabase], accepted: Collection[s
 
 
 def _restore(source: Source, accepted: Collection[str], count: int) -> dict[str, Any]:
-    """``count``: how often that has worked in this attempt, and Patroni has then given the data up."""
+    """Restore this source for Patroni, and return the result to save, which only has ``error`` after a failure.
+
+    ``accepted`` are the IDs of the accepted risks. ``count`` is how often the restore has already worked in this
+    attempt, after which Patroni has given the data up.
+    """
     try:
         if count >= _MOST_STARTS:
             raise RecoveryError("Patroni cannot start with the restored data. The log of the first member says why")
@@ -280,7 +310,11 @@ def _restore(source: Source, accepted: Collection[str], count: int) -> dict[str,
 
 
 def main() -> int:
-    """After an error it waits for the next run of the playbook. Each attempt would download all again."""
+    """Restore the backup that the playbook has requested, save the result on the volume, and return 0 or 1.
+
+    If this attempt has failed before, the program first waits for the next run of the playbook, because each try would
+    download everything again.
+    """
     request, earlier = _read_state()
     while "error" in earlier:
         time.sleep(1)

@@ -1,7 +1,8 @@
 # Private to this collection.
-"""What the guard sees of the PostgreSQL in its container, and does to it. Patroni starts it and configures it.
+"""Observe and control the PostgreSQL server in the guard's container.
 
-Nothing that an election needs depends on SQL, because a standby with whole data does not always answer queries.
+Patroni starts and configures the server. Nothing that an election needs depends on SQL, because a standby with whole
+data does not always answer queries.
 """
 
 from __future__ import annotations
@@ -74,13 +75,13 @@ _logger = logging.getLogger(__name__)
 
 
 class Observation(NamedTuple):
-    """What the server is at one moment."""
+    """Describe the role, the WAL position and the progress of the PostgreSQL server at one moment."""
 
     role: str
     run: str = ""  # differs for each start of the server. Empty if it does not run
-    position: Position = Position()  # of a standby without its timeline, and of a warm one only roughly
-    forks: tuple[Position, ...] = ()  # of a primary
-    is_read_only: bool = False  # a primary, because its volume was full
+    position: Position = Position()  # that of a standby has the timeline 0, and that of a warm standby is only rough
+    forks: tuple[Position, ...] = ()  # where each earlier timeline ends in the history of a primary
+    is_read_only: bool = False  # a primary is read-only because its volume was full
     quiet: float | None = None  # seconds since a standby has heard of its primary. None unless it streams
     idle: float = 0  # seconds since a standby has received WAL
     patience: float = 0  # the seconds of ``quiet`` after which a receiver ends unless it hangs, or 0
@@ -88,17 +89,18 @@ class Observation(NamedTuple):
 
     @property
     def is_serving(self) -> bool:
+        """Check whether the server is a primary that is not read-only, or a standby with a working WAL stream."""
         if self.role == PRIMARY:
             return not self.is_read_only
         return self.quiet is not None and not 0 < self.patience < self.quiet
 
 
 class _StandbyRow(NamedTuple):
-    """The answer to the statement observe_standby."""
+    """Hold the answer to the prepared statement ``observe_standby``."""
 
     is_in_recovery: bool
     replayed: str
-    receiver: int | None  # its process, if it streams
+    receiver: int | None  # the process ID of the WAL receiver, if it streams
     written: str | None
     message: str | None  # when its last message came, by the wall clock
     age: float | None  # the seconds since then
@@ -106,7 +108,7 @@ class _StandbyRow(NamedTuple):
 
 
 class _PrimaryRow(NamedTuple):
-    """The answer to the statement observe_primary."""
+    """Hold the answer to the prepared statement ``observe_primary``."""
 
     timeline: str
     flushed: str
@@ -115,14 +117,18 @@ class _PrimaryRow(NamedTuple):
 
 
 class _Change:
-    """Measures for how long a value has stayed the same, without the wall clock, which can jump."""
+    """Measure for how long a value has stayed the same, without the wall clock, which can jump."""
 
     def __init__(self) -> None:
         self._value: object = None
         self._changed = self._seen = time.monotonic()
 
     def measure(self, value: object, age: float = 0) -> float:
-        """``age``: for how long the server says it has been so. That only counts as far as it is plausible."""
+        """Take the present value, and return for how many seconds it has been the same.
+
+        ``age`` is for how many seconds the server says a new value has been so. That age only counts back to the
+        previous call.
+        """
         now = time.monotonic()
         if value != self._value:
             self._changed = min(now, max(self._seen, now - age))
@@ -132,8 +138,11 @@ class _Change:
 
 
 class Server:
-    """Methods raise OSError, ServerError and WalError. While one thread uses it, others may only read ``seen``, and
-    call ``measure_progress``, ``was_confirmed_lately`` and ``probe_volume``."""
+    """Observe the local PostgreSQL server for the guard, and repair or stop it.
+
+    The methods raise OSError, ServerError and WalError. While one thread uses an instance, other threads may only read
+    ``seen``, and call ``measure_progress``, ``was_confirmed_lately`` and ``probe_volume``.
+    """
 
     def __init__(self) -> None:
         self.seen = Observation(STOPPED)  # the last observation
@@ -148,11 +157,18 @@ class Server:
         self._receiver, self._message, self._received = _Change(), _Change(), _Change()
 
     def observe(self) -> Observation:
-        """Find out what the server is now. This waits at most a second for its answer."""
+        """Find out the present role and position of the server, keep them in ``seen``, and return them.
+
+        This waits at most a second for the answer to a query.
+        """
         self.seen = self._look()
         return self.seen
 
     def _look(self) -> Observation:
+        """Return a new observation of the server, by SQL if it answers, and otherwise by its files and processes.
+
+        A primary that does not answer keeps its last observation.
+        """
         if not (DATA / "global/pg_control").exists():
             return Observation(EMPTY)
         run, status = read_run()
@@ -168,7 +184,7 @@ class Server:
         return self._describe_standby(run, row)
 
     def _ask(self, run: str, *, is_primary: bool) -> _StandbyRow | _PrimaryRow | None:
-        """Return the answer of the server. None if it has failed, or has not come yet."""
+        """Query the server's role in the background, and return the row, or None if it failed or is not there yet."""
         if self._question is None:
             self._question = (run, time.monotonic(), self._worker.submit(self._query_role, is_primary=is_primary))
         asked_run, asked, answer = self._question
@@ -180,6 +196,7 @@ class Server:
         return None
 
     def _query_role(self, *, is_primary: bool) -> _StandbyRow | _PrimaryRow:
+        """Run the statement that observes a standby or a primary, whichever the server is, and return its row."""
         if not is_primary:
             row = _StandbyRow(*self._session.query("EXECUTE observe_standby")[0])
             if row.is_in_recovery:
@@ -187,6 +204,7 @@ class Server:
         return _PrimaryRow(*self._session.query("EXECUTE observe_primary (%s)", list_siblings(get_name()))[0])
 
     def _describe_standby(self, run: str, row: _StandbyRow) -> Observation:
+        """Turn the answer of a standby into an observation, and measure how long its stream has been quiet."""
         # A receiver that the primary turns away is also streaming for a moment.
         is_streaming = self._receiver.measure(row.receiver) >= _RECEIVER_SECONDS and row.receiver is not None
         quiet = self._message.measure(row.message, row.age or 0)
@@ -201,6 +219,7 @@ class Server:
         )
 
     def _describe_primary(self, run: str, row: _PrimaryRow, earlier: Observation) -> Observation:
+        """Turn the answer of a primary into an observation, and pass its WAL positions to the progress meter."""
         position = Position(int(row.timeline, 16), parse_lsn(row.flushed))
         forks = earlier.forks
         if earlier.role != PRIMARY:
@@ -224,15 +243,20 @@ class Server:
         return Observation(WARM, run, Position(0, lsn), quiet=idle if streamed else None, idle=idle, replay=replay)
 
     def _is_whole_standby(self) -> bool:
+        """Check by the control file whether the server recovers as a standby with whole data.
+
+        The file is read at most twice a second, and the answer is False in between.
+        """
         if time.monotonic() < self._next_control or not find_processes("startup"):
             return False
         self._next_control = time.monotonic() + _CONTROL_SECONDS
         return wal_files.read_control().is_whole_standby
 
     def read_end_of_wal(self) -> Position | None:
-        """Return where the WAL of the standby that was last observed ends. None if this run of it is over.
+        """Read the WAL files of the standby that was last observed, and return where its WAL ends.
 
-        Reading a long backlog can take longer than a candidate waits, so the next reading goes on from there.
+        Returns None if the server is no standby with whole data, or if that run of the server is over. Reading a long
+        backlog can take longer than a candidate waits, so the next reading goes on where this one has ended.
         """
         standby = self.seen
         control = wal_files.read_control()
@@ -251,10 +275,11 @@ class Server:
         return lsn if last_run == run else 0
 
     def read_final_position(self) -> Position | None:
-        """Return the end of the WAL of a standby that has no password for streaming, after its receiver has ended.
+        """End the WAL receiver of a standby, and then return where its WAL ends.
 
-        A receiver that starts later finds no password. Returns None if the receiver does not end in time: time never
-        makes a position final.
+        The caller must have deleted the password for streaming, so that a receiver that starts later finds none.
+        Returns None if the receiver does not end within a second, because time never makes a position final. Also
+        returns None if ``read_end_of_wal`` does.
         """
         return self.read_end_of_wal() if _end_receivers() else None
 
@@ -263,6 +288,7 @@ class Server:
         return self._meter.measure(time.monotonic(), self._probe_began)
 
     def was_confirmed_lately(self) -> bool:
+        """Check whether a replica has just confirmed new WAL of this primary. This never waits."""
         return self._meter.was_confirmed_lately(time.monotonic())
 
     def probe_volume(self) -> None:
@@ -278,7 +304,7 @@ class Server:
             self._probe_began = None
 
     def _query(self, statement: str, *values: object) -> Sequence[Any]:
-        """Run a statement, unless the session is still busy with an earlier one."""
+        """Run a statement and return its rows, or raise ServerError if the session is busy or takes over a second."""
         if self._question is None:
             answer = self._worker.submit(self._session.query, statement, *values)
             if wait([answer], _ANSWER_SECONDS).done:
@@ -286,11 +312,17 @@ class Server:
         raise ServerError("PostgreSQL does not answer")
 
     def prepare_database(self) -> bool:
-        """See ``Session.prepare_database``. This waits for as long as it takes."""
+        """Set the passwords for replication and the synchronous standbys in a new database, without a time limit.
+
+        Returns False if Patroni has to create its roles first. See ``Session.prepare_database``.
+        """
         return self._worker.submit(self._session.prepare_database).result()
 
     def repair_primary(self) -> None:
-        """Undo two things that would keep the members from working, and that no playbook could wait for."""
+        """Let the role postgres log in again, and drop the replication slots of members whose WAL is gone.
+
+        Both faults would keep the members from working, and their repair cannot wait for a playbook.
+        """
         ((is_locked_out, lost_slots),) = self._query(_FIND_DAMAGE, list_siblings(get_name()))
         if is_locked_out:
             _logger.warning("letting postgres log in again: Patroni and the guard need this role")
@@ -306,9 +338,10 @@ class Server:
             _logger.info("ending the transactions that hold up the replay")
 
     def stop_as_standby(self) -> None:
-        """Stop the server that was last observed. Patroni starts it again.
+        """Begin a fast shutdown of the server that was last observed, so that Patroni starts it again as a standby.
 
-        Without the file ``standby.signal``, or after an immediate shutdown, that would be as a primary.
+        Without the file ``standby.signal``, or after an immediate shutdown, the server would start as a primary.
+        Nothing is stopped if the server has restarted since the observation.
         """
         if self.seen.role == PRIMARY:
             with suppress(ServerError):
@@ -321,7 +354,7 @@ class Server:
 
 
 def _count_startup_ticks() -> int:
-    """Return the processor time of the process that replays."""
+    """Return the processor time of the process that replays the WAL, in clock ticks, or 0 if there is none."""
     for pid in find_processes("startup"):
         if status := read_process(pid, "stat"):
             user, system = status.rpartition(")")[2].split()[11:13]
@@ -330,6 +363,7 @@ def _count_startup_ticks() -> int:
 
 
 def _open_in_place(path: str, _flags: int) -> int:
+    """Open or create a file for writing without truncating it, as an ``opener`` for ``open``."""
     return os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
 
 
@@ -359,7 +393,10 @@ def connect_at_once() -> None:
 
 
 def promote(run: str, number: int) -> None:
-    """Ask this run of the server to replay all its WAL, and to begin this timeline. No other run is ever promoted."""
+    """Ask this run of the server to replay all its WAL, and to become the primary of the timeline ``number``.
+
+    This does not wait for the promotion. No other run of the server is ever promoted.
+    """
     with lock_starts():
         if read_run()[0] == run and find_processes("startup"):
             wal_files.skip_timelines(number)
@@ -368,10 +405,11 @@ def promote(run: str, number: int) -> None:
 
 
 def is_set_to_follow(primary: str) -> bool:
-    """Check whether Patroni has made this member the source of the standby."""
+    """Check whether Patroni has configured the local standby to stream from this primary."""
     return f"host={get_host(primary)} " in (DATA / "postgresql.conf").read_text()
 
 
 def _signal_postmaster(number: signal.Signals) -> None:
+    """Send a signal to the process that postmaster.pid names, if that file exists."""
     for pid in read_pid_file()[:1]:
         os.kill(int(pid), number)

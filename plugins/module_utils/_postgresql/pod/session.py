@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Connections of the guard and of the backups to PostgreSQL."""
+"""Connect the guard and the program for backups to PostgreSQL."""
 
 from __future__ import annotations
 
@@ -12,14 +12,16 @@ from .places import GUARDED, PORT, REWINDER, TEMPORARY, get_host, get_name, make
 
 
 class ServerError(Exception):
-    """PostgreSQL does not answer, or with an error."""
+    """Report that PostgreSQL does not answer, or answers with an error."""
 
     @property
     def is_out_of_memory(self) -> bool:
+        """Check whether PostgreSQL has reported ``out_of_memory``, as it does when its lock table is full."""
         return getattr(self.__cause__, "pgcode", "") == "53200"
 
 
 def _connect(**options: str) -> Any:
+    """Connect to the local PostgreSQL as the superuser, in a session whose commits wait for no replica."""
     import psycopg2  # the image has it, and the Ansible host does not
 
     own = "-c search_path=pg_catalog -c synchronous_commit=local -c statement_timeout=0 -c log_statement=none"
@@ -32,10 +34,10 @@ def _connect(**options: str) -> Any:
 
 
 class Session:
-    """A session of the superuser in the server of this container, for one thread at a time.
+    """Keep a session of the superuser in the PostgreSQL of this container, for one thread at a time.
 
-    It connects when it is first used, and again after its connection has ended. ``setup``: statements that are run
-    after each connection. All methods raise ServerError.
+    The session connects when it is first used, and again after its connection has ended. ``setup`` has SQL statements
+    that are run in each new connection. The methods that run statements raise ServerError.
     """
 
     def __init__(self, setup: str = "") -> None:
@@ -44,9 +46,15 @@ class Session:
 
     @property
     def is_connected(self) -> bool:
+        """Check whether the session has a connection that is not known to have ended."""
         return self._connection is not None and not self._connection.closed
 
     def query(self, statement: str, *values: object) -> Sequence[Any]:
+        """Run a statement with ``values`` for its placeholders, and return its rows, which may be none.
+
+        This connects first if that is needed. The statement is committed at once, and has no timeout. Raises
+        ServerError.
+        """
         import psycopg2
 
         try:
@@ -62,11 +70,16 @@ class Session:
             raise ServerError(str(problem).strip()) from problem
 
     def close(self) -> None:
+        """Close the connection to PostgreSQL, if there is one."""
         if self._connection is not None:
             self._connection.close()
 
     def prepare_database(self) -> bool:
-        """Set what Patroni must not know or change. False if it has to create its roles first."""
+        """Set the passwords of the replicator and the rewinder, and ``synchronous_standby_names``.
+
+        Patroni must not know the passwords, nor change that parameter. Returns False, and changes nothing, if Patroni
+        has to create its roles first.
+        """
         from psycopg2.extensions import encrypt_password
 
         if not self.query("SELECT 1 FROM pg_roles WHERE rolname = %s", REWINDER):
@@ -77,14 +90,18 @@ class Session:
                 f"ALTER ROLE {account} PASSWORD %s",
                 encrypt_password(password, account, self._connection, "scram-sha-256"),
             )
-        # This wins over Patroni's file, in which Patroni empties it if etcd has certain keys. Copies take it along.
+        # ALTER SYSTEM wins over Patroni's file, in which Patroni empties this parameter if etcd has certain keys. The
+        # replicas get the setting with their copy of the data.
         self.query("ALTER SYSTEM SET synchronous_standby_names = %s", make_standby_names(get_name()))
         self.query("SELECT pg_reload_conf()")
         return True
 
 
 def accepts(member: str, account: str, password: str) -> bool:
-    """Whether the server of another member lets this account in."""
+    """Check whether the PostgreSQL of a member lets the rewinder or the replicator log in with this password.
+
+    A server that cannot be reached counts as a refusal.
+    """
     import psycopg2
 
     kind = {"dbname": "postgres"} if account == REWINDER else {"replication": "true"}
@@ -95,7 +112,10 @@ def accepts(member: str, account: str, password: str) -> bool:
 
 
 def read_replayed_timeline() -> int:
-    """No function of SQL has it."""
+    """Return the timeline that the local PostgreSQL replays or writes. Raises ServerError.
+
+    This uses a replication connection, because no function of SQL has that timeline.
+    """
     import psycopg2
 
     try:

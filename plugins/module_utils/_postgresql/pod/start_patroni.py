@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Starts Patroni with its patches, when the guard knows what this volume is."""
+"""Start Patroni with its patches, as soon as the guard knows that this is safe for the member's volume."""
 
 from __future__ import annotations
 
@@ -45,7 +45,10 @@ _TIMEOUTS = ("keepalives_idle=3", "keepalives_interval=1", "keepalives_count=3",
 
 
 def order_etcd_hosts() -> None:
-    """Patroni does not start if the first one is down. The one in its own cluster is the best."""
+    """Put an etcd member that answers first in the variable ``PATRONI_ETCD3_HOSTS``.
+
+    Patroni does not start if the first etcd member is down. The etcd member in this cluster is preferred.
+    """
     hosts = [*list_etcd_hosts()]
     first = next((host for host in hosts if answers(host, "/version", 2.0)), hosts[0])
     os.environ["PATRONI_ETCD3_HOSTS"] = ",".join(dict.fromkeys([first, *hosts]))
@@ -58,12 +61,16 @@ def _limit_sessions() -> None:
 
 
 def _hears_a_member() -> bool:
+    """Check whether the guard says that this member is the elected primary, and hears another member."""
     own = ask_own_guard()[0]
     return own is not None and election.is_winner(own) and len(own.unreachable) < election.MEMBERS - 1
 
 
 def _await_data_or_source() -> State:
-    """With an empty volume and an empty etcd, Patroni would create a second database."""
+    """Wait until this member has data, may create the database, or may copy a primary, and return its state.
+
+    With an empty volume and an empty etcd, Patroni would create a second database.
+    """
     sys.stderr.write("Patroni starts when this volume has data, or when both other guards have answered\n")
     while True:
         own = ask_own_guard()[0]
@@ -73,10 +80,11 @@ def _await_data_or_source() -> State:
 
 
 def _prepare_creation() -> None:
-    """An interrupted one has left data that nobody has copied, and a key with which Patroni does not begin again.
+    """Give Patroni an empty data directory for a new database, and clean up after an interrupted creation.
 
-    Without such data the key stays: if all three volumes are lost, no empty database must take their place. A
-    restore also has none for a while.
+    An interrupted creation has left data that no member has copied, and the key ``initialize``, with which Patroni does
+    not begin again. Without such data the key stays: if all three volumes are lost, no empty database must take their
+    place. The key is also deleted for a restore, which has no data for a while.
     """
     while any(FILES.glob("*")) or RESTORE_SOURCE.exists():
         try:
@@ -91,6 +99,7 @@ def _prepare_creation() -> None:
 
 
 def _make_file(bootstrap: Mapping[str, Any]) -> str:
+    """Return the text of Patroni's configuration file, with the present passwords and the ``bootstrap`` part."""
     configuration = json.loads(CONFIGURATION.read_text())
     configuration["restapi"]["authentication"] = {"username": API_USER, "password": get_password(API_USER)}
     configuration["etcd3"]["password"] = get_password("etcd")
@@ -98,7 +107,10 @@ def _make_file(bootstrap: Mapping[str, Any]) -> str:
 
 
 def _update_file(bootstrap: Mapping[str, Any]) -> None:
-    """When the database has been created, and when a password changes."""
+    """Keep Patroni's configuration file up to date for ever, and make Patroni reload it after each change.
+
+    The file changes when a password does, and loses its ``bootstrap`` part when the database has been created.
+    """
     while True:
         time.sleep(_PAUSE if bootstrap else _FILE_SECONDS)
         if bootstrap and (own := ask_own_guard()[0]) and own.number:
@@ -111,13 +123,17 @@ def _update_file(bootstrap: Mapping[str, Any]) -> None:
 
 
 def _await_handler() -> None:
-    """Until Patroni has one, the signal would end it."""
+    """Wait until Patroni has installed its handler for SIGHUP, because that signal would end it before."""
     while not callable(signal.getsignal(signal.SIGHUP)):
         time.sleep(_PAUSE)
 
 
 def _run_patroni() -> None:
-    """It exits if the data is not that of this database. The container stays then, or repair could not get in."""
+    """Run Patroni in this process, and start this program again after ten seconds if Patroni exits with an error.
+
+    Patroni exits if the data is not that of this database. The container must stay then, or ``repair`` could not get
+    in.
+    """
     variables = dict(os.environ)  # Patroni removes its own
     order_etcd_hosts()
     from patroni.__main__ import main as run_patroni
@@ -136,6 +152,7 @@ def _run_patroni() -> None:
 
 
 def main() -> None:
+    """Wait until the member may start, patch Patroni, write its configuration file, and run it."""
     faulthandler.register(signal.SIGQUIT)  # see launcher.py
     while STOP.exists():
         _NAME.write_text(HELD)

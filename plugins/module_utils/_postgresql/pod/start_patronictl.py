@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Starts patronictl, which needs the same help as Patroni to reach etcd."""
+"""Start patronictl, which needs the same help as Patroni to reach etcd."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from .start_patroni import order_etcd_hosts
 
 
 def main() -> None:
+    """Run patronictl with the patch for the errors of etcd, and with an etcd member that answers as the first."""
     fix_etcd_errors()
     order_etcd_hosts()
     from patroni.ctl import ctl

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Finds the place in the WAL at which a restore to a time must stop: right after the last commit up to that time.
+"""Find the place in the WAL at which a restore to a time must stop: right after the last commit up to then.
 
 With ``recovery_target_time``, PostgreSQL would go on until the first later commit. But some statements act before their
 commit: ``DROP DATABASE`` has deleted the files by then, and ``setval`` has changed the sequence.
@@ -22,13 +22,16 @@ from .wal import download
 from .wal_files import Commit, WalError
 
 _DOWNLOADS = 3  # at the same time
-_AFTER_FORK = 3  # segments. A new primary ends its first one at once
+_AFTER_FORK = 3  # segments that are searched after a failover. A new primary ends its first segment at once
 _LONGEST_RECORD = 2**30  # bytes
 _DISORDER_SECONDS = 5  # a busy session can read the clock well before it writes its commit
 
 
 def _fetch_segments(source: Source, archive: Archive, first: int, last: int) -> Iterator[int]:
-    """Put each segment into ``pg_wal`` under a name of the last timeline, in their order, and yield its number."""
+    """Download the segments ``first`` to ``last`` into ``pg_wal`` in their order, and yield each number.
+
+    All files are named as if they were of the archive's latest timeline.
+    """
     with ThreadPoolExecutor(_DOWNLOADS) as pool:
         started: deque[Future[bytes]] = deque()
         for number in range(first, last + 1):
@@ -40,11 +43,12 @@ def _fetch_segments(source: Source, archive: Archive, first: int, last: int) -> 
 
 
 def _find_first_real(timeline: int, commits: Sequence[Commit]) -> Commit | None:
+    """Return the first of these commits that the WAL really has, or None. A user can forge lines of a dump."""
     return next((each for each in commits if wal_files.is_real(timeline, each)), None)
 
 
 def _find_first_commit(source: Source, archive: Archive, fork: Position) -> Commit | None:
-    """Return the first commit after this failover, if the archive has it near there."""
+    """Return the first commit after the failover at ``fork``, or None if the next few segments have none."""
     first = fork.lsn // SEGMENT_BYTES
     numbers = [*takewhile(archive.segments.__contains__, range(first, first + _AFTER_FORK))]
     with suppress(StoreError, WalError):  # the restore itself needs none of this WAL
@@ -56,9 +60,9 @@ def _find_first_commit(source: Source, archive: Archive, fork: Position) -> Comm
 
 
 def _require_clocks_in_order(source: Source, archive: Archive, later: Commit, limit: str) -> None:
-    """Raise UnreachableError if the next primary has commits up to the limit, although they follow a later one.
+    """Raise UnreachableError if the next primary has a commit up to the time ``limit``, after the commit ``later``.
 
-    Nobody can tell which of the two clocks was right.
+    ``later`` is the first commit after the limit. Nobody can tell which of the two primaries' clocks was right.
     """
     for fork in (each for each in archive.forks if each.lsn > later.lsn):
         first = _find_first_commit(source, archive, fork)
@@ -72,7 +76,7 @@ def _require_clocks_in_order(source: Source, archive: Archive, later: Commit, li
 
 
 def _require_steady_clock(timeline: int, commits: Sequence[Commit], later: Commit, limit: str) -> None:
-    """Raise UnreachableError if one of these commits is up to the limit, although it follows a much later one."""
+    """Raise UnreachableError if a commit up to the time ``limit`` follows the much later commit ``later``."""
     moment = datetime.fromisoformat(later.time) - timedelta(seconds=_DISORDER_SECONDS)
     latest = min(limit, moment.strftime(wal_files.TIME_FORMAT))
     if found := _find_first_real(timeline, [each for each in commits if each > later and each.time <= latest]):
@@ -97,10 +101,11 @@ def _find_segment_at(archive: Archive, commit: Commit) -> int:
 
 
 def find_stop_point(source: Source, archive: Archive, base: Base, target: float) -> int:
-    """Return the LSN before which all records are to be replayed. ``target``: seconds since the epoch.
+    """Return the LSN before which a restore to the time ``target`` must replay all WAL records.
 
-    It uses the folder ``pg_wal``, which must be empty. Raises StoreError, WalError, and UnreachableError if no later
-    commit shows that the archive has all earlier ones, or if the times of the commits go back across the target.
+    ``target`` is in seconds since the epoch. The search downloads segments into the folder ``pg_wal``, which must be
+    empty. Raises StoreError and WalError. Raises UnreachableError if no later commit shows that the archive has all
+    earlier commits, or if the times of the commits go back across the target.
     """
     limit = datetime.fromtimestamp(target, timezone.utc).strftime(wal_files.TIME_FORMAT)  # noqa: UP017 - Python 3.10
     timeline, start = archive.timeline, base.end.lsn

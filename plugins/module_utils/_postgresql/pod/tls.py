@@ -1,7 +1,7 @@
 # Private to this collection.
-"""TLS in a Pod. Its files can change at any time.
+"""Load the TLS certificates of a Pod, whose files can change at any time, and check which are in use.
 
-As a program, it fails while a server on one of the given ports shows another certificate than the file has.
+Run as a program, this fails while a server on one of the given ports shows another certificate than the file has.
 """
 
 from __future__ import annotations
@@ -23,20 +23,23 @@ _SECONDS = 2.0
 
 
 def load_member_context() -> ssl.SSLContext:
-    """For connections to other members."""
+    """Return a TLS context for connections to other members, which trusts the CAs that are mounted now."""
     return _make_client_context(CA.read_text())
 
 
 def load_etcd_context() -> ssl.SSLContext:
+    """Return a TLS context for connections to the coordinator, with its present CAs and client certificate."""
     return _make_client_context(ETCD_CA.read_text(), ETCD_CLIENT.read_text())
 
 
 def load_server_context() -> ssl.SSLContext:
+    """Return a TLS context for the guard's server, with the certificate that is mounted now."""
     return _make_server_context(CERTIFICATE.read_text())
 
 
 @lru_cache(maxsize=4)
 def _make_client_context(trusted: str, own: str = "") -> ssl.SSLContext:
+    """Build and cache a client context that trusts these CAs, and with ``own`` has the certificate for etcd."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(cadata=trusted)
     if own:
@@ -46,6 +49,7 @@ def _make_client_context(trusted: str, own: str = "") -> ssl.SSLContext:
 
 @lru_cache(maxsize=1)
 def _make_server_context(_certificate: str) -> ssl.SSLContext:
+    """Build a server context from the mounted files. The argument only serves as the key of the cache."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(CERTIFICATE, KEY)
     context.num_tickets = 0  # nobody resumes a session
@@ -54,24 +58,31 @@ def _make_server_context(_certificate: str) -> ssl.SSLContext:
 
 @cache
 def make_unverified_context() -> ssl.SSLContext:
-    """For this Pod itself, which must also be reached when its certificate has expired, and where nothing is sent."""
+    """Return a TLS context for clients that checks no certificate.
+
+    It is for connections to this Pod itself, which must also work when its certificate has expired, and for connections
+    on which nothing secret is sent.
+    """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     return context
 
 
 def read_certificates(path: Path) -> list[str]:
-    """Without the keys in this file."""
+    """Return the certificates in a PEM file, each as PEM text, without any keys that the file has."""
     return _PEM.findall(path.read_text())
 
 
 def read_all_certificates() -> list[str]:
-    """Those in the files of a member."""
+    """Return the mounted certificates of a member as PEM texts: its own, that for etcd, and the CAs of both."""
     return [each for path in (CA, CERTIFICATE, ETCD_CA, ETCD_CLIENT) for each in read_certificates(path)]
 
 
 def read_shown(port: int) -> str:
-    """The certificate of a server in this Pod. Empty if none listens. Raises OSError."""
+    """Return in PEM the certificate that the server on this port of the Pod shows, or "" if none listens.
+
+    On any port but that of Patroni, the server must speak the protocol of PostgreSQL. Raises OSError.
+    """
     try:
         connection = socket.create_connection(("127.0.0.1", port), _SECONDS)
     except ConnectionRefusedError:
@@ -85,7 +96,7 @@ def read_shown(port: int) -> str:
 
 
 def are_current(ports: Iterable[int]) -> bool:
-    """Whether those of these servers that listen show the certificate of the file. Raises OSError."""
+    """Check that each server that listens on one of these ports shows the mounted certificate. Raises OSError."""
     return {*map(read_shown, ports)} <= {"", read_certificates(CERTIFICATE)[0]}
 
 

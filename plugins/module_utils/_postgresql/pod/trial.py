@@ -1,10 +1,10 @@
 # Private to this collection.
 # pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
-"""Checks an image, and starts an empty PostgreSQL in the way in which a member starts.
+"""Check an image, and start an empty PostgreSQL in the way in which a member starts.
 
-It is passed to a Pod as text, so it imports nothing of the collection. It reads one line of JSON with the fields of
-``Request``, and prints one line of JSON: ``lacks``, ``patroni`` (its version), ``errors``, and ``values``, which are
-the parameters as pg_settings shows them.
+This program is passed to a Pod as text, so it imports nothing of the collection. It reads one line of JSON with the
+fields of ``Request``, and prints one line of JSON: ``lacks``, ``patroni`` (its version), ``errors``, and ``values``,
+which are the parameters as pg_settings shows them.
 """
 
 from __future__ import annotations
@@ -36,10 +36,10 @@ _ADDRESS = "127.0.0.1"
 
 
 class Request(NamedTuple):
-    """What is to be tried."""
+    """Describe the settings with which the trial starts PostgreSQL, and what the image must have."""
 
     programs: str  # the folder with the programs of PostgreSQL
-    parameters: Mapping[str, str]  # those that follow from the inventory
+    parameters: Mapping[str, str]  # the parameters that follow from the inventory
     fixed: Mapping[str, str]  # the parameters that all members have, such as those for TLS
     access: Sequence[str]  # the lines of pg_hba.conf
     files: Mapping[str, str]  # path and content of a certificate, its key and its CA, for a Pod that has none
@@ -48,14 +48,19 @@ class Request(NamedTuple):
 
 
 class StartError(Exception):
-    """The server has not started."""
+    """Signal that the PostgreSQL of the trial has not started. Its log says why."""
 
 
 def is_old_pgbouncer(version: str) -> bool:
+    """Check whether a text such as ``PgBouncer 1.18.0`` names a version before 1.21, the oldest that is usable."""
     return [*map(int, re.findall(r"\d+", version)[:2])] < _OLDEST_PGBOUNCER
 
 
 def list_lacking(programs: Path) -> list[str]:
+    """Return the programs, Python packages and user that a member needs and this image lacks, for a message.
+
+    A PgBouncer that is too old is listed too. ``programs`` is the folder with the programs of PostgreSQL.
+    """
     names = ["bash", "curl", "tar", "timeout", "psql", "/usr/sbin/pgbouncer"]
     names += [str(programs / name) for name in _PROGRAMS]
     lacking = [name for name in names if not shutil.which(name)]
@@ -68,7 +73,10 @@ def list_lacking(programs: Path) -> list[str]:
 
 
 def list_ignored(parameters: Mapping[str, str]) -> list[str]:
-    """Patroni has limits of its own, and takes its default for a value beyond them."""
+    """Return a message for each of these parameters whose value Patroni would ignore.
+
+    Patroni has limits of its own, and takes its default for a value beyond them.
+    """
     from patroni.postgresql.config import ConfigHandler
 
     limits = {name: option[1] for name, option in ConfigHandler.CMDLINE_OPTIONS.items() if name in parameters}
@@ -78,16 +86,21 @@ def list_ignored(parameters: Mapping[str, str]) -> list[str]:
 
 
 def _run(*command: str | Path, **variables: str) -> subprocess.CompletedProcess[str]:
+    """Run a program with a minimal environment and these variables, and return its exit code and output."""
     variables |= {"PATH": "/usr/bin:/bin", "LC_ALL": "C.UTF-8"}
     return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
 
 
 def _quote(value: str) -> str:
+    """Put a value in single quotes, with its quotes and backslashes escaped as postgresql.conf needs them."""
     return "'" + re.sub(r"(['\\])", r"\1\1", value) + "'"
 
 
 def _select_errors(output: str) -> list[str]:
-    """PostgreSQL's own words, without their time."""
+    """Return PostgreSQL's messages in this output, without their times and without those of a normal start.
+
+    If there is no such message, the last three lines are returned. The list is never empty.
+    """
     lines = re.findall(r"\b(?:LOG|WARNING|ERROR|FATAL|DETAIL|HINT):  (.*)", output)
     usual = (
         "starting PostgreSQL",
@@ -103,12 +116,13 @@ def _select_errors(output: str) -> list[str]:
 
 
 def _find_free_port() -> int:
+    """Return a TCP port on which nothing listens at the loopback address now."""
     with socket.create_server((_ADDRESS, 0)) as listener:
         return int(listener.getsockname()[1])
 
 
 class _Server:
-    """An empty PostgreSQL in a temporary folder. It can run beside that of a member."""
+    """Run an empty PostgreSQL in a temporary folder. It can run beside the PostgreSQL of a member."""
 
     def __init__(self, programs: Path, folder: Path) -> None:
         self._programs = programs
@@ -118,7 +132,7 @@ class _Server:
         self._password = secrets.token_hex(16)
 
     def create(self, access: Sequence[str]) -> list[str]:
-        """Run initdb, and return its errors."""
+        """Run initdb, write the lines ``access`` to pg_hba.conf, and return the errors of initdb, if any."""
         file = self._folder / "password"
         file.write_text(self._password)
         options = ["--no-sync", "--encoding=UTF8", "--locale=C.UTF-8", "--data-checksums", f"--pwfile={file}"]
@@ -129,6 +143,7 @@ class _Server:
         return []
 
     def configure(self, parameters: Mapping[str, str]) -> None:
+        """Append these parameters to postgresql.conf, for the next start of the server."""
         with (self._data / "postgresql.conf").open("a") as file:
             file.writelines(f"{name} = {_quote(value)}\n" for name, value in parameters.items())
 
@@ -147,11 +162,15 @@ class _Server:
             _run(*control, "stop", "--mode=immediate")
 
     def query(self, statement: str) -> subprocess.CompletedProcess[str]:
-        """Connect as a client does: over TCP, with TLS and a password."""
+        """Run a statement with psql, connected as a client is: over TCP, with TLS and a password.
+
+        Returns the ended process, whose exit code the caller must check.
+        """
         address = f"host={_ADDRESS} port={self._port} dbname=postgres sslmode=require"
         return _run(self._programs / "psql", "-XAtc", statement, address, PGPASSWORD=self._password)
 
     def read_logs(self) -> str:
+        """Return the output of the server's last start, followed by the files in its folder ``log``."""
         files = [self._folder / "log", *self._data.glob("log/*")]
         return "".join(each.read_text(errors="replace") for each in files)
 
@@ -168,7 +187,10 @@ def _list_missing(server: _Server, request: Request) -> list[str]:
 
 
 def _try_server(server: _Server, request: Request) -> dict[str, Any]:
-    """Return ``lacks``, ``errors`` or ``values``. Raises StartError."""
+    """Create and start the server as requested, and return ``lacks``, ``errors`` or ``values``.
+
+    Raises StartError.
+    """
     if errors := server.create(request.access):
         return {"errors": errors}
     server.configure(request.fixed)
@@ -188,6 +210,7 @@ def _try_server(server: _Server, request: Request) -> dict[str, Any]:
 
 
 def _write_missing_files(files: Mapping[str, str]) -> None:
+    """Create those of these files that do not exist, each with its content, and readable only by its owner."""
     for name, content in files.items():
         path = Path(name)
         if not path.exists():
@@ -196,7 +219,12 @@ def _write_missing_files(files: Mapping[str, str]) -> None:
 
 
 def check(request: Request) -> dict[str, Any]:
-    """Run the trial, and return what is to be printed."""
+    """Check this image, start an empty PostgreSQL with the requested settings, and return what was found.
+
+    ``lacks`` lists what the image lacks, and is the only key if something that each member needs is missing. Otherwise
+    the result has ``errors``, which is empty if all is well, and ``patroni``, the version of Patroni. If the server has
+    accepted the parameters, ``values`` has them as pg_settings shows them.
+    """
     if lacking := list_lacking(Path(request.programs)):
         return {"lacks": lacking}
     from patroni.version import __version__

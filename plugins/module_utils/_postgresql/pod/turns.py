@@ -1,10 +1,11 @@
 # Private to this collection.
-"""When a member that is evicted may stop. Pure functions.
+"""Decide when a member that is evicted may stop.
 
-Kubernetes only knows the Pods of its own cluster, so the members take turns themselves. A member first announces that
-it is leaving, and only then asks both others. It stops if they can do without it, and neither has announced the same.
-Of two members that try this at the same time, the later one to announce sees the other. So they never both stop,
-however long an answer takes. No commit depends on these rules: a wrong decision costs a pause, and never data.
+The functions are pure. Kubernetes only knows the Pods of its own cluster, so the members take turns themselves. A
+member first announces that it is leaving, and only then asks both others. It stops if they can do without it, and
+neither has announced the same. Of two members that try this at the same time, the later one to announce sees the other.
+So they never both stop, however long an answer takes. No commit depends on these rules: a wrong decision costs a pause,
+and never data.
 """
 
 from __future__ import annotations
@@ -17,6 +18,8 @@ from .election import MEMBERS, PRIMARY, State, can_vote, is_winner
 
 
 class Step(Enum):
+    """Name what an evicted member does next on its way to stopping."""
+
     WITHDRAW = "withdraw"  # take the announcement back, so that it keeps nobody else waiting
     ANNOUNCE = "announce"
     WAIT = "wait"
@@ -46,7 +49,10 @@ def is_of_use(own: State, others: Sequence[State]) -> bool:
 
 
 def _rank(member: State) -> tuple[bool, str]:
-    """Return a key by which replicas go first. So the primary hands over once, to a member that has had its turn."""
+    """Return a sort key by which replicas stop before the primary, and otherwise in the order of their names.
+
+    So the primary hands over only once, to a member that has had its turn.
+    """
     return member.role == PRIMARY, member.name
 
 

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""PostgreSQL's archive_command (``push PATH``) and restore_command (``fetch FOLDER NAME PATH``)."""
+"""Upload WAL files to the store and download them, as PostgreSQL's archive_command and restore_command.
+
+The arguments are ``push PATH`` and ``fetch FOLDER NAME PATH``.
+"""
 
 from __future__ import annotations
 
@@ -19,30 +22,39 @@ from .archive import SEGMENT_BYTES, WAL_NAME, Copy, get_number, list_copies, mak
 from .places import ARCHIVE_ERROR, ARCHIVE_STATUS, ARCHIVED, DROPPED, FILES, MEMBER_VARIABLE, VOLUME, read_run
 from .store import Store, StoreError, compress, decompress
 
-# After 1, PostgreSQL pushes again, or takes a fetched file as missing. After this, its process ends.
+# After the exit code 1, PostgreSQL pushes a file again, or takes a fetched file as missing. After this exit code, the
+# process of PostgreSQL that has run the command ends.
 FATAL = 200
-# In the folder of a restore. The second exists when PostgreSQL has asked for the WAL after the last segment.
+# Files in the folder of a restore. REACHED exists when PostgreSQL has asked for the WAL after the last segment.
 PLAN, REACHED = "plan.json", "reached"
-_PRIMARY_SECONDS = 8  # in which the primary can be first, so that the store gets one copy
-_SHARE = 0.25  # of the volume may wait for the store
+_PRIMARY_SECONDS = 8  # for which a standby lets the primary upload first, so that the store gets a file only once
+_SHARE = 0.25  # the part of the volume that may be filled with WAL that waits for the store
 _SECONDS, _TRIES = 60, 3
 
 
 def _is_too_much() -> bool:
+    """Check whether the WAL that waits to be archived fills more than a quarter of the volume."""
     return len([*ARCHIVE_STATUS.glob("*.ready")]) * SEGMENT_BYTES > _SHARE * shutil.disk_usage(VOLUME).total
 
 
 def _is_stopping() -> bool:
-    """A shutdown would wait for the store, and so would Patroni after a crash. The other members have that WAL."""
+    """Check whether PostgreSQL is stopping or has ended, in which case archiving must not hold it up.
+
+    A shutdown would wait for the store, and so would Patroni after a crash. The other members have that WAL.
+    """
     return read_run()[1] in ("", "stopping")
 
 
 def _is_cancelled() -> bool:
+    """Check whether an upload must be given up, because the server stops or too much WAL waits."""
     return _is_stopping() or _is_too_much()
 
 
 def upload(store: Store, path: Path) -> None:
-    """Unless the store has this content already. Raises StoreError."""
+    """Compress a WAL segment or history file and upload it, unless the store has this content already.
+
+    A history file that only stands for a skipped timeline is not uploaded. Raises StoreError.
+    """
     content = path.read_bytes()
     if path.suffix == ".history" and not parse_forks(content.decode()):
         return  # it only stands for a number that an election has skipped
@@ -53,11 +65,18 @@ def upload(store: Store, path: Path) -> None:
 
 
 def _note(path: Path, text: str) -> None:
+    """Write a note for ``status`` to this file, and ignore a failure."""
     with suppress(OSError):  # queries may have filled the shared memory
         path.write_text(text)
 
 
 def push(path: Path) -> int:
+    """Archive one WAL file in the store, and return the exit code for PostgreSQL's archive_command.
+
+    A standby first gives the primary eight seconds to upload the file. The code is 0 after a success, 1 if PostgreSQL
+    should try again, and ``FATAL`` if the server is stopping. If the waiting WAL fills more than a quarter of the
+    volume, the file is given up and the code is 0, which leaves a hole in the archive.
+    """
     if not WAL_NAME.fullmatch(path.name):
         return 0  # no restore reads the files .partial and .backup
     with suppress(OSError):
@@ -83,6 +102,7 @@ def push(path: Path) -> int:
 
 
 def _download_copy(folder: str, copy: Copy) -> bytes:
+    """Download and decompress one copy of a WAL file, and raise StoreError if its checksum is wrong."""
     content = b"".join(decompress(Store(folder, _SECONDS).download(copy.path)))
     if hashlib.sha256(content).hexdigest() != copy.digest:
         raise StoreError("a file is damaged (it has another checksum)")
@@ -90,7 +110,10 @@ def _download_copy(folder: str, copy: Copy) -> bytes:
 
 
 def download(folder: str, name: str, copies: Sequence[Copy]) -> bytes:
-    """Return the content of this file of the WAL, from the first of its copies that is whole. Raises StoreError."""
+    """Return the content of a WAL file in the archive ``folder``, from the first of its copies that is whole.
+
+    Each copy of the file is tried three times. Raises StoreError if all attempts fail.
+    """
     problems = []
     for attempt, copy in product(range(_TRIES), copies):
         time.sleep(2 * attempt)
@@ -102,7 +125,12 @@ def download(folder: str, name: str, copies: Sequence[Copy]) -> bytes:
 
 
 def fetch(folder: Path, name: str, path: Path) -> int:
-    """Only the files of the plan. If one of them seemed missing, the recovery would end there with success."""
+    """Download a WAL file of a restore to ``path``, and return the exit code for PostgreSQL's restore_command.
+
+    Only the files that the plan in ``folder`` lists are fetched. For any other file the code is 1, which means that it
+    is missing. If a listed file cannot be downloaded, the code is ``FATAL``: if the file seemed missing, the recovery
+    would end there with success.
+    """
     plan = json.loads((folder / PLAN).read_text())
     if name not in plan["files"]:
         if "." not in name and get_number(name) > plan["last"]:
@@ -117,11 +145,12 @@ def fetch(folder: Path, name: str, path: Path) -> int:
 
 
 def main(command: str, *arguments: str) -> int:
+    """Run the command ``push`` or ``fetch``, and return its exit code. Any error in ``fetch`` is fatal."""
     if command == "push":
         return push(Path(arguments[0]))
     try:
         return fetch(Path(arguments[0]), arguments[1], Path(arguments[2]))
-    except Exception as problem:  # Python would exit with 1
+    except Exception as problem:  # Python would exit with 1, which PostgreSQL takes for a missing file
         sys.stderr.write(f"ERROR:  cannot fetch {arguments[1]}: {problem}\n")
         return FATAL
 

@@ -1,16 +1,16 @@
 # Private to this collection.
 # pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
-"""Reads and repairs the files in ``pg_wal``. None of this needs a server that answers queries.
+"""Read and repair the files in ``pg_wal``, without a server that answers queries.
 
 A member's position in an election comes from these files, so they must never hold less than the member has confirmed.
 Two habits of PostgreSQL work against that:
 
 - A standby fetches the segment in which a new timeline begins again from its first byte, into a file of zeros. It then
-  prefers that file to the whole one of the older timeline.
-- A standby adopts a timeline as soon as it has its history file. If it is promoted before it has reached that
-  timeline, the history that it writes is wrong.
+  prefers that file to the whole file of the older timeline.
+- A standby adopts a timeline as soon as it has its history file. If it is promoted before it has reached that timeline,
+  the history that it writes is wrong.
 
-``prepare_start`` undoes both. All functions raise OSError and WalError.
+``prepare_start`` undoes both. The functions that read or write files raise OSError and WalError.
 """
 
 from __future__ import annotations
@@ -49,11 +49,11 @@ TIME_FORMAT = "%Y-%m-%d %H:%M:%S.%f"
 
 
 class WalError(Exception):
-    """The control file or the WAL cannot be read."""
+    """Report that PostgreSQL's control file or its WAL cannot be read."""
 
 
 class Control(NamedTuple):
-    """The facts that the guard needs from the control file."""
+    """Hold the facts that the guard needs from PostgreSQL's control file."""
 
     checkpoint: Position
     minimum: Position  # up to where a standby must replay before its data is consistent. Zero if there is no limit
@@ -61,27 +61,33 @@ class Control(NamedTuple):
 
     @property
     def timeline(self) -> int:
+        """Return the highest timeline that the control file names, for its checkpoint or its minimum recovery point."""
         return max(self.checkpoint.timeline, self.minimum.timeline)
 
 
 class Commit(NamedTuple):
-    """The record with which a transaction ends. It can also be that of a rollback."""
+    """Describe the WAL record with which a transaction ends, which can also be the WAL record of a rollback."""
 
     lsn: int  # where the record begins
     time: str  # in UTC and in TIME_FORMAT, so texts sort as their times do
 
 
 def parse_lsn(text: str) -> int:
+    """Convert an LSN as PostgreSQL writes it, such as ``0/3000060``, to a number of bytes."""
     high, low = text.split("/")
     return int(high, 16) << 32 | int(low, 16)
 
 
 def format_lsn(lsn: int) -> str:
+    """Format an LSN as PostgreSQL writes it, such as ``0/3000060``."""
     return f"{lsn >> 32:X}/{lsn & 0xFFFFFFFF:X}"
 
 
 def read_control() -> Control:
-    """Run pg_controldata, and return what it says."""
+    """Run pg_controldata, and return the checkpoint, the minimum recovery point and whether the data is whole.
+
+    Raises WalError if the control file is missing or damaged.
+    """
     # PostgreSQL notes a backup in the control file before it renames the label, so the label is looked at first.
     has_label = (FILES / "backup_label").exists()
     done = _run("pg_controldata", str(FILES))
@@ -96,12 +102,12 @@ def read_control() -> Control:
 
 
 def find_highest_timeline() -> int:
-    """Return the highest timeline of which this member has heard."""
+    """Return the highest timeline of which this member has a history file, or 1 if it has none."""
     return max(_list_histories(), default=1)
 
 
 def read_forks(timeline: int) -> tuple[Position, ...]:
-    """Return where each earlier timeline ends in the history of this one."""
+    """Read the history file of this timeline, and return the position at which each earlier timeline ends."""
     return parse_forks(_get_history(timeline).read_text()) if timeline > 1 else ()
 
 
@@ -117,9 +123,10 @@ def list_segments() -> list[str]:
 
 
 def find_oldest_lsn(segments: Iterable[str], end: Position, forks: Sequence[Position]) -> int:
-    """Return the LSN from which on these segment files have all WAL up to ``end``. ``forks``: those of its timeline.
+    """Return the LSN from which on these segment files have all WAL up to ``end``, without a hole.
 
-    A replica cannot stream from an earlier position, even if a file for that position has stayed behind.
+    ``forks`` is the history of the timeline of ``end``. A replica cannot stream from an earlier position, even if a
+    file for that position has stayed behind.
     """
     numbers = {get_number(name) for name in segments if is_replayed(name, end.timeline, forks)}
     oldest = end.lsn // SEGMENT_BYTES
@@ -129,15 +136,15 @@ def find_oldest_lsn(segments: Iterable[str], end: Position, forks: Sequence[Posi
 
 
 def has_segment_after(name: str) -> bool:
-    """Check whether the segment that follows this one has WAL too."""
+    """Check whether the segment file that follows the named one exists on the same timeline, and has WAL."""
     return _is_written(get_segment(int(name[:8], 16), get_number(name) + 1))
 
 
 def find_end(control: Control, known: int = 0) -> Position:
-    """Return the end of the last whole record, which is as far as the server can replay without a primary.
+    """Return the end of the last whole WAL record, which is as far as the server can replay without a primary.
 
-    ``known``: the end of a record that the running server has replayed or can replay, or 0.
-    It saves reading the WAL before it.
+    ``known`` is the end of a WAL record that the running server has replayed or can replay, or 0. It saves reading the
+    WAL before that LSN.
     """
     beginning = _find_reached_timeline(control)
     start = max(beginning.lsn, control.checkpoint.lsn, control.minimum.lsn, known)
@@ -156,7 +163,10 @@ def find_end(control: Control, known: int = 0) -> Position:
 
 
 def find_record_end(start: int, length: int, *, is_switch: bool) -> int:
-    """Return the LSN after a record, as PostgreSQL counts it. ``length`` is in bytes, without headers of pages."""
+    """Return the LSN after the WAL record that begins at ``start``, as PostgreSQL counts it.
+
+    ``length`` is in bytes, without the headers of pages. ``is_switch`` says that the WAL record ends its segment.
+    """
     end = start
     left = length + -length % _ALIGNMENT
     while left > (room := -end % _PAGE_BYTES):
@@ -168,7 +178,10 @@ def find_record_end(start: int, length: int, *, is_switch: bool) -> int:
 
 
 def has_record_after(position: Position, *options: str) -> bool:
-    """Check whether the files of this timeline have a whole record there or later. ``options`` are of pg_waldump."""
+    """Check whether the files of the position's timeline have a whole WAL record at that position or later.
+
+    ``options`` are passed to pg_waldump, for example to count only some kinds of WAL records.
+    """
     dump = _dump(position, "--limit=1", *options)
     if dump and not dump.stdout and not _LAST_RECORD.search(dump.stderr):
         raise WalError(f"pg_waldump: {dump.stderr.strip()}")
@@ -176,9 +189,10 @@ def has_record_after(position: Position, *options: str) -> bool:
 
 
 def list_commits(start: Position) -> tuple[list[Commit], int]:
-    """Return the commits from this position on, in their order, and where the last whole record of any kind begins.
+    """Return the commits from this position on in their order, and the LSN of the last whole WAL record.
 
-    The name of a prepared transaction can look like another line of the dump, so check a commit with ``is_real``.
+    That LSN is where the last WAL record of any kind begins. The name of a prepared transaction can look like another
+    line of the dump, so check a commit with ``is_real``.
     """
     dump = _dump(start, "--rmgr=Transaction")
     if dump is None:
@@ -190,7 +204,7 @@ def list_commits(start: Position) -> tuple[list[Commit], int]:
 
 
 def is_real(timeline: int, commit: Commit) -> bool:
-    """Check that the files of this timeline have this commit."""
+    """Check that the WAL of this timeline really has this commit at its LSN, and that no user has forged it."""
     dump = _dump(Position(timeline, commit.lsn), "--limit=1")
     found = dump and _COMMIT.match(dump.stdout)
     return bool(found and Commit(parse_lsn(found[1]), found[2]) == commit)
@@ -220,9 +234,10 @@ def find_own_transactions(timeline: int, forks: Sequence[Position]) -> Position 
 
 
 def prepare_start() -> None:
-    """Let a standby start with all WAL that it has, and without timelines that it has not reached.
+    """Repair ``pg_wal`` so that a standby starts with all its WAL, and without timelines it has not reached.
 
-    The server must not run. It fetches such a timeline again from a primary that has it in its history.
+    The server must not run. The files of such a timeline are deleted, and the standby fetches them again from a primary
+    that has the timeline in its history.
     """
     control = read_control()
     for timeline in _list_histories():
@@ -238,7 +253,10 @@ def prepare_start() -> None:
 
 
 def skip_timelines(number: int) -> None:
-    """Make the next promotion take this number. PostgreSQL takes the first one for which there is no history."""
+    """Make the next promotion begin the timeline ``number``, by placeholder history files for all lower numbers.
+
+    PostgreSQL takes the first timeline for which there is no history file. Existing files are kept.
+    """
     for unused in range(2, number):
         if not _get_history(unused).exists():
             write_file(_get_history(unused), _PLACEHOLDER)
@@ -254,7 +272,8 @@ def restore_partial_segments(forks: Sequence[Position]) -> None:
         segment = get_segment(later.timeline, earlier.lsn // SEGMENT_BYTES)
         partial = segment.with_suffix(".partial")
         if partial.exists() and not segment.exists():
-            # The mark keeps it from the archive. A link would not do: PostgreSQL would recycle both names.
+            # The file .done keeps the segment from being archived. A hard link would not do in place of copying the
+            # file: PostgreSQL would recycle both names.
             (_WAL / "archive_status" / f"{segment.name}.done").touch()
             copy = _WAL / "restored-segment"
             shutil.copy(partial, copy)
@@ -283,7 +302,7 @@ def _complete_first_segment(timeline: int) -> None:
 
 
 def _find_reached_timeline(control: Control) -> Position:
-    """Return the highest timeline of which this member has a record, and an LSN at which or after which it has one."""
+    """Return the highest timeline of which this member has a WAL record, with an LSN at or before such a record."""
     for timeline in sorted(_list_histories(), reverse=True):
         if timeline <= control.timeline:
             break
@@ -294,7 +313,7 @@ def _find_reached_timeline(control: Control) -> Position:
 
 
 def _dump(start: Position, *options: str) -> subprocess.CompletedProcess[str] | None:
-    """Run pg_waldump from this position on. Return None if there is no whole record."""
+    """Run pg_waldump from this position on, and return its result, or None if there is no whole WAL record."""
     first = start.lsn // SEGMENT_BYTES
     end = first
     while _is_written(get_segment(start.timeline, end)):
@@ -314,7 +333,10 @@ def _dump(start: Position, *options: str) -> subprocess.CompletedProcess[str] | 
 
 
 def _is_written(segment: Path) -> bool:
-    """Check that its first page belongs there. A file that is new has zeros, and a recycled one has older WAL."""
+    """Check that a segment file exists, and that its first page has the address that belongs to its name.
+
+    A new file has zeros there, and a recycled file has older WAL.
+    """
     try:
         with segment.open("rb") as file:
             address = file.read(_SEGMENT_HEADER_BYTES)[8:16]
@@ -324,11 +346,15 @@ def _is_written(segment: Path) -> bool:
 
 
 def _list_histories() -> list[int]:
+    """Return the timelines of which ``pg_wal`` has a history file, in ascending order."""
     return sorted(int(path.stem, 16) for path in _list_files(_HISTORIES))
 
 
 def _list_files(pattern: str) -> list[Path]:
-    """Return the files with such a name. From Python 3.12 on, ``Path.glob`` would hide errors, and so hide WAL."""
+    """Return the files in ``pg_wal`` whose names match this pattern.
+
+    From Python 3.12 on, ``Path.glob`` would hide errors, and so hide WAL.
+    """
     try:
         return [path for path in _WAL.iterdir() if fnmatchcase(path.name, pattern)]
     except FileNotFoundError:
@@ -336,9 +362,11 @@ def _list_files(pattern: str) -> list[Path]:
 
 
 def _get_history(timeline: int) -> Path:
+    """Return the path of the history file of this timeline."""
     return _WAL / f"{timeline:08X}.history"
 
 
 def _run(*command: str) -> subprocess.CompletedProcess[str]:
+    """Run a program of PostgreSQL with English messages and times in UTC, and return its exit code and output."""
     environment = {"PATH": os.environ["PATH"], "LC_ALL": "C", "TZ": "UTC"}
     return subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace", check=False)

@@ -1,9 +1,10 @@
 # Private to this collection.
 # pylint: disable=ansible-bad-function  # this runs in a Pod, which has no run_command of Ansible
-"""What Patroni runs in place of four programs of PostgreSQL, by its setting ``bin_name``.
+"""Wrap the four programs of PostgreSQL that Patroni runs, so that Patroni cannot break the election's rules.
 
-A position is only worth a vote if the data is whole, and if its WAL was written by the winner of that timeline.
-Data that is being copied or rewound has no link, so nobody starts it. To delete data, Patroni only removes the link.
+Patroni finds the wrappers by its setting ``bin_name``. A position is only worth a vote if the data is whole, and if its
+WAL was written by the winner of that timeline. Data that is being copied or rewound has no symbolic link, so nobody
+starts it. To delete data, Patroni only removes the symbolic link.
 """
 
 from __future__ import annotations
@@ -23,23 +24,29 @@ from .places import COPY_ERROR, COPY_PASSWORD, DATA, FILES, SERVICE, STOP, USED_
 # These end a copy or a rewind whose source is lost. They are longer than Patroni's, because neither can be resumed.
 _TIMEOUTS = " connect_timeout=10 keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000"
 _USED_FOLDER = re.compile(r'^pg_basebackup: error: directory "(.+)" exists but is not empty$', re.MULTILINE)
-_READ_ONLY = ["--default_transaction_read_only=on", "--autovacuum=off"]  # its WAL would use the reserve up
+_READ_ONLY = ["--default_transaction_read_only=on", "--autovacuum=off"]  # autovacuum's WAL would use up the reserve
 
 
 def _become(program: str, arguments: Sequence[str]) -> NoReturn:
+    """Replace this process by the program, which keeps the process ID that Patroni knows."""
     os.execvp(program, [program, *arguments])  # noqa: S606 - Patroni must get its process
 
 
 def _run(command: Sequence[str]) -> subprocess.CompletedProcess[str]:
-    """Its messages also go to the log of the container."""
+    """Run a program and return its result with its error output, which also goes to the log of the container."""
     done = subprocess.run(command, stderr=subprocess.PIPE, text=True, errors="replace", check=False)
     sys.stderr.write(done.stderr)
     return done
 
 
 def run_postgres(arguments: Sequence[str]) -> int:
+    """Replace this process by ``postgres``, or return 1 if that must not run.
+
+    Single-user mode is refused, and so is the start of a server while a playbook holds the member stopped. Before a
+    standby starts, its WAL is repaired. While the reserve of the volume is in use, the server starts read-only.
+    """
     if "--single" in arguments:
-        # On a new copy, it would add WAL to the timeline of the primary, and that would look like the latest commits.
+        # On newly copied data, it would add WAL to the primary's timeline, and that would look like the latest commits.
         sys.stderr.write("not run: PostgreSQL recovers as a standby instead, which writes no WAL\n")
         return 1
     is_server = arguments[:1] == ["-D"] and "-C" not in arguments
@@ -77,6 +84,11 @@ def run_control(arguments: Sequence[str]) -> int:
 
 
 def run_rewind(arguments: Sequence[str]) -> int:
+    """Run pg_rewind while the data has no symbolic link, and return its exit code.
+
+    Returns 1 at once if there is no whole data, or if the guard allows no rewind. The symbolic link is only created
+    again if pg_rewind has succeeded, or has failed before it changed a file. Otherwise the member counts as empty.
+    """
     if "-D" not in arguments:  # Patroni only asks whether it exists
         _become("pg_rewind", arguments)
     with lock_starts():  # so that the guard either sees this rewind, or has prevented it
@@ -92,7 +104,12 @@ def run_rewind(arguments: Sequence[str]) -> int:
 
 
 def run_copy(arguments: Sequence[str]) -> int:
-    """Patroni would wait for a person if it found half a copy."""
+    """Replace this member's data by a copy of the primary with pg_basebackup, and return the exit code.
+
+    Returns 1 and deletes nothing unless the guard allows copying. The data only gets its symbolic link when it is
+    complete, because Patroni would wait for a person if it found half of the data. After a failure, the reason is noted
+    for ``status``.
+    """
     if not COPY_PASSWORD.exists():
         sys.stderr.write("not run: the guard knows no elected primary\n")
         return 1
@@ -105,7 +122,7 @@ def run_copy(arguments: Sequence[str]) -> int:
         COPY_ERROR.unlink(missing_ok=True)
     else:
         COPY_ERROR.write_text(done.stderr.rpartition("error: ")[2].partition("\n")[0])
-    # An interrupted copy fills the folders of tablespaces before it has the links to them.
+    # An interrupted copy fills the folders of tablespaces before it has the symbolic links to them.
     for folder in _USED_FOLDER.findall(done.stderr):
         delete_tablespace(Path(folder))
     return done.returncode

@@ -1,5 +1,9 @@
 # Private to this collection.
-"""The roles in PostgreSQL whose passwords are in the Secret. Pure functions."""
+"""Calculate the password verifiers and the SQL for this collection's own accounts in a PostgreSQL.
+
+The passwords of these accounts are in one Secret. During a change of passwords, that Secret has a second password for
+an account, under a key such as ``postgres.other``. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,8 @@ from ..pod.places import API_USER, EXPORTER, GUARDED, OTHER, OUTSIDERS, POOLER, 
 ROLES = ("postgres", "replicator", REWINDER, POOLER, EXPORTER)
 OF_MEMBERS = (*GUARDED, "guard", API_USER, "etcd")
 ACCOUNTS = (*OUTSIDERS, *OF_MEMBERS)
-# A key in their Secret, and its values during a change: the other passwords are the new ones, or the old ones.
+# STEP is a key in the Secret, which is empty unless passwords are being changed. While its value is OFFERED, the second
+# passwords are the new ones. While it is SWITCHED, they are the old ones.
 STEP, OFFERED, SWITCHED = "step", "offered", "switched"
 READ_ROLES = f"""
 SELECT concat('role ', rolname, ' ', CASE
@@ -29,7 +34,7 @@ SELECT concat('role ', rolname, ' ', CASE
 _OFF = {"log_statement": "none", "log_min_error_statement": "panic", "log_min_duration_statement": -1}
 _OFF |= {"log_min_duration_sample": -1, "log_transaction_sample_rate": 0, "pg_stat_statements.track": "none"}
 QUIET = [f"SET {name} = {value}" for name, value in _OFF.items()]
-_ITERATIONS = 4096  # as in PostgreSQL
+_ITERATIONS = 4096  # the default of PostgreSQL
 _VERIFIER = re.compile(r"SCRAM-SHA-256\$(\d{1,6}):((?:[A-Za-z0-9+/]{4})+(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?)\$.*")
 _OF_REWIND = (
     "pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean), pg_read_binary_file(text), "
@@ -38,13 +43,13 @@ _OF_REWIND = (
 _RIGHTS = (
     "ALTER ROLE replicator REPLICATION",
     "SELECT FROM pg_database WHERE datname = 'postgres' FOR UPDATE",  # see _make_transaction in roles.py
-    f"GRANT CONNECT ON DATABASE postgres TO {REWINDER}, {POOLER}, {EXPORTER}",  # DBAs take it from PUBLIC
+    f"GRANT CONNECT ON DATABASE postgres TO {REWINDER}, {POOLER}, {EXPORTER}",  # DBAs revoke this right from PUBLIC
     f"GRANT EXECUTE ON FUNCTION {_OF_REWIND} TO {REWINDER}",
     f"ALTER ROLE {REWINDER} SET default_transaction_read_only = off",  # Patroni only rewinds to a server that can write
     f"GRANT SELECT ON pg_catalog.pg_shadow TO {POOLER}",
     f"GRANT pg_monitor TO {EXPORTER}",
 )
-_CONNECTIONS = {EXPORTER: 10}  # it takes two for each Prometheus
+_CONNECTIONS = {EXPORTER: 10}  # the exporter takes two connections for each Prometheus
 _PROHIBITED = (
     *(stringprep.in_table_a1, stringprep.in_table_c21_c22, stringprep.in_table_c3, stringprep.in_table_c4),
     *(stringprep.in_table_c5, stringprep.in_table_c6, stringprep.in_table_c7, stringprep.in_table_c8),
@@ -53,23 +58,34 @@ _PROHIBITED = (
 
 
 def list_keys(accounts: Iterable[str]) -> list[str]:
-    """Theirs in the Secret."""
+    """Return the keys that these accounts have in the Secret, such as ``postgres`` and ``postgres.other``."""
     return [key for account in accounts for key in (account, account + OTHER)]
 
 
 def complete_passwords(passwords: Mapping[str, str]) -> dict[str, str]:
-    """With the keys that are empty unless a password is being changed."""
+    """Return the content of the Secret of passwords, with an empty value for each key that is missing.
+
+    The keys of the second passwords and the key ``step`` are empty unless a password is being changed.
+    """
     return dict.fromkeys([*list_keys(ACCOUNTS), STEP], "") | dict(passwords)
 
 
 def offer_passwords(passwords: Mapping[str, str], new: Mapping[str, str]) -> dict[str, str]:
-    """The Secret with which a change begins, if there is one."""
+    """Return the content of the Secret with which a change to the ``new`` passwords begins.
+
+    Each new password that differs from the present one becomes the second password of its account, and the step becomes
+    OFFERED. If none differs, the content stays the same.
+    """
     others = {account + OTHER: password for account, password in new.items() if password != passwords[account]}
     return {**passwords, **others, STEP: OFFERED} if others else dict(passwords)
 
 
 def make_next_passwords(passwords: Mapping[str, str]) -> dict[str, str]:
-    """The Secret after its present step."""
+    """Return the content that the Secret of passwords has after the present step of a change.
+
+    After OFFERED, the old and the new passwords change places, and the step is SWITCHED. After SWITCHED, the old
+    passwords and the step are emptied.
+    """
     changed = {**passwords, STEP: SWITCHED if passwords[STEP] == OFFERED else ""}
     for account in (each for each in ACCOUNTS if passwords[each + OTHER]):
         pair = (passwords[account + OTHER], passwords[account]) if changed[STEP] else (passwords[account], "")
@@ -78,7 +94,10 @@ def make_next_passwords(passwords: Mapping[str, str]) -> dict[str, str]:
 
 
 def _prepare(password: str) -> str:
-    """SASLprep, of RFC 4013. As PostgreSQL and its drivers do, it leaves a password alone that this would refuse."""
+    """Normalize a password with SASLprep, which is defined in RFC 4013.
+
+    A password that SASLprep would refuse is returned unchanged, as PostgreSQL and its drivers do.
+    """
     spaced = (" " if stringprep.in_table_c12(each) else each for each in password)
     mapped = "".join(each for each in spaced if not stringprep.in_table_b1(each))
     if not mapped or any(is_prohibited(each) for each in mapped for is_prohibited in _PROHIBITED):
@@ -90,7 +109,10 @@ def _prepare(password: str) -> str:
 
 
 def make_verifier(password: str, salt: bytes, iterations: int = _ITERATIONS) -> str:
-    """As PostgreSQL stores a password. See RFC 5802."""
+    """Return the SCRAM-SHA-256 verifier of a password, in the form that PostgreSQL keeps in pg_authid.
+
+    RFC 5802 defines the calculation.
+    """
     salted = hashlib.pbkdf2_hmac("sha256", _prepare(password).encode(), salt, iterations)
     stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
     salt_text, stored_text, server_text = (
@@ -100,11 +122,19 @@ def make_verifier(password: str, salt: bytes, iterations: int = _ITERATIONS) -> 
 
 
 def parse_roles(output: str) -> dict[str, str]:
-    """Role → its verifier, empty without one, of the roles that exist. ``output``: of READ_ROLES."""
+    """Return the verifier of each of our roles that exists, by role, from the output of READ_ROLES.
+
+    The value is empty for a role without a password, and ``locked`` for a role that has a password but may not log in
+    as it must.
+    """
     return dict(re.findall(rf"^role ({'|'.join(ROLES)}) (\S*)$", output, re.MULTILINE))
 
 
 def fits_verifier(password: str, verifier: str) -> bool:
+    """Return whether a SCRAM-SHA-256 verifier was made from this password.
+
+    The result is False if the verifier has any other form.
+    """
     match = _VERIFIER.fullmatch(verifier)
     if not match or not int(match[1]):
         return False
@@ -112,27 +142,34 @@ def fits_verifier(password: str, verifier: str) -> bool:
 
 
 def list_wrong_roles(verifiers: Mapping[str, str], passwords: Mapping[str, str]) -> list[str]:
-    """Those that cannot log in with their password, nor with the other one during a change."""
+    """Return those of our roles that cannot log in with their password from the Secret.
+
+    During a change, the second password of a role counts too. ``verifiers`` is a result of ``parse_roles``.
+    """
     known = {role: filter(None, map(passwords.get, list_keys([role]))) for role in ROLES}
     return [role for role in ROLES if not any(fits_verifier(each, verifiers.get(role, "")) for each in known[role])]
 
 
 def _list_limits(version: int) -> list[str]:
-    """They keep the exporter from writing in its database. It has these rights from PUBLIC."""
+    """Return statements that keep the exporter from writing in the SQL database postgres.
+
+    The exporter has the rights to write from PUBLIC, so they are revoked from PUBLIC.
+    """
     flush = ", boolean" if version >= 17 else ""
     messages = ", ".join(f"pg_logical_emit_message(boolean, text, {kind}{flush})" for kind in ("text", "bytea"))
     return [
         "REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC",
-        "REVOKE CREATE ON SCHEMA public FROM PUBLIC",  # as from version 15 on
+        "REVOKE CREATE ON SCHEMA public FROM PUBLIC",  # this is the default from version 15 on
         f"REVOKE EXECUTE ON FUNCTION lo_creat, lo_create, lo_from_bytea, {messages} FROM PUBLIC",
         f"ALTER ROLE {EXPORTER} SET temp_file_limit = '16MB'",
     ]
 
 
 def make_statements(verifiers: Mapping[str, str], first: Sequence[str] = (), *, is_confirmed: bool) -> list[str]:
-    """Return a transaction that gives these roles their passwords, after the statements ``first``.
+    """Return a transaction that runs the statements ``first``, and then gives each role its verifier.
 
-    ``is_confirmed``: it only ends when a replica has it, so that no failover can undo it.
+    The roles may also log in again, without an expiry. With ``is_confirmed``, the commit waits until a replica has it,
+    so that no failover can undo it.
     """
     level = "on" if is_confirmed else "local"
     session = [f"SET synchronous_commit = {level}", "SET default_transaction_read_only = off", *QUIET]
@@ -145,9 +182,12 @@ def make_statements(verifiers: Mapping[str, str], first: Sequence[str] = (), *, 
 
 
 def make_role_statements(existing: Collection[str], version: int) -> list[str]:
-    """Return statements that create the roles that are missing, and give all their rights."""
+    """Return statements that create those of our roles that are missing, and grant all our roles their rights.
+
+    ``version`` is the major version of PostgreSQL.
+    """
     created = [f"CREATE ROLE {role}" for role in ROLES if role not in existing]
     reserved = [f"GRANT pg_use_reserved_connections TO {REWINDER}, {POOLER}, {EXPORTER}"] if version >= 16 else []
-    # Only in a new database: later a DBA may have given a right back, or dropped the schema.
+    # Only a new database gets the limits. Later, a DBA may have given a right back, or dropped the schema public.
     limits = [] if {POOLER, EXPORTER} & {*existing} else _list_limits(version)
     return [*created, *_RIGHTS, *reserved, *limits]

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Which member a person may let go on without the other two. Pure functions."""
+"""Decide which member a person may let go on alone, when the other two members are lost.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -12,19 +15,24 @@ from ..pod.election import EMPTY, PRIMARY, STANDBYS, STARTING, STOPPED
 from .members import Report
 from .setup import ANNOTATION
 
-ALONE = "postgresql.alone"  # a risk
+ALONE = "postgresql.alone"  # the beginning of the id of a risk
 USED_NUMBER = f"{ANNOTATION}-alone"  # an annotation of the Cluster
 
 
 def get_used_number(cluster: Mapping[str, Any]) -> int:
-    """The highest number with which a member may have gone on alone. 0 if none has."""
+    """Return the highest vote number with which a member may have gone on alone, or 0 if none has.
+
+    The number is in an annotation of the Cluster.
+    """
     return int(cluster["metadata"]["annotations"].get(USED_NUMBER, 0))
 
 
 def list_stopped(reports: Mapping[str, Report]) -> list[str]:
-    """The members whose servers may start, and do not run. Only a person knows whether they ever will.
+    """Return the members whose servers are stopped or starting, and which a person may therefore give up.
 
-    They must hear those that run, and so take their next vote. Otherwise two of them could later elect each other.
+    Only a person knows whether these servers will ever run. A member that a playbook keeps stopped is left out. So is a
+    member that does not hear all running members: it would miss their next vote, and two such members could later elect
+    each other.
     """
     guards = {pod: report.guard for pod, report in reports.items() if report.guard and not report.is_held}
     running = {pod for pod, guard in guards.items() if guard.role in (PRIMARY, *STANDBYS)}
@@ -32,9 +40,10 @@ def list_stopped(reports: Mapping[str, Report]) -> list[str]:
 
 
 def list_remaining(reports: Mapping[str, Report], given_up: Collection[str]) -> list[str]:
-    """The members that have their own data, also if only another guard reaches them. Two can elect by themselves.
+    """Return the members that have data of their own, or may have it because their guard does not respond.
 
-    ``given_up``: they are left out if they are stopped.
+    A member also counts if only the guard of another member reaches it. The members in ``given_up`` are left out if
+    they are stopped. Two remaining members can elect a primary by themselves.
     """
     guards = {pod: report.guard for pod, report in reports.items() if report.guard}
     own = {pod for pod, guard in guards.items() if guard.role != EMPTY and guard.number is not None}
@@ -45,7 +54,11 @@ def list_remaining(reports: Mapping[str, Report], given_up: Collection[str]) -> 
 
 
 def find_lone_member(reports: Mapping[str, Report], given_up: Collection[str]) -> Report | None:
-    """The one that goes on alone already, or has begun to. Its vote only says so until another member has it too."""
+    """Return the report of the member that goes on alone already or has begun to, or None.
+
+    The vote of that member only shows this until another member has the same vote. So a primary also counts if a member
+    in ``given_up`` has its vote number.
+    """
     guards = {pod: report.guard for pod, report in reports.items() if report.guard}
     shared = {guards[pod].number for pod in given_up if pod in guards} - {None}
     pods = [pod for pod, each in guards.items() if each.is_alone or (each.role == PRIMARY and each.number in shared)]
@@ -53,16 +66,19 @@ def find_lone_member(reports: Mapping[str, Report], given_up: Collection[str]) -
 
 
 def list_unaware(reports: Mapping[str, Report], given_up: Collection[str]) -> list[str]:
-    """Those of these members that respond, and have an older vote than another member."""
+    """Return the members in ``given_up`` that respond, and have an older vote than another member."""
     votes = {pod: each.guard.number for pod, each in reports.items() if each.guard and each.guard.number is not None}
     return [pod for pod in given_up if pod in votes and votes[pod] < max(votes.values())]
 
 
 def list_offers(reports: Mapping[str, Report], scope: str, used: int, given_up: Collection[str]) -> dict[str, Finding]:
-    """By Pod. The ID of each changes with the vote of its member, so an acceptance counts once. For a member without
-    a vote it changes with ``used``, from ``get_used_number``.
+    """Return, by Pod, the risk that a person must accept to let that member go on alone.
 
-    A copy of a volume is only offered if no member has data of its own.
+    A member is offered if its server runs with this Patroni ``scope``, and no other member remains. A member with a
+    copy of a volume is only offered if no member has data of its own.
+
+    The id of a risk changes with the vote of its member, so an acceptance counts once. For a member without a vote, the
+    id changes with ``used``, the result of ``get_used_number``.
     """
     remaining = list_remaining(reports, given_up)
     offers = {}

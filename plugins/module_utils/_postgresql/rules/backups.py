@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The options of backups and of a restore, and what status says of backups. Pure functions."""
+"""Check the options of backups and of a restore, and decide what ``status`` says about backups.
+
+An argument ``backup`` is the module option of that name. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ from .roles import show
 from .settings import ARCHIVE_COMMAND
 from .setup import Setup
 
-# Key in the Secret of the user → its name in the settings.
+# Key in the user's Secret → its name in the settings of the store.
 CREDENTIALS = {"AWS_ACCESS_KEY_ID": "access_key_id", "AWS_SECRET_ACCESS_KEY": "secret_access_key"}
 READ_ARCHIVING = f"""
 SELECT 'archives ' || (current_setting('archive_mode') = 'always' AND current_setting('archive_command') =
@@ -33,22 +36,29 @@ SELECT 'archives ' || (current_setting('archive_mode') = 'always' AND current_se
 _KEY_LENGTH, _LEAST_MEMORY = 20, 2**29
 _NAME = "[a-z0-9]([-a-z0-9.]*[a-z0-9])?"
 _PART = r"\w[-\w.]*"  # of a path in the store
-_LATE_SECONDS = 60  # that a file of the WAL may wait
+_LATE_SECONDS = 60  # for which a WAL file may wait to be archived
 _OLD_SECONDS = 2 * DAY
 
 
 def is_requested(backup: Mapping[str, Any] | None) -> bool:
-    """``backup``: the option. A bucket alone may be meant for etcd."""
+    """Return whether the option ``backup`` asks for backups of a PostgreSQL.
+
+    That takes a Secret or a key file besides the bucket, because a bucket alone may be meant for etcd.
+    """
     return bool(backup and backup["s3"] and (backup["s3"]["secret"] or backup["key_file"]))
 
 
 def check_backup_options(name: str, backup: Mapping[str, Any], key: str, setup: Setup) -> list[Finding]:
-    """``key``: the content of its file."""
+    """Return a refusal for each option with which the backups of the database ``name`` could not work.
+
+    ``key`` is the encryption key, as it was read from its file.
+    """
     problems = [*_find_store_problems(backup, key), *_find_setup_problems(setup)]
     return [FatalFinding("postgresql.option", name, *texts) for texts in problems]
 
 
 def _find_store_problems(backup: Mapping[str, Any], key: str) -> Iterator[Problem]:
+    """Yield the problems of the encryption key, the name of the Secret, the bucket and the schedule."""
     s3, impact = backup["s3"], "there would be no backups"
     if len(key) < _KEY_LENGTH or not key.isprintable():
         message = f"postgresql_backup_key_file is not a file with one line of {_KEY_LENGTH} characters or more"
@@ -67,6 +77,7 @@ def _find_store_problems(backup: Mapping[str, Any], key: str) -> Iterator[Proble
 
 
 def _find_setup_problems(setup: Setup) -> Iterator[Problem]:
+    """Yield a problem for each parameter that would replace our archiving, and for too little memory."""
     for name in (str(each).lower() for each in setup.parameters):
         if name in ("archive_mode", "archive_command", "archive_library"):
             cure = "Remove it. To use a tool of your own, set postgresql_backup_s3 to {}"
@@ -78,12 +89,20 @@ def _find_setup_problems(setup: Setup) -> Iterator[Problem]:
 
 
 def get_folder(backup: Mapping[str, Any], key: str) -> str:
-    """In the bucket. It has an archive for each database that has had this namespace/name."""
+    """Return the folder in the bucket for the database ``key``, which is ``namespace/name``.
+
+    The folder has one archive for each database that has had this name.
+    """
     return f"{backup['s3']['prefix']}postgresql/{key}"
 
 
 def make_store_settings(backup: Mapping[str, Any], archive: str, secret: Mapping[str, str], key: str, ca: str) -> str:
-    """What pod/store.py reads. Never print it. ``archive``: its folder. ``secret``: that of the user."""
+    """Return the JSON with which pod/store.py reaches the store and encrypts the backups.
+
+    Never print the result, because it has the credentials and the encryption ``key``. ``archive`` is the folder of the
+    archive in the bucket, ``secret`` is the content of the user's Secret with the credentials, and ``ca`` is the CA
+    certificate of the store, or empty.
+    """
     settings = {name: backup["s3"][name] or "" for name in ("bucket", "endpoint_url", "region", "addressing_style")}
     settings |= {"hour": backup["hour"], "place": make_id(_get_place(backup))}
     settings |= {name: secret[each].strip() for each, name in CREDENTIALS.items()}
@@ -91,7 +110,7 @@ def make_store_settings(backup: Mapping[str, Any], archive: str, secret: Mapping
 
 
 def check_same_key(key: str, present: str, requested: str) -> list[Finding]:
-    """Refuse a second encryption key for one archive, which no key could then restore.
+    """Return a refusal if one archive would get a second encryption key, because neither key could restore it.
 
     ``key`` is namespace/name of the database. ``present`` and ``requested`` are results of ``make_store_settings``.
     The store cannot show this while the archive is still empty. If ``present`` is missing or damaged, only the trial of
@@ -111,7 +130,11 @@ def check_same_key(key: str, present: str, requested: str) -> list[Finding]:
 
 
 def check_earlier_archives(key: str, archives: Sequence[str]) -> list[Finding]:
-    """For a new database that would be empty."""
+    """Return a risk if a new, empty database would get the name of a database that has backups.
+
+    ``archives`` are the folders of the archives that the store has for the name ``key``. The id of the risk changes
+    with them.
+    """
     if not archives:
         return []
     return [
@@ -127,6 +150,7 @@ def check_earlier_archives(key: str, archives: Sequence[str]) -> list[Finding]:
 
 
 def _get_place(backup: Mapping[str, Any]) -> str:
+    """Return the address of the backups as ``endpoint/bucket/prefix``, without a scheme or credentials."""
     s3 = backup["s3"]
     endpoint = re.sub(r"^\w+://([^/]*@)?", "", s3["endpoint_url"] or "").rstrip("/")
     return "/".join(filter(None, [endpoint, s3["bucket"], s3["prefix"]]))
@@ -149,6 +173,7 @@ def record_store_change(existing: Setup, requested: Setup) -> Setup:
 
 
 def _describe_days(days: float) -> str:
+    """Return a retention as words that can follow "for", such as ``7 days``, or ``ever`` for 0."""
     if not days:
         return "ever"
     return "1 day" if days == 1 else f"{days:g} days"
@@ -206,7 +231,10 @@ def _check_retention(key: str, existing: Setup, requested: Setup, change_id: str
 
 
 def parse_target_time(text: str) -> float:
-    """Seconds since the epoch. Raises ValueError, also without a zone."""
+    """Return a time in the format ISO 8601 as seconds since the epoch.
+
+    Raises ValueError if the text is no such time, or has no time zone.
+    """
     time = datetime.fromisoformat(text.strip().replace(" UTC", "Z"))
     if time.tzinfo is None:
         raise ValueError(text)
@@ -214,12 +242,20 @@ def parse_target_time(text: str) -> float:
 
 
 def format_target_time(seconds: float) -> str:
-    """With its fraction, or it would be another restore."""
+    """Format seconds since the epoch as a time in UTC, such as ``2026-12-24T18:30:00Z``.
+
+    A fraction of a second is kept, because a rounded time would ask for another restore.
+    """
     return datetime.fromtimestamp(seconds, UTC).isoformat().replace("+00:00", "Z")
 
 
 def describe_archives(archives: Mapping[str, Any]) -> list[tuple[str, str, str, str]]:
-    """Return a table. ``archives``: as the command describe returns them."""
+    """Return a table with a row for each span of time to which one of these archives can be restored.
+
+    The first row is the header. The columns are the name of the archive, the first and the last time, and what follows
+    the span. An archive without a span gets one row with the reason. ``archives`` is from the command ``describe`` of
+    pod/backup_commands.py.
+    """
     rows = []
     for folder, archive in archives.items():
         name, spans = get_archive_name(folder), archive.get("spans", [])
@@ -237,9 +273,10 @@ def get_archive_name(folder: str) -> str:
 
 
 def find_missing_wal(plan: Mapping[str, Any], segment: str) -> list[str]:
-    """Return what the members of a living origin may still add to its archive, up to the segment with this name.
+    """Return a line if the archive still lacks WAL that the members of a running origin may add to it.
 
-    ``plan``: as the command of that name returns it for this archive.
+    The origin is the database whose backups are restored. ``segment`` is the name of the last WAL file that is needed.
+    ``plan`` is what the command ``plan`` of pod/backup_commands.py returns for this archive.
     """
     # A former primary may have archived higher numbers, with work that was never committed.
     if plan["archive"]["timeline"] < int(segment[:8], 16) or plan["archive"]["last"] < get_number(segment):
@@ -265,7 +302,10 @@ def limit_to_history(source: Source, timeline: int, forks: Sequence[Position]) -
 
 
 def describe_databases(result: Mapping[str, Any]) -> str:
-    """Return a sentence with the databases in the result of pod/recovery.py, or an empty string if it has none."""
+    """Return a sentence that names the restored SQL databases in a result of pod/recovery.py.
+
+    The two templates are left out. Returns an empty string if the result has no valid list of SQL databases.
+    """
     try:
         databases = [RestoredDatabase(*row) for row in result["databases"]]
         names = [
@@ -280,20 +320,20 @@ def describe_databases(result: Mapping[str, Any]) -> str:
 
 @dataclass(frozen=True)
 class Archiving:
-    """What a member with backups says. ``ages``: seconds since the last ``base`` backup, ``wal``, ``tested`` and
-    ``survey`` of the store, and for which a file has been ``waiting``. ``is_replaced``: its server runs with other
-    parameters for archiving."""
+    """Describe the state of the backups as one member reports it."""
 
+    # Seconds since the last base backup ("base"), archived WAL file ("wal"), restore test ("tested") and listing of the
+    # store ("survey"), and seconds for which a WAL file has waited ("waiting"). Unknown ages are missing.
     ages: Mapping[str, float] = field(default_factory=dict)
     has_hole: bool = False
-    has_dropped: bool = False
-    is_replaced: bool = False
-    error: str = ""
-    backup_error: str = ""
+    has_dropped: bool = False  # The member has given up a WAL file without archiving it.
+    is_replaced: bool = False  # The server runs with other parameters for archiving than ours.
+    error: str = ""  # Why archiving has last failed.
+    backup_error: str = ""  # Why the last base backup has failed.
 
     @property
     def problem(self) -> str:
-        """Why it does not archive."""
+        """Return why the member does not archive its WAL in time, or an empty string if it does."""
         if self.is_replaced:
             return "it runs with another archive_mode, archive_command or archive_library. Run site"
         waiting = self.ages.get("waiting", -1)
@@ -303,7 +343,10 @@ class Archiving:
 
 
 def parse_archiving(output: str) -> dict[str, Any]:
-    """The fields of Archiving, from the command inspect with READ_ARCHIVING. Empty without backups."""
+    """Return the fields of an ``Archiving``, from the output of the command ``inspect`` with READ_ARCHIVING.
+
+    The result is empty if the member has no backups, or if its answer is invalid.
+    """
     lines = split_output(output)
     try:
         answer = json.loads(lines["archiving"])
@@ -321,9 +364,11 @@ def parse_archiving(output: str) -> dict[str, Any]:
 
 
 def check_backups(members: Mapping[str, Archiving]) -> tuple[list[str], list[str]]:
-    """Failures and other lines for status, of which the first has the ages.
+    """Return the failures of the backups, and the other lines that ``status`` shows about them.
 
-    ``members``: by Pod. Each of them can archive all WAL.
+    The first of the other lines has the ages of the last base backup, archived WAL and restore test. ``members`` is by
+    Pod, and both lists are empty if it is empty. Each member can archive all WAL, so archiving only counts as failed if
+    it fails in all of them.
     """
     if not members:
         return [], []
@@ -344,6 +389,7 @@ def check_backups(members: Mapping[str, Archiving]) -> tuple[list[str], list[str
 
 
 def _describe_age(name: str, seconds: float | None) -> str:
+    """Return a phrase such as ``last base backup 30 s ago``, or say that none is known."""
     if seconds is None:
         return f"no {name} is known"
     return f"last {name} {f'{seconds:.0f} s' if seconds < 120 else describe_duration(seconds)} ago"

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Why a member needs a new Pod, and whether it may lose its data. Pure functions."""
+"""Decide why a member of a PostgreSQL needs a new Pod, and whether it may lose its data.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,10 @@ _ROOM = 0.25  # of a volume must be free before a member that has used its reser
 
 
 def parse_settings(output: str) -> dict[str, Setting]:
-    """Empty if the server has not answered READ_SETTINGS."""
+    """Return the parameters that a server runs with, by name, from the output of READ_SETTINGS.
+
+    The result is empty if the server has not answered that query, or if its answer is invalid.
+    """
     try:
         rows = json.loads(split_output(output)["settings"]).items()
         return {
@@ -43,147 +49,185 @@ def parse_settings(output: str) -> dict[str, Setting]:
 
 @dataclass(frozen=True)
 class Member:
-    """``body`` and ``claim``: its Pod and its PersistentVolumeClaim. ``sample``: None without a Pod. ``report``: None
-    if it does not respond. ``settings`` and ``roles``: from pg_settings and pg_authid, empty unless its server runs.
-    ``is_kept_stopped``: neither Patroni nor PostgreSQL runs or may start, which is known without its guard.
-    ``is_refused``: Patroni has just exited. ``segment``: the file of the WAL that it replays or waits for."""
+    """Describe one member of a PostgreSQL with its Pod, its volume claim and all that it has answered."""
 
     pod: str
-    body: Mapping[str, Any] | None = None
-    claim: Mapping[str, Any] | None = None
-    sample: MemberSample | None = None
-    report: Report | None = None
-    settings: Mapping[str, Setting] = field(default_factory=dict)
+    body: Mapping[str, Any] | None = None  # The Pod, or None if it does not exist.
+    claim: Mapping[str, Any] | None = None  # The PersistentVolumeClaim, or None if it does not exist.
+    sample: MemberSample | None = None  # None without a Pod.
+    report: Report | None = None  # None if the member does not respond.
+    settings: Mapping[str, Setting] = field(default_factory=dict)  # From pg_settings. Empty unless the server runs.
+    # Role → verifier, from pg_authid. Empty unless the server runs.
     roles: Mapping[str, str] = field(default_factory=dict, repr=False)
+    # Neither Patroni nor PostgreSQL runs or may start. The guard need not answer for this.
     is_kept_stopped: bool = False
-    is_refused: bool = False
-    segment: str = ""
+    is_refused: bool = False  # Patroni has just exited.
+    segment: str = ""  # The WAL file that the server replays or waits for.
 
     @property
     def uid(self) -> str:
-        """Empty without a Pod, and while that ends."""
+        """Return the UID of the member's Pod, or an empty string if the Pod is missing or is being deleted."""
         return "" if not self.body or self.body["metadata"].get("deletionTimestamp") else self.body["metadata"]["uid"]
 
     @property
     def has_container(self) -> bool:
+        """Return whether the container of PostgreSQL runs, which it can also do in a Pod that is being evicted."""
         return self.is_evicted or (self.body is not None and get_pod_phase(self.body, POSTGRESQL) == "Running")
 
     @property
     def is_evicted(self) -> bool:
-        """Check whether its Pod is being deleted, and it still answers."""
+        """Return whether the member's Pod is being deleted while the member still answers."""
         return self.sample is not None and self.sample.get("is_evicted", False)
 
     @property
     def role(self) -> str:
-        """As its guard says it. Empty if that does not respond."""
+        """Return the role that the member's guard reports, or an empty string if the guard does not respond."""
         return self.report.guard.role if self.report and self.report.guard else ""
 
     @property
     def is_down(self) -> bool:
-        """A member that only does not answer may well run."""
+        """Return whether the member has a Pod, but its server is known not to run.
+
+        That is so if the container does not run, or if the guard reports no data or a stopped server. A member that
+        merely does not answer is not down, because it may well run.
+        """
         is_waiting = self.role == EMPTY or (self.role == STOPPED and not self.settings)
         return self.body is not None and not self.is_healthy and (not self.has_container or is_waiting)
 
     @property
     def is_healthy(self) -> bool:
+        """Return whether the member is the primary or a replica that has caught up, and its guard responds."""
         return self.report is not None and self.report.is_healthy and self.report.guard is not None
 
     @property
     def is_primary(self) -> bool:
+        """Return whether the member's Patroni reports it as a running primary."""
         return self.report is not None and self.report.is_primary
 
     @property
     def has_room(self) -> bool:
+        """Return whether more than a quarter of the member's volume is known to be free."""
         return self.sample is not None and self.sample.get("free", 0) > _ROOM * self.sample.get("capacity", 0)
 
     @property
     def image(self) -> str:
+        """Return the image of PostgreSQL in the member's Pod, or an empty string without a Pod."""
         return str(_get_container(self.body["spec"]).get("image", "")) if self.body else ""
 
     def is_too_small(self, setup: Setup) -> bool:
-        """Whether its Pod lacks the memory for these parameters."""
+        """Return whether the member's present Pod lacks the memory for the parameters of this setup."""
         resources = _get_container(self.body["spec"]).get("resources", {}) if self.body else {}
         return bool(select_too_large(setup.all_parameters, get_memory(resources)))
 
     def has_loaded(self, setup: Setup) -> bool:
+        """Return whether the member's server has read the parameters of this setup.
+
+        Some of the parameters may still wait for a restart.
+        """
         return LOADED in self.settings and self.settings[LOADED].value == setup.all_parameters[LOADED]
 
     def compare(self, setup: Setup) -> Differences:
+        """Return how the parameters that the server runs with differ from those of this setup.
+
+        There are no differences if the server has not answered.
+        """
         return compare(setup.values, self.settings) if self.settings else Differences()
 
 
 @dataclass(frozen=True)
 class Members:
-    """At one time. ``unreachable``: a line for each cluster that does not respond. ``marked``: those that were not
-    asked."""
+    """Describe the members of one PostgreSQL as they were read at one time."""
 
     by_pod: Mapping[str, Member]
-    unreachable: Sequence[str] = ()
-    marked: Sequence[str] = ()
+    unreachable: Sequence[str] = ()  # A line for each cluster that does not respond.
+    marked: Sequence[str] = ()  # The marked contexts. Their members were not asked, and are not in by_pod.
 
     @property
     def samples(self) -> list[MemberSample]:
+        """Return the samples of the members that have a Pod."""
         return [each.sample for each in self.by_pod.values() if each.sample]
 
     @property
     def reports(self) -> dict[str, Report]:
+        """Return the reports of the members that respond, by Pod."""
         return {pod: each.report for pod, each in self.by_pod.items() if each.report}
 
     @property
     def unanswered(self) -> list[str]:
-        """The members whose servers may run, and have not answered."""
+        """Return the names of the members whose servers may run, but have not answered the queries."""
         running = [each for each in self.by_pod.values() if each.has_container and not each.is_down]
         return [each.pod for each in running if not (each.report and each.report.has_server_answered)]
 
     @property
     def primary(self) -> Member | None:
+        """Return the member that is a healthy primary, or None if there is none."""
         return next((each for each in self.by_pod.values() if each.is_primary and each.is_healthy), None)
 
     @property
     def is_paused(self) -> bool:
+        """Return whether any member reports that Patroni is paused."""
         return any(each.settings.get("pause") for each in self.reports.values())
 
     @property
     def is_waiting_for_transaction(self) -> bool:
-        """Whether all members work, except for replicas that a transaction of a team may hold up.
+        """Return whether the only unhealthy members are replicas that a transaction of a team may hold up.
 
-        One on the primary can keep a replica from answering queries, and one on a replica can make that lag.
+        A transaction on the primary can keep a replica from answering queries, and a transaction on a replica can make
+        that replica lag. The result is False without a primary, and if all members are healthy.
         """
         unhealthy = [each for each in self.by_pod.values() if not each.is_healthy]
         lagging = {pod for pod, each in self.reports.items() if each.is_streaming and each.lag > MAX_LAG}
         return bool(self.primary and unhealthy) and all(each.role == WARM or each.pod in lagging for each in unhealthy)
 
     def list_writable(self) -> list[str]:
-        """The members that are read-only and need not be any more, the primary last."""
+        """Return the read-only members that may write again, with the primary last.
+
+        The list is empty until the volumes of all members have room.
+        """
         if not all(each.has_room for each in self.by_pod.values()):
             return []
         reports = sorted(self.reports.values(), key=lambda each: each.is_primary)
         return [each.pod for each in reports if each.is_read_only]
 
     def find_problems(self) -> list[str]:
+        """Return a line for each reason why the members outside marked clusters are not one healthy database."""
         return find_member_problems(self.samples, MEMBERS, len(self.marked))
 
 
 def _get_container(pod_spec: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return the container of PostgreSQL. A service mesh may have put one of its own before it."""
+    """Return the container of PostgreSQL in a Pod spec, or an empty dictionary if there is none.
+
+    It is found by its name, because a service mesh may have put a container of its own before it.
+    """
     return next((each for each in pod_spec["containers"] if each["name"] == POSTGRESQL), {})
 
 
 def get_definition(pod_spec: Mapping[str, Any]) -> str:
-    """From which this Pod, or template of Pods, was made."""
+    """Return the name of the ComponentDefinition from which a Pod or a template of Pods was made.
+
+    The name is in an environment variable of the container. The result is empty if that variable is missing.
+    """
     variables = _get_container(pod_spec).get("env") or []
     return next((str(each.get("value")) for each in variables if each["name"] == DEFINITION_VARIABLE), "")
 
 
 def must_delay_parameters(members: Members, setup: Setup) -> bool:
-    """Patroni gives them to all members at once. So those for much more memory wait until both replicas have it."""
+    """Return whether the parameters of this setup must wait until the replicas have Pods with more memory.
+
+    Patroni gives parameters to all members at once. So parameters that are too large for the Pod of a member wait until
+    both replicas run with enough memory.
+    """
     replicas = [each for each in members.by_pod.values() if not each.is_primary]
     has_small = any(each.is_too_small(setup) for each in members.by_pod.values())
     return has_small and any(each.is_too_small(setup) or not each.has_container for each in replicas)
 
 
 def list_restart_parameters(member: Member, members: Members, setup: Setup) -> list[str]:
-    """Those that a restart would apply now. A standby takes a lower limit only after the primary has."""
+    """Return the names of the parameters that a restart of this member would apply now.
+
+    A standby takes a lower limit, such as ``max_connections``, only after the primary has, so such limits are left out
+    until then. The list is empty while the parameters are delayed.
+    """
     if must_delay_parameters(members, setup):
         return []
     primary = members.primary
@@ -192,7 +236,11 @@ def list_restart_parameters(member: Member, members: Members, setup: Setup) -> l
 
 
 def predict_reason(member: Member, setup: Setup) -> str:
-    """Why it will need a restart, when it has read the parameters and its turn has come. Empty if it will not."""
+    """Predict for check mode why a member will need a restart once it has read the new parameters.
+
+    Returns a phrase such as ``a restart for max_connections``, or an empty string if no restart will be needed. The
+    order in which the members restart is ignored.
+    """
     present = get_parameters(member.report.settings) if member.report else {}
     fixed = {name for name, each in member.settings.items() if each.context == "postmaster"}
     removed = fixed & present.keys() - setup.all_parameters.keys()
@@ -200,18 +248,27 @@ def predict_reason(member: Member, setup: Setup) -> str:
 
 
 def _describe_restart(names: Sequence[str]) -> str:
+    """Return the phrase ``a restart for …`` with these parameters, or an empty string if there are none."""
     return f"a restart for {', '.join(names)}" if names else ""
 
 
 def find_reason(member: Member, members: Members, setup: Setup, definition: str) -> str:
-    """Why it needs a new Pod. Empty if it does not."""
+    """Return why a member needs a new Pod, or an empty string if it needs none.
+
+    The reason is a phrase such as ``another image``. Either the Pod was not made from the ComponentDefinition named
+    ``definition``, or parameters wait for a restart.
+    """
     if member.body and get_definition(member.body["spec"]) != definition:
         return "other settings or programs" if member.image == setup.image else "another image"
     return _describe_restart(list_restart_parameters(member, members, setup))
 
 
 def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[str] = ()) -> RollView:
-    """``reasons``: by Pod."""
+    """Return the state of the members in the form from which a roll chooses its next step.
+
+    ``reasons`` says, by Pod, why a member must be replaced. While any member has a reason, the roll also waits if
+    commits could be lost, if no failover is possible, or if a member does not reach the coordinator.
+    """
     rolled = [
         RollMember(pod, each.uid, reasons.get(pod, ""), each.is_healthy, each.is_down, each.is_primary)
         for pod, each in members.by_pod.items()
@@ -224,7 +281,11 @@ def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[
 
 
 def find_home_obstacle(members: Members, pod: str, *, is_cordoned: bool, is_moved_away: bool) -> str:
-    """Why the primary should not move to this member now. Empty if it should."""
+    """Return why the primary should not move to the member ``pod`` now, or an empty string if it should.
+
+    ``is_cordoned`` says that the node of that member is cordoned. ``is_moved_away`` says that a person has moved the
+    primary away from its home with a switchover.
+    """
     member = members.by_pod.get(pod)
     obstacles = {
         "switchover has moved it away": is_moved_away,
@@ -238,8 +299,12 @@ def find_home_obstacle(members: Members, pod: str, *, is_cordoned: bool, is_move
 
 
 def is_stopped(members: Members, pod: str) -> bool:
-    """Whether it can confirm no commit: PostgreSQL is kept from starting, or its container does not run. A Pod that
-    is being deleted runs for a while, and the status of a Pod can be old, so the primary is asked too."""
+    """Return whether this member is known to be stopped, so that it can confirm no commit.
+
+    A member is stopped if PostgreSQL is kept from starting, or if its container does not run. A Pod that is being
+    deleted runs for a while, and the status of a Pod can be old. So the primary must not list the member as confirming
+    either.
+    """
     member = members.by_pod[pod]
     if any(pod in each.confirming for each in members.reports.values()):
         return False
@@ -251,11 +316,14 @@ def is_stopped(members: Members, pod: str) -> bool:
 def find_data_obstacle(
     pod: str, earlier: Mapping[str, Report], now: Mapping[str, Report], accepted: Collection[str] = ()
 ) -> str:
-    """Why this member may have a commit that one of the others lacks. Empty if it has none.
+    """Return why the member ``pod`` must keep its data, or an empty string if the others have all its commits.
 
-    ``earlier``: read after it had stopped. The primary of the latest vote has all commits, and there is no later vote
-    without one of these two. So the replica has them too, when it has replayed what the primary had then.
-    ``accepted``: risks, see ``offer_one_copy``.
+    ``earlier`` and ``now`` are reports by Pod. The earlier reports must have been read after the member had stopped.
+    The primary of the latest vote has all commits, and there is no later vote without one of the two other members. So
+    the replica has all commits too, when it has replayed what the primary had in the earlier reports.
+
+    The primary alone is enough if it has gone on alone, or if ``accepted`` has the id from ``offer_one_copy``. A
+    primary with damaged pages is never enough.
     """
     others = [each for name, each in now.items() if name != pod and each.guard]
     primary = next((each for each in others if each.is_primary and each.is_healthy), None)
@@ -286,9 +354,11 @@ def choose_earlier_reports(earlier: dict[str, Report], now: dict[str, Report]) -
 
 
 def offer_one_copy(pod: str, reports: Mapping[str, Report]) -> str:
-    """The risk of deleting its data while the third member is broken or lost, and only the primary has all commits.
+    """Return the id of the risk of deleting a member's data while only the primary has all commits.
 
-    Empty if the third streams or copies, and unless a second vote shows that no later primary was elected.
+    A person may accept this risk if the third member is broken or lost. The result is empty if the third member
+    streams, copies or is kept stopped by a playbook, and if the primary may have damaged pages. It is also empty unless
+    the vote of a second member shows that no later primary was elected.
     """
     primary = next((each for name, each in reports.items() if name != pod and each.is_primary), None)
     third = next((each for name, each in reports.items() if name != pod and each is not primary), None)
@@ -302,6 +372,7 @@ def offer_one_copy(pod: str, reports: Mapping[str, Report]) -> str:
 
 
 def _find_replica_obstacle(primary: Report, others: Sequence[Report], lsn: int) -> str:
+    """Return why the third member lacks the primary's WAL up to ``lsn``, or an empty string if it has it."""
     replica = next((each for each in others if each.pod in primary.confirming and each.is_streaming), None)
     if replica is None or replica.guard is None:
         return f"the third member does not stream from {primary.pod}"

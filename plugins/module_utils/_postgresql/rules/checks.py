@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Why a PostgreSQL is not created or changed. Pure functions."""
+"""Find the reasons for which a PostgreSQL is not created or not changed.
+
+Each check returns a list of findings, which is empty if all is well. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -22,14 +25,14 @@ from .parameters import NEEDED_BY, Problem, find_misfits, find_refused, get_memo
 from .setup import Setup
 
 TESTED_PATRONI = ("4.1.0",)
-# Before the first, an etcd member that was cut off could demote a healthy primary. The second has another design.
+# Before Patroni 4.0.7, an etcd member that was cut off could demote a healthy primary. Patroni 4.2 has another design.
 _OLDEST_PATRONI, _UNKNOWN_PATRONI = (4, 0, 7), (4, 2)
 # From these versions on, etcd wants a token for more calls. Patroni sends it from 4.1.1 on.
 _STRICT_ETCD, _PATRONI_FOR_STRICT_ETCD = {(3, 5): 28, (3, 6): 9}, (4, 1, 1)
 _NAME = re.compile(r"[a-z]([-a-z0-9]{0,28}[a-z0-9])?")
 _RESOURCE = re.compile(r"cpu|memory|ephemeral-storage|hugepages-.+|.+/.+")
 _MOST_DRAIN_SECONDS = 3600
-# Above, Patroni's leader key ends first. Below, a few lost packets would be a failover.
+# With more seconds, Patroni's leader key would expire first. With fewer, a few lost packets would cause a failover.
 _FAILOVER_SECONDS = range(2, 16)
 _LEAST_MEMORY, _LEAST_PROXY_MEMORY = 2**28, 2**26
 _MOVE = (
@@ -39,7 +42,10 @@ _MOVE = (
 
 
 def check_quantities(name: str, setup: Setup) -> list[Finding]:
-    """Check the sizes and the resources, from which the parameters are computed."""
+    """Return a refusal for each invalid volume size or resource in a setup.
+
+    This check comes first, because the parameters are computed from these quantities.
+    """
     problems = _find_resource_problems(setup.resources, "postgresql_resources", _LEAST_MEMORY)
     problems += _find_resource_problems(setup.proxy_resources, "postgresql_proxy_resources", _LEAST_PROXY_MEMORY)
     if not is_size(setup.storage):
@@ -48,7 +54,10 @@ def check_quantities(name: str, setup: Setup) -> list[Finding]:
 
 
 def check_options(name: str, setup: Setup) -> list[Finding]:
-    """Check the other options of a setup that ``check_quantities`` has accepted."""
+    """Return a refusal for each invalid name, parameter, volume size, pool size or timeout of a PostgreSQL.
+
+    ``check_quantities`` must have accepted the setup.
+    """
     problems, volume = [*find_refused(setup.parameters)], parse_size(setup.storage)
     if not _NAME.fullmatch(name):
         cure = "Use at most 30 small letters, digits and dashes, with a letter first"
@@ -70,7 +79,11 @@ def check_options(name: str, setup: Setup) -> list[Finding]:
 
 
 def _find_resource_problems(resources: Mapping[str, Any], variable: str, least_memory: int) -> list[Problem]:
-    """What Kubernetes would only refuse when the old Pod is gone."""
+    """Return the mistakes in requests and limits that would keep a new Pod from starting.
+
+    Kubernetes would only refuse them when the old Pod is gone. ``variable`` is the name for the messages, and
+    ``least_memory`` is the lowest limit in bytes.
+    """
     impact, cure = "a new Pod would not start", f"Correct {variable}"
     if resources.keys() - {"requests", "limits"} or not all(isinstance(each, dict) for each in resources.values()):
         return [(f"{variable} has something else than requests and limits", impact, cure)]
@@ -96,7 +109,10 @@ def _find_resource_problems(resources: Mapping[str, Any], variable: str, least_m
 
 
 def check_change(database: Database, existing: Setup, requested: Setup, placement: Sequence[str]) -> list[Finding]:
-    """``placement``: the requested one, which may be empty."""
+    """Return refusals if a database would get another major version, StorageClass or placement, or less storage.
+
+    ``placement`` is the requested placement. If it is empty, the present placement stays.
+    """
     values = {
         "version": (existing.version, requested.version, "another major version cannot read the data"),
         "storage_class": (existing.storage_class, requested.storage_class, "the volumes cannot move"),
@@ -118,19 +134,28 @@ def check_change(database: Database, existing: Setup, requested: Setup, placemen
 
 
 def check_home(key: str, home: str, placement: Sequence[str]) -> list[Finding]:
+    """Return a refusal if the home of the primary is not in the placement of the database ``key``.
+
+    An empty ``home`` means that there is none, which is accepted.
+    """
     message, impact = f"postgresql_primary is {home}", "it has no member there"
     cure = f"Use one of {', '.join(placement)}"
     return [FatalFinding("postgresql.option", key, message, impact, cure)] if home and home not in placement else []
 
 
 def check_tls(key: str, setup: Setup) -> list[Finding]:
+    """Return a refusal if an earlier version of this collection has created the PostgreSQL without TLS."""
     message, impact = "an earlier version has created it without TLS", "every Pod that reaches its etcd controls it"
     cure = "It goes on as it is. Run backup, and restore it under a new name, with a new etcd"
     return [] if setup.has_tls else [FatalFinding("postgresql.no_tls", key, message, impact, cure)]
 
 
 def check_in_use(values: Mapping[str, str], reports: Mapping[str, Report]) -> list[Finding]:
-    """Whether the members would start with their present data. ``values``: from the trial."""
+    """Return a refusal for each parameter that is too low for a member's prepared transactions or slots.
+
+    Such a member would not start again. ``values`` are the new parameters as the trial has shown them, and ``reports``
+    is by Pod.
+    """
     return [
         FatalFinding(
             "postgresql.in_use",
@@ -146,7 +171,11 @@ def check_in_use(values: Mapping[str, str], reports: Mapping[str, Report]) -> li
 
 
 def check_unknown_use(before: Mapping[str, str], values: Mapping[str, str], unanswered: Sequence[str]) -> list[Finding]:
-    """``before`` and ``values``: from the trials. ``unanswered``: the members that do not say what they have."""
+    """Return refusals if a limit for slots or prepared transactions is lowered while a member does not answer.
+
+    ``before`` and ``values`` are the present and the new parameters, as their trials have shown them. ``unanswered``
+    are the members that do not say how many slots and prepared transactions they have.
+    """
     lowered = [
         name
         for name in NEEDED_BY.keys() & before.keys() & values.keys()
@@ -165,7 +194,10 @@ def check_unknown_use(before: Mapping[str, str], values: Mapping[str, str], unan
 
 
 def check_marks(database: Database, marked: Sequence[str]) -> list[Finding]:
-    """For a change that needs new Pods or volumes."""
+    """Return a refusal of a change that needs new Pods or volumes, if ``marked`` has any context.
+
+    The caller decides whether the change needs them.
+    """
     impact = "its members need new Pods or volumes, and one more member away would stop writes"
     cure = "Run failback first. Until then, use the earlier inventory and the earlier version of this collection"
     message = f"{', '.join(marked)} is marked as unavailable"
@@ -173,7 +205,11 @@ def check_marks(database: Database, marked: Sequence[str]) -> list[Finding]:
 
 
 def check_new_volumes(database: Database, pods: Sequence[str], size: str) -> list[Finding]:
-    """``pods``: those whose volumes cannot grow. The id has the size, so that it does not hold for the next time."""
+    """Return a risk if members must lose their volumes and copy all data to reach a larger size.
+
+    ``pods`` are the members whose volumes cannot grow. The id of the risk has the size, so that an acceptance does not
+    hold for the next enlargement.
+    """
     message = f"the StorageClass of {', '.join(pods)} does not let a volume grow to {size}"
     impact = "one after the other, they would lose their volumes, and copy all data into new ones"
     cure = "Add this id to kubeblocks_accept, or set allowVolumeExpansion if your storage can do that"
@@ -182,6 +218,10 @@ def check_new_volumes(database: Database, pods: Sequence[str], size: str) -> lis
 
 
 def check_domains(placement: Sequence[str], domains: Mapping[str, str]) -> list[Finding]:
+    """Return a refusal unless the placement has three data planes in three different failure domains.
+
+    ``domains`` maps contexts to their failure domains.
+    """
     count = len({get_failure_domain(context, domains) for context in placement})
     if count == len(placement) == MEMBERS:
         return []
@@ -199,7 +239,11 @@ def check_domains(placement: Sequence[str], domains: Mapping[str, str]) -> list[
 def check_etcd(
     key: str, cluster: Mapping[str, Any] | None, state: QuorumState | None, placement: Sequence[str]
 ) -> list[Finding]:
-    """``key``, ``cluster`` and ``state``: of the etcd, None if it does not exist. ``placement``: of the PostgreSQL."""
+    """Return refusals if the coordinator does not exist, has no TLS, is badly placed or could lose its quorum.
+
+    ``key``, ``cluster`` and ``state`` are the ``namespace/name``, the Cluster and the quorum of that etcd. The last two
+    are None if it does not exist. ``placement`` is that of the PostgreSQL.
+    """
     if cluster is None or state is None:
         texts = ("this etcd does not exist", "Patroni elects the primary in it", "Run site without --tags")
         return [FatalFinding("postgresql.etcd", key, *texts)]
@@ -207,12 +251,18 @@ def check_etcd(
 
 
 def has_tls(etcd: Mapping[str, Any]) -> bool:
+    """Return whether the Cluster of an etcd has TLS turned on."""
     return any(each.get("tls") for each in etcd["spec"]["componentSpecs"] if each["name"] == "etcd")
 
 
 def check_etcd_layout(
     etcd: Database, state: QuorumState, placement: Sequence[str], *, is_secure: bool
 ) -> list[Finding]:
+    """Return a refusal for each reason why this etcd cannot be the coordinator of a PostgreSQL.
+
+    The etcd must keep its quorum when a failure domain is lost, have a member in each data plane of the PostgreSQL's
+    ``placement``, and have TLS, which ``is_secure`` says.
+    """
     problems = []
     if min([state.spare, *state.spare_after_next.values()]) < 0:
         cure = "Repair it, see status, or use an etcd over three failure domains"
@@ -226,17 +276,21 @@ def check_etcd_layout(
 
 
 def _parse_version(text: str) -> tuple[int, ...]:
+    """Return the first three numbers in a version, or fewer if it has fewer."""
     return tuple(int(part) for part in re.findall(r"\d{1,9}", text)[:3])
 
 
 def get_etcd_version(cluster: Mapping[str, Any] | None) -> str:
-    """Empty if it is unknown."""
+    """Return the version in the Cluster of an etcd, or an empty string if it is unknown."""
     components = cluster["spec"]["componentSpecs"] if cluster else []
     return next((str(each.get("serviceVersion", "")) for each in components if each["name"] == "etcd"), "")
 
 
 def check_etcd_version(setup: Setup, version: str) -> list[Finding]:
-    """Whether the Patroni of this setup can use that version."""
+    """Return a refusal if the Patroni of this setup is not known to work with this version of etcd.
+
+    There is no finding if either version is unknown.
+    """
     etcd, patroni = _parse_version(version), _parse_version(setup.patroni)
     if len(etcd) < 3 or not patroni:
         return []
@@ -250,15 +304,19 @@ def check_etcd_version(setup: Setup, version: str) -> list[Finding]:
 
 @dataclass(frozen=True)
 class Trial:
-    """The answer of pod/trial.py."""
+    """Hold what the trial in pod/trial.py has found out about an image and the parameters."""
 
-    lacks: Sequence[str] = ()
-    patroni: str = ""
-    errors: Sequence[str] = ()
-    values: Mapping[str, str] = field(default_factory=dict)
+    lacks: Sequence[str] = ()  # What the image lacks, such as a program, an extension or a locale.
+    patroni: str = ""  # The version of Patroni in the image.
+    errors: Sequence[str] = ()  # The objections of PostgreSQL to the parameters.
+    values: Mapping[str, str] = field(default_factory=dict)  # The parameters as PostgreSQL shows them.
 
 
 def parse_trial(output: str) -> Trial:
+    """Return the result of a trial from the JSON in the last line of its output.
+
+    If the output is invalid, the result says that the image lacks a usable python3.
+    """
     try:
         answer = json.loads(output.strip().splitlines()[-1])
         lacks, errors = ([_clean(line) for line in answer.get(name, [])[:10]] for name in ("lacks", "errors"))
@@ -269,10 +327,17 @@ def parse_trial(output: str) -> Trial:
 
 
 def _clean(text: str) -> str:
+    """Return a text from the trial as one line without a full stop, so that it fits into a message."""
     return make_line(text).rstrip(".")
 
 
 def check_trial(image: str, trial: Trial, output_of_patches: str) -> list[Finding]:
+    """Return the findings of a trial about the image and the parameters.
+
+    An image is refused if it lacks something, or has a Patroni that is unsupported or that our patches do not fit.
+    Otherwise, errors in the parameters are refused, and a version of Patroni that we have not tested is a risk.
+    ``output_of_patches`` is what pod/patches.py has printed in the image.
+    """
     lacking, version = list(trial.lacks), _parse_version(trial.patroni)
     if not lacking and not _OLDEST_PATRONI <= version < _UNKNOWN_PATRONI:
         lacking.append(f"a Patroni from 4.0.7 to 4.1, and has {trial.patroni}")
@@ -301,7 +366,11 @@ def check_trial(image: str, trial: Trial, output_of_patches: str) -> list[Findin
 
 
 def explain_older_image(findings: Sequence[Finding], image: str) -> list[Finding]:
-    """``findings``: of a trial of new parameters with the image that is to be replaced."""
+    """Return the refusals of parameters from a trial with the old image, reworded to say why that image counts.
+
+    ``findings`` are from a trial of the new parameters with ``image``, which is about to be replaced. Findings about
+    that image itself are dropped.
+    """
     impact = f"members that still have {image} would get this too"
     cure = "Correct it. If only the new image can use it, change the image first, and this in a second run"
     return [

@@ -1,9 +1,11 @@
 # Private to this collection.
-"""What is inside one database: when an extension may be created there, and when something may be dropped.
+"""Plan the changes of one SQL database that depend on its contents: its owner, its extensions and its drop.
 
-Pure functions. The script of an extension runs as the superuser, and resolves names in the schemas of the database. If
-a team can put objects there, the script may run the team's code. PostgreSQL calls the extensions that are written to
-withstand this "trusted": https://www.postgresql.org/docs/current/sql-createextension.html
+The script of an extension runs as the superuser, and resolves names in the schemas of the database. If a team can put
+objects there, the script may run the team's code. PostgreSQL calls the extensions that are written to withstand this
+"trusted": https://www.postgresql.org/docs/current/sql-createextension.html
+
+The functions are pure.
 """
 
 from __future__ import annotations
@@ -54,7 +56,7 @@ SELECT jsonb_build_object(
             AND (has_schema_privilege(teams.oid, n.oid, 'CREATE')
               OR pg_has_role(teams.oid, nspowner, 'MEMBER'))))))::text
 """
-# How the settings begin that count the accepted attempts to create an extension. They are settings of the user
+# The prefix of the settings that count the accepted attempts to create an extension. They are settings of the user
 # postgres, so the owner of a database can neither change them, nor drop them with it.
 _ATTEMPTS = "kubeblocks.attempts_"
 _LIMIT_BEFORE = "kubeblocks.limit_before"  # a setting of postgres in one database. READ_CATALOG reads it
@@ -62,10 +64,13 @@ _LIMIT_BEFORE = "kubeblocks.limit_before"  # a setting of postgres in one databa
 
 @dataclass(frozen=True)
 class Contents:
-    """The answer to READ_CONTENTS. The defaults are those of a new database."""
+    """Describe what one SQL database contains, as READ_CONTENTS returns it.
+
+    The defaults are those of a new database.
+    """
 
     tables: int = 0
-    has_public: bool = True  # the schema
+    has_public: bool = True  # whether it has the schema public
     has_large_objects: bool = False
     extensions: Mapping[str, Entry] = field(default_factory=dict)  # by name, each with its oid and its count of tables
     is_private: bool = True  # only superusers have objects in it, and only they can create any
@@ -73,39 +78,49 @@ class Contents:
 
 @dataclass(frozen=True)
 class Declared:
-    """One database of the inventory, and what the server has of it."""
+    """Hold the inventory's entry for one SQL database, together with the catalog of the server."""
 
     key: str  # namespace/name of the PostgreSQL
-    scope: str  # of the PostgreSQL. One that is restored under the same name has another
+    scope: str  # of the PostgreSQL. A PostgreSQL that is restored under the same name has another scope
     entry: Entry
     catalog: Catalog
 
     @property
     def name(self) -> str:
+        """Return the name of the SQL database."""
         return str(self.entry["name"])
 
     @property
     def row(self) -> Entry:
-        """Its row of pg_database. It is empty if the database has not been created."""
+        """Return what the catalog has about the SQL database, which is empty if it has not been created."""
         return self.catalog.databases.get(self.name, {})
 
     @property
     def id(self) -> str:
-        """Its part of an acceptance, which therefore does not hold for a later or a restored database of this name."""
+        """Return the text that identifies this SQL database in the id of a risk.
+
+        The text has the OID and a part of the scope, so an acceptance does not hold for a later or a restored database
+        of the same name.
+        """
         return f"{self.key}:{_make_word(self.name)}.{self.row.get('oid')}.{self.scope.rpartition('-')[2]}"
 
 
 def _make_word(name: str) -> str:
+    """Replace each character of a name that cannot be in the id of a risk with an underscore."""
     return re.sub(r"[^\w-]", "_", name, flags=re.ASCII)
 
 
 def _name_teams(teams: Sequence[str]) -> tuple[str, str]:
-    """Return these users as a part of an id, and for a message. The id differs for all other users."""
+    """Return a hash of these user names for the id of a risk, and a short list of them for a message."""
     return make_id("\0".join(teams)), shorten_list([*map(show, teams)])
 
 
 def plan_owner(database: Declared, users: Sequence[Entry]) -> Iterator[Step]:
-    """Give the database to the owner in its entry. That is a risk if another team may have left code in it."""
+    """Yield the step that gives a SQL database to the owner in its entry, unless that user owns it already.
+
+    The step has a risk if another team may have left code in the database. The former owner may still connect if its
+    entry in ``users`` lists the database.
+    """
     owner, earlier = database.entry["owner"], database.row.get("owner", "postgres")
     if owner in ("", earlier):
         return
@@ -126,9 +141,10 @@ def plan_owner(database: Declared, users: Sequence[Entry]) -> Iterator[Step]:
 
 
 def find_template_risk(database: Declared) -> Finding | None:
-    """Return the risk that a new database gets the code of other teams from its template.
+    """Return the risk that a new SQL database gets the code of other teams from its template, or None.
 
-    Once it has been created, the copy itself is checked, because a team can change the template until the last moment.
+    Once the database has been created, it is checked in place of the template, because a team can change the template
+    until the last moment.
     """
     source = database.name if database.row else database.entry["template"]
     teams = database.catalog.list_teams(source, besides=database.entry["owner"])
@@ -146,19 +162,22 @@ def find_template_risk(database: Declared) -> Finding | None:
 
 
 def _is_trusted(extension: str, available: Mapping[str, Entry], installed: Mapping[str, Entry]) -> bool:
-    """Check this extension, and all that CASCADE would create for it."""
+    """Return whether an extension is trusted, and also all extensions that CASCADE would create for it."""
     described = available.get(extension, {})
     missing = [name for name in described.get("requires") or () if name not in installed]
     return bool(described.get("trusted")) and all(_is_trusted(name, available, installed) for name in missing)
 
 
 def _make_creation(extension: str) -> str:
-    """With CASCADE, an extension that has a schema of its own ignores ours."""
+    """Return the statement that creates an extension, and those that it needs, in the schema public.
+
+    With CASCADE, an extension that has a schema of its own ignores the schema in the statement.
+    """
     return f"CREATE EXTENSION IF NOT EXISTS {quote_name(extension)} SCHEMA public CASCADE"
 
 
 def _list_missing(database: Declared, contents: Contents) -> tuple[list[str], list[str]]:
-    """Return the trusted extensions that are to be created, and the others."""
+    """Return the extensions that are still to be created in two lists: the trusted ones, and the others."""
     entries = list_extensions(database.entry)
     missing = [name for name in select(entries) if name not in contents.extensions]
     # The database postgres has the statistics of all queries, unless the inventory or a DBA has said otherwise.
@@ -170,7 +189,11 @@ def _list_missing(database: Declared, contents: Contents) -> tuple[list[str], li
 
 
 def plan_untrusted_extensions(database: Declared, contents: Contents) -> Iterator[Step]:
-    """Create those that are not trusted. Unless the database is private, each step has a risk."""
+    """Yield a step for each missing extension that is not trusted, which creates it as the superuser.
+
+    Unless only superusers can have objects in the SQL database, each step has a risk, whose acceptance counts for one
+    attempt.
+    """
     for extension in _list_missing(database, contents)[1]:
         line = f"create extension {show(extension)} in {show(database.name)}"
         if contents.is_private:
@@ -185,6 +208,7 @@ def plan_untrusted_extensions(database: Declared, contents: Contents) -> Iterato
 
 
 def _make_extension_risk(database: Declared, extension: str, attempt: int) -> Finding:
+    """Return the risk of one attempt to create an untrusted extension where teams can have objects."""
     return Finding(
         f"postgresql.extension={database.id}:{_make_word(extension)}.{attempt}",
         database.key,
@@ -196,7 +220,10 @@ def _make_extension_risk(database: Declared, extension: str, attempt: int) -> Fi
 
 
 def plan_trusted_extensions(database: Declared, contents: Contents) -> Iterator[Step]:
-    """Create them as the owner, who could do that too, and can then dump and restore them."""
+    """Yield a step for each missing trusted extension, which creates it as the owner of the SQL database.
+
+    The owner could create such an extension too, and can then dump and restore it.
+    """
     role = [f"SET ROLE {quote_name(database.row['owner'])}"] if database.row else []
     for extension in _list_missing(database, contents)[0]:
         line = f"create extension {show(extension)} in {show(database.name)}"
@@ -204,7 +231,11 @@ def plan_trusted_extensions(database: Declared, contents: Contents) -> Iterator[
 
 
 def plan_extension_drops(database: Declared, contents: Contents) -> Iterator[Step]:
-    """PostgreSQL refuses to drop an extension that is in use, but the extension's own tables go with it."""
+    """Yield a step that drops each installed extension whose state in the inventory is absent.
+
+    PostgreSQL refuses to drop an extension that is in use, but the extension's own tables go with it. So the step has a
+    risk if there are such tables.
+    """
     for extension in select(list_extensions(database.entry), ABSENT):
         if found := contents.extensions.get(extension):
             subject = f"extension {show(extension)} in {show(database.name)}"
@@ -214,7 +245,11 @@ def plan_extension_drops(database: Declared, contents: Contents) -> Iterator[Ste
 
 
 def plan_database_drop(database: Declared, contents: Contents | None) -> Step:
-    """``contents``: None if they cannot be read."""
+    """Return the step that drops a SQL database, with a risk if it has tables or large objects.
+
+    ``contents`` is None if they cannot be read, which is a risk too. There is no risk if an interrupted drop has
+    already made the database invalid.
+    """
     subject = f"database {show(database.name)}"
     data = "" if database.row["datconnlimit"] == INVALID_DATABASE else _describe_data(contents)
     line = f"drop {subject}, which has {data}" if data else f"drop {subject}"
@@ -223,7 +258,11 @@ def plan_database_drop(database: Declared, contents: Contents | None) -> Step:
 
 
 def make_closing(database: Declared) -> list[str]:
-    """Return statements after which only superusers can be in this database, so that its contents stay as they are."""
+    """Return statements after which only superusers can be in a SQL database, so that its contents stay the same.
+
+    The statements set the limit of connections to 0, and end the sessions. They save the former limit for
+    ``plan_reopening``.
+    """
     kinds = "backend_type IN ('client backend', 'walsender')"  # a sender of logical changes can run SQL too
     sessions = f"FROM pg_stat_activity WHERE datid = {int(database.row['oid'])} AND {kinds}"
     name = quote_name(database.name)
@@ -233,7 +272,10 @@ def make_closing(database: Declared) -> list[str]:
 
 
 def plan_reopening(catalog: Catalog) -> Iterator[Step]:
-    """Undo ``make_closing`` in each database that has not been dropped, for example because a run was killed."""
+    """Yield a step that undoes ``make_closing`` for each SQL database that was closed and then not dropped.
+
+    That happens if a run is killed, for example.
+    """
     for name, row in catalog.databases.items():
         if row["limit_before"] is not None and row["datconnlimit"] != INVALID_DATABASE:
             limit = f"ALTER DATABASE {quote_name(name)} CONNECTION LIMIT {int(row['limit_before'])}"
@@ -249,10 +291,12 @@ def _describe_data(contents: Contents | None) -> str:
 
 
 def _describe_tables(count: int) -> str:
+    """Return a phrase such as ``3 tables``, or an empty string for 0."""
     return {0: "", 1: "1 table"}.get(count, f"{count} tables")
 
 
 def _make_drop_risk(database: Declared, risk_id: str, subject: str, data: str) -> Finding | None:
+    """Return the risk of dropping ``subject`` with the ``data`` that it has, or None if ``data`` is empty."""
     if not data:
         return None
     return Finding(

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The standard exporter of PostgreSQL. It has a Pod of its own, so that no member depends on it. Pure functions."""
+"""Render the Deployment of the standard Prometheus exporter for PostgreSQL.
+
+The exporter has a Pod of its own, so that no member depends on it. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -26,17 +29,18 @@ from .proxy import make_settings_annotation
 from .settings import POSTGRESQL
 from .setup import Setup, get_setup
 
-EXPORTER_LABEL = "kubeblocks.multicluster/exporter"  # on its Pod, with the name of the Cluster
+EXPORTER_LABEL = "kubeblocks.multicluster/exporter"  # a label of the exporter's Pod, with the name of the Cluster
 EXPORTER_PORT = 9187
 
 
 def list_exporters(cluster: Mapping[str, Any], context: str, image: str) -> list[dict[str, Any]]:
-    """A Deployment, if this context has a member."""
+    """Return the Deployment of the exporter for the member in this context, or an empty list if there is none."""
     database = parse_database(cluster, POSTGRESQL)
     return [_make_deployment(database, get_setup(cluster), member, image) for member in database.members_in(context)]
 
 
 def _make_deployment(database: Database, setup: Setup, member: str, image: str) -> dict[str, Any]:
+    """Return the Deployment of the exporter that reads the metrics of one member."""
     labels, authority = {EXPORTER_LABEL: database.name}, {"name": get_ca_name(database.name)}
     container = _make_container(database, member, image) | {"resources": format_resources(setup.proxy_resources)}
     pod = {
@@ -52,10 +56,11 @@ def _make_deployment(database: Database, setup: Setup, member: str, image: str) 
 
 
 def _make_container(database: Database, member: str, image: str) -> dict[str, Any]:
+    """Return the container of the exporter, which logs in to one member with TLS."""
     address = f"{member}.{database.namespace}.svc:{PORT}/postgres?sslmode=verify-full&sslrootcert={CA}"
     variables = make_variables({"DATA_SOURCE_URI": f"{address}&connect_timeout=3", "DATA_SOURCE_USER": EXPORTER})
     password = {"secretKeyRef": {"name": get_secret_name(database), "key": EXPORTER}}
-    # It only reads its password when it starts.
+    # The exporter only reads its password when it starts, so this probe restarts it when the password has changed.
     has_password = ["sh", "-c", 'read -r file <"$0"; test "$file" = "$DATA_SOURCE_PASS"', str(PASSWORDS / EXPORTER)]
     return {
         "name": EXPORTER,

@@ -1,8 +1,10 @@
 # Private to this collection.
-"""When the members of a PostgreSQL must lock out the one in a cluster that was replaced. Pure functions.
+"""Decide when the members of a PostgreSQL must and can lock out the member in a replaced cluster.
 
 A member is only known by its name and by the common passwords. If the old cluster returned, that member would exist
 twice. Then two pairs of members could each be a majority, and one pair could confirm commits that the other loses.
+
+The functions are pure.
 """
 
 from __future__ import annotations
@@ -22,21 +24,22 @@ def list_replaced(known: Mapping[str, str], present: Mapping[str, str]) -> list[
 
 
 def is_alone(primary: Report) -> bool:
-    """Check whether a person has given up both other members, so that no commit can wait for them."""
+    """Return whether a person has given up both other members, so that no commit can wait for them."""
     return primary.guard is not None and primary.guard.is_alone
 
 
 def _explain_missing_primary(others: Members, old: Collection[str]) -> str:
+    """Return why none of the other members is the primary, and what a person can do about that."""
     if any(each.leader in old for each in others.reports.values()):
         return "the old member is still the primary. Stop it, or cut its cluster off from the others"
     return "no member is the primary. Run status. If two members are lost, run restore"
 
 
 def find_obstacle(others: Members, old: Collection[str], marked: Collection[str]) -> str:
-    """Return why the old members cannot be locked out now, with the cure. The text is empty if they can.
+    """Return why the old members cannot be locked out now, with the cure, or an empty string if they can.
 
-    ``others``: the members in the clusters that were not replaced. ``old``: the names of the old members. ``marked``:
-    the contexts with a member that were not replaced, and are marked.
+    ``others`` are the members in the clusters that were not replaced, and ``old`` are the names of the old members.
+    ``marked`` are the marked contexts that have a member and were not replaced.
     """
     primary = others.primary.report if others.primary else None
     if primary is None:
@@ -53,6 +56,6 @@ def find_obstacle(others: Members, old: Collection[str], marked: Collection[str]
 
 
 def make_end_of_senders(pods: Sequence[str]) -> str:
-    """Return a statement that ends the replication to these members. A new password ends no connection."""
+    """Return a statement that ends the replication to these members, because a new password ends no connection."""
     names = ",".join(pods)
     return f"SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name = ANY ('{{{names}}}')"  # noqa: S608 - our names

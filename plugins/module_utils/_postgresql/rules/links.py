@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Whom the members and proxies of a PostgreSQL must find by load balancers. Pure functions."""
+"""List the members that the Pods of a PostgreSQL must reach through load balancers.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,10 @@ from .setup import Setup
 
 
 def list_links(database: Database, setup: Setup) -> list[Link]:
-    """To its members, and to those of its etcd. None in a mesh."""
+    """Return the links to the members of a PostgreSQL and to the members of its coordinator.
+
+    The list is empty if the clusters are connected by a mesh.
+    """
     if not setup.has_balancers:
         return []
     namespace, _slash, name = setup.etcd.partition("/")

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Parses what Patroni, the guard and PostgreSQL say, and checks whether they form one database. Pure functions."""
+"""Parse what Patroni, the guard and PostgreSQL report, and check whether the members form one database.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -31,67 +34,70 @@ _WITHOUT_QUERIES = {
 
 @dataclass(frozen=True)
 class GuardReport:
-    """``number``: of its vote, None without one. ``heard``: the other members that answer it → whether they have data
-    of their own. ``progress`` and ``forks``: of a primary."""
+    """Describe one member as its guard reports it."""
 
     role: str
-    number: int | None
-    is_alone: bool = False
+    number: int | None  # The number of the member's vote, or None if it has no vote.
+    is_alone: bool = False  # The vote says that a person has given up both other members.
+    # Each other member that answers this guard → whether that member has data of its own.
     heard: Mapping[str, bool] = field(default_factory=dict)
-    progress: Progress = field(default_factory=Progress)
-    forks: Sequence[Position] = ()
+    progress: Progress = field(default_factory=Progress)  # How a primary gets on with its commits.
+    forks: Sequence[Position] = ()  # Where each earlier timeline ends in the history of a primary.
 
 
 @dataclass(frozen=True)
 class Report:
-    """What one member says. ``scope``: empty if Patroni does not respond. ``lag``: bytes that it has not replayed.
-    ``leader``: empty if it knows none. ``confirming``: the members that confirm the commits of this primary.
-    ``settings``: empty if it does not reach etcd. ``pending``: parameters that wait for a restart. ``unsafe``: those
-    with which the running server can lose commits. None if it was not asked, or did not answer. ``errors``: in its
-    configuration files. ``lsn``: what its server has written or replayed. ``definition``: of its Pod. ``is_held``: a
-    playbook keeps its server from starting. ``is_read_only``: it was started with its reserve used.
-    ``in_use``: how many of each of ``NEEDED_BY`` it has. ``copy_error``: why its last copy has failed.
-    ``slots``: the database and the plugin of each that can be read."""
+    """Describe one member as its Patroni, its guard and its server report it."""
 
     pod: str
-    scope: str = ""
+    scope: str = ""  # Empty if Patroni does not respond.
     system_id: str = ""
     version: str = ""
     state: str = "running"
     is_primary: bool = False
     is_streaming: bool = False
     timeline: int = 0
-    lag: int = 0
-    leader: str = ""
-    confirming: Sequence[str] = ()
+    lag: int = 0  # The bytes of WAL by which a standby is behind the primary.
+    leader: str = ""  # The member with the leader key, or empty if this member knows none.
+    confirming: Sequence[str] = ()  # The members that confirm the commits of this primary.
+    # Patroni's dynamic configuration. It is empty if the member does not reach the coordinator.
     settings: Mapping[str, Any] = field(default_factory=dict)
-    pending: Sequence[str] = ()
+    pending: Sequence[str] = ()  # The parameters that wait for a restart.
     guard: GuardReport | None = None
+    # The parameters with which the running server can lose commits. None if it was not asked, or did not answer.
     unsafe: Sequence[str] | None = None
-    errors: Sequence[str] = ()
-    lsn: int = 0
-    definition: str = ""
-    is_held: bool = False
-    is_read_only: bool = False
+    errors: Sequence[str] = ()  # The errors in the server's configuration files.
+    lsn: int = 0  # How far the server has written or replayed the WAL, in bytes.
+    definition: str = ""  # The ComponentDefinition from which the Pod was made.
+    is_held: bool = False  # A playbook keeps the server from starting.
+    is_read_only: bool = False  # The server was started after the reserve on its volume had been used.
     has_lost_slot: bool = False
     cannot_archive: bool = False
     has_bad_pages: bool = False
-    copy_error: str = ""
-    in_use: Mapping[str, int] = field(default_factory=dict)
+    copy_error: str = ""  # Why the last attempt to copy the primary's data has failed.
+    in_use: Mapping[str, int] = field(default_factory=dict)  # Parameter of NEEDED_BY → how many objects need it.
+    # Each replication slot that can be read → its SQL database and its plugin.
     slots: Mapping[str, Sequence[str]] = field(default_factory=dict)
 
     @property
     def is_working(self) -> bool:
+        """Return whether the member is a replica that streams, or the primary with the leader key."""
         return self.is_streaming or (self.is_primary and self.leader == self.pod)
 
     @property
     def is_healthy(self) -> bool:
-        """Whether it is the primary, or could take its place at once."""
+        """Return whether the member is the primary with the leader key, or could take its place at once.
+
+        For that, a replica must stream, have a guard that responds, and lag by at most MAX_LAG bytes.
+        """
         return self.is_working and (self.is_primary or (self.guard is not None and self.lag <= MAX_LAG))
 
     @property
     def has_server_answered(self) -> bool:
-        """Whether PostgreSQL itself has answered. If not, an empty ``slots`` or ``in_use`` proves nothing."""
+        """Return whether PostgreSQL itself has answered, and not only Patroni or the guard.
+
+        If it has not, an empty ``slots`` or ``in_use`` proves nothing.
+        """
         return self.unsafe is not None
 
 
@@ -104,13 +110,20 @@ def split_output(text: str) -> dict[str, str]:
 
 
 def parse_closed_ports(text: str) -> list[int]:
-    """Those of the address in its cluster on which a member has not reached the primary."""
+    """Return the ports of the local proxy on which a member has not reached the primary.
+
+    ``text`` is the output of the command ``try_ports`` or ``inspect`` in that member. The ports 5432 and 6432 count as
+    closed unless the output lists them as open.
+    """
     return [port for port in (PORT, POOL_PORT) if str(port) not in split_output(text).get("open", "").split()]
 
 
 def parse_report(pod: str, text: str) -> Report | None:
-    """``text``: a line for each path of Patroni's API, for the guard and for the server. None if neither Patroni nor
-    the guard responds, or with something else."""
+    """Return the report of a member from the output of the command ``report`` in its container.
+
+    ``text`` has a line for each path of Patroni's API, for the guard and for the server. Returns None if neither
+    Patroni nor the guard has responded, or if an answer is invalid.
+    """
     lines = split_output(text)
     try:
         names = ("patroni", "cluster", "config", "guard", "server")
@@ -128,13 +141,14 @@ def parse_report(pod: str, text: str) -> Report | None:
 
 
 def _parse_patroni(pod: str, own: Mapping[str, Any], cluster: Mapping[str, Any], settings: Mapping[str, Any]) -> Report:
+    """Return a report from the answers of Patroni's paths ``/patroni``, ``/cluster`` and ``/config``."""
     listed = {each["name"]: each for each in cluster.get("members", []) if each["name"] in list_siblings(pod)}
     is_primary = own["state"] == "running" and own["role"] == "primary"
     leader = next((name for name, each in listed.items() if each["role"] == "leader"), "")
     version = int(own.get("server_version", 0))
     streams = [each for each in own.get("replication", []) if each["state"] == "streaming"]
     confirming = {each["application_name"] for each in streams if each["sync_state"] in ("quorum", "sync")}
-    settings.keys()  # raises if they have another form
+    settings.keys()  # raises AttributeError if the settings are no JSON object
     return Report(
         pod,
         scope=_clean(own["patroni"]["scope"]),
@@ -152,7 +166,10 @@ def _parse_patroni(pod: str, own: Mapping[str, Any], cluster: Mapping[str, Any],
 
 
 def _add_guard(report: Report, answer: Mapping[str, Any]) -> Report:
-    """The guard hears the primary's position even if the WAL is stuck on its way."""
+    """Return the report with the answer of the guard, and with the lag that follows from it.
+
+    The lag is taken from the guard, because the guard hears the primary's position even if the WAL is stuck on its way.
+    """
     own, others = parse_state(answer), [parse_state(each) for each in answer["others"]]
     heard = {_clean(each.name): each.role != EMPTY and each.vote is not None for each in others}
     number, is_alone = (int(own.vote.number), bool(own.vote.is_alone)) if own.vote else (None, False)
@@ -164,6 +181,7 @@ def _add_guard(report: Report, answer: Mapping[str, Any]) -> Report:
 
 
 def _add_server(report: Report, answer: Mapping[str, Any]) -> Report:
+    """Return the report with the answer of PostgreSQL itself, such as its unsafe parameters and its slots."""
     safe = {**SAFE_VALUES, "synchronous_standby_names": (make_standby_names(report.pod),)}
     unsafe = [name for name, values in safe.items() if answer["settings"][name] not in values]
     report = replace(report, unsafe=unsafe, errors=[_clean(each) for each in answer["errors"] or []])
@@ -180,16 +198,24 @@ def _add_server(report: Report, answer: Mapping[str, Any]) -> Report:
 
 
 def _clean(text: str) -> str:
-    """For messages, in which a member must not be able to put commands or lines of its own."""
+    """Return at most 63 characters of a member's text, with a question mark for each unusual character.
+
+    The text goes into messages, in which a member must not be able to put commands or lines of its own.
+    """
     return re.sub(r"[^\w .-]", "?", text)[:63]
 
 
 def get_id(pod: str) -> str:
+    """Return the ID of a member, which is its ordinal plus one, or ``"0"`` for a name that is no member's."""
     return str(list_siblings(pod).index(pod) + 1) if pod in list_siblings(pod) else "0"
 
 
 def make_state(report: Report) -> MemberState:
-    """Without the settings, in which a parameter may have a password."""
+    """Convert the report of a member into the state that all engines share.
+
+    The key ``linearizable`` says whether the member is healthy, and ``details`` has what only PostgreSQL reports.
+    Patroni's settings are replaced by a hash, because a parameter may contain a password.
+    """
     listed = [
         ListedMember(id=get_id(pod), name=pod, learner=False, peer_urls=[], client_urls=[])
         for pod in list_siblings(report.pod)
@@ -238,7 +264,7 @@ def _find_alarm(report: Report) -> str:
     if progress.stalled >= STALL_SECONDS:
         return f"{report.pod} hangs, or its WAL has not reached its disk for {progress.stalled:.0f} s. Check its volume"
     if {"synchronous_commit", "synchronous_standby_names"} & {*(report.unsafe or ())}:
-        return ""  # it waits for nobody
+        return ""  # with these parameters, commits may not wait for a replica
     if report.is_primary and not report.confirming:
         return _WAITING
     if progress.waiting >= STALL_SECONDS:
@@ -247,17 +273,19 @@ def _find_alarm(report: Report) -> str:
 
 
 def _list_foreign_slots(report: Report) -> list[str]:
-    """Those that Patroni keeps, and that are not in the inventory."""
+    """Return the slots that are not in the inventory, but that Patroni keeps or that are logical slots."""
     kept = {*get_slots(report.settings), *(name for name, (database, _plugin) in report.slots.items() if database)}
     return sorted(map(_clean, kept - {*list_declared_slots(report.settings)})) if report.settings else []
 
 
 def _list_missing_slots(report: Report) -> list[str]:
+    """Return the slots of the inventory that the server lacks, or none if the server has not answered."""
     declared = list_declared_slots(report.settings) if report.has_server_answered else []
     return [_clean(name) for name in declared if name not in report.slots]
 
 
 def _describe_role(report: Report) -> str:
+    """Return a phrase for people that says what a member does, such as ``primary, timeline 3``."""
     guard = report.guard
     if report.is_primary:
         return f"primary, timeline {report.timeline}"
@@ -273,6 +301,10 @@ def _describe_role(report: Report) -> str:
 
 
 def parse_view(text: str) -> MemberView:
+    """Return what a member sees of the other members and the API servers, from the output of its probe.
+
+    The view also says whether the member itself works, and whether it knows a leader.
+    """
     lines = [line.split() for line in text.splitlines()]
     api, peers = (
         {each[1]: each[2] == "yes" for each in lines if len(each) == 3 and each[0] == kind} for kind in ("api", "peer")
@@ -294,7 +326,11 @@ def parse_view(text: str) -> MemberView:
 
 
 def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
-    """Empty if there is one primary, and each other member could take its place."""
+    """Return a line for each reason why the members are not one healthy database.
+
+    The list is empty if there is one primary, and each other member could take its place. ``replicas`` is the number of
+    all members, and ``unavailable`` is the number of those in marked clusters, which are not expected.
+    """
     problems = find_missing_members(samples, replicas - unavailable)
     answering = {f"{each['context']} {each['pod']}": each for each in samples if not each["error"]}
     details = [each["details"] for each in answering.values()]
@@ -323,7 +359,7 @@ def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavail
 
 
 def _get_details(samples: Sequence[MemberSample]) -> dict[str, Mapping[str, Any]]:
-    """By Pod, of those that have answered."""
+    """Return the ``details`` of the members that have answered, by Pod."""
     return {each["pod"]: each["details"] for each in samples if not each["error"]}
 
 
@@ -333,7 +369,7 @@ def find_alarms(samples: Sequence[MemberSample]) -> list[str]:
 
 
 def find_unsafe(samples: Sequence[MemberSample]) -> list[str]:
-    """Why the members, as they run now, could lose commits."""
+    """Return a line for each member that runs with parameters with which commits can be lost."""
     return [
         f"commits can be lost, because {pod} runs with another {' and '.join(each['unsafe'])}. "
         "Take back any ALTER SYSTEM or ALTER ROLE for it, and run site"
@@ -343,7 +379,10 @@ def find_unsafe(samples: Sequence[MemberSample]) -> list[str]:
 
 
 def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
-    """Why they could lose commits, or elect nobody."""
+    """Return a line for each reason why the members could lose commits, or could not elect a new primary.
+
+    The reasons are unsafe parameters, and healthy replicas whose guards do not reach each other.
+    """
     details = _get_details(samples)
     # The primary is replaced by two members that reach each other.
     replicas = [each["pod"] for each in samples if each["linearizable"] and not each["details"]["is_primary"]]
@@ -355,7 +394,10 @@ def find_dangers(samples: Sequence[MemberSample]) -> list[str]:
 
 
 def find_foreign_settings(samples: Sequence[MemberSample]) -> list[str]:
-    """A line if Patroni has any. They can run programs, let strangers in, or end all failovers."""
+    """Return a line if Patroni has settings that ``site`` would never give it.
+
+    Such settings can run programs, let strangers in, or end all failovers.
+    """
     names = sorted({name for each in _get_details(samples).values() for name in each["foreign_settings"]})
     line = (
         f"Patroni has settings that site would not give it: {shorten_list(names)}. Find out who set them, and run site"
@@ -364,7 +406,10 @@ def find_foreign_settings(samples: Sequence[MemberSample]) -> list[str]:
 
 
 def find_foreign_slots(samples: Sequence[MemberSample]) -> list[str]:
-    """A line if Patroni keeps any. site leaves them, because somebody may need them."""
+    """Return a line if the members have replication slots that are not in the inventory.
+
+    ``site`` leaves such slots alone, because somebody may need them.
+    """
     names = sorted({name for each in _get_details(samples).values() for name in each["foreign_slots"]})
     line = (
         f"it has replication slots that are not in the inventory, and hold back WAL: {shorten_list(names)}. Add them "
@@ -374,6 +419,7 @@ def find_foreign_slots(samples: Sequence[MemberSample]) -> list[str]:
 
 
 def find_missing_slots(samples: Sequence[MemberSample]) -> list[str]:
+    """Return a line for each member that lacks a replication slot of the inventory, or the WAL of that slot."""
     return [
         f"{pod} lacks the slot {shorten_list(each['missing_slots'])}, or its WAL, so a reader would miss changes there"
         for pod, each in _get_details(samples).items()
@@ -382,18 +428,26 @@ def find_missing_slots(samples: Sequence[MemberSample]) -> list[str]:
 
 
 def find_other_parameters(samples: Sequence[MemberSample], desired: Mapping[str, Any]) -> list[str]:
-    """``desired``: Patroni's settings according to the Cluster."""
+    """Return a line if Patroni has other parameters, or another failover time, than the Cluster.
+
+    ``desired`` is Patroni's dynamic configuration according to the setup in the Cluster.
+    """
     others = {each["settings_id"] for each in _get_details(samples).values()} - {"", make_settings_id(desired)}
     return ["Patroni has other parameters than the Cluster. Run site --diff, which resets them"] if others else []
 
 
 def find_read_only(samples: Sequence[MemberSample]) -> list[str]:
-    """A line if the primary was started with its reserve used."""
+    """Return a line if the primary is read-only, because it was started with the reserve of its volume used."""
     details = _get_details(samples).values()
     return [_READ_ONLY] if any(each["is_read_only"] and each["is_primary"] for each in details) else []
 
 
 def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
+    """Return a line for each problem of the members that does not stop writes yet.
+
+    These are a pending restart, errors in the configuration, parameters that could not be checked, a read-only replica,
+    a failing ``archive_command``, damaged pages and a paused Patroni.
+    """
     details = _get_details(samples)
     lines = [
         f"{pod} needs a restart for {', '.join(each['pending'])}. Run site"
@@ -432,6 +486,6 @@ def find_member_warnings(samples: Sequence[MemberSample]) -> list[str]:
 
 
 def find_outdated(samples: Sequence[MemberSample], definition: str) -> list[str]:
-    """``definition``: that of the Cluster."""
+    """Return a line if members still have Pods of another ComponentDefinition than the Cluster's ``definition``."""
     pods = [each["pod"] for each in samples if not each["error"] and each["details"]["definition"] != definition]
     return [f"a change is not finished, and {', '.join(pods)} still need new Pods. Run site"] if pods else []

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Renders the objects of the members of a PostgreSQL from its setup. Pure functions."""
+"""Render the Kubernetes objects for the members of a PostgreSQL from its setup.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,7 @@ from .programs import make_command, read_programs
 from .settings import POSTGRESQL, get_programs, make_bootstrap, make_configuration
 from .setup import ANNOTATION, Setup
 
-LABEL = ANNOTATION  # on what this collection creates for a PostgreSQL, with the name of its Cluster
+LABEL = ANNOTATION  # a label on all that this collection creates for a PostgreSQL, with the name of its Cluster
 POD_SECURITY = {"runAsUser": 101, "runAsGroup": 103, "runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
 CONTAINER_SECURITY = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
 PORTS = {"postgresql": PORT, "patroni": API_PORT, "guard": GUARD_PORT}
@@ -51,15 +54,19 @@ _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 @dataclass(frozen=True)
 class Rendering:
-    """``definition`` and ``cluster``: for the control plane. ``config_maps``: for each data plane with a member."""
+    """Hold the objects that the members of one PostgreSQL are made from."""
 
-    definition: dict[str, Any]
-    cluster: dict[str, Any]
-    config_maps: list[dict[str, Any]]
+    definition: dict[str, Any]  # The ComponentDefinition, for the control plane.
+    cluster: dict[str, Any]  # The Cluster, for the control plane.
+    config_maps: list[dict[str, Any]]  # The programs and the settings, for each data plane with a member.
 
 
 def render(database: Database, setup: Setup, policy: str) -> Rendering:
-    """``policy``: the terminationPolicy. The name of the definition changes when the members need new Pods."""
+    """Return the ComponentDefinition, the Cluster and the ConfigMaps of a PostgreSQL with this setup.
+
+    ``policy`` is the terminationPolicy of the Cluster. The name of the definition has a hash of all that goes into a
+    Pod, so it changes when the members need new Pods.
+    """
     configuration = json.dumps(make_configuration(setup.version, database.pods[0]), indent=1)
     programs = make_files(database, "programs", {**read_programs(), places.CONFIGURATION.name: configuration})
     settings = _make_settings(database, setup)
@@ -87,7 +94,10 @@ def render(database: Database, setup: Setup, policy: str) -> Rendering:
 
 
 def _make_settings(database: Database, setup: Setup) -> dict[str, Any]:
-    """What must reach a Pod that exists. So this is the one ConfigMap that is not named by its content."""
+    """Return the ConfigMap with the settings that must reach Pods that already run.
+
+    For that reason, it is the one ConfigMap that is not named by its content.
+    """
     bootstrap = make_bootstrap(setup.settings, is_restored=bool(setup.restore))
     data = {
         places.BOOTSTRAP.name: json.dumps(bootstrap, indent=1, sort_keys=True),
@@ -101,7 +111,11 @@ def _make_settings(database: Database, setup: Setup) -> dict[str, Any]:
 
 
 def _make_definition_spec(setup: Setup, container: Mapping[str, Any], volumes: list[dict[str, Any]]) -> dict[str, Any]:
-    """Without roles and actions. With them, KubeBlocks would add an agent that runs them for anybody who reaches it."""
+    """Return the spec of the ComponentDefinition, with this container and these volumes.
+
+    The spec has no roles and no actions. With them, KubeBlocks would add an agent that runs the actions for anybody who
+    reaches it.
+    """
     service = {"publishNotReadyAddresses": True, "ports": make_ports(PORTS)}
     return {
         "provider": "kubeblocks.multicluster",
@@ -114,7 +128,7 @@ def _make_definition_spec(setup: Setup, container: Mapping[str, Any], volumes: l
         "runtime": {
             "securityContext": {**POD_SECURITY, "fsGroup": 103, "fsGroupChangePolicy": "OnRootMismatch"},
             "automountServiceAccountToken": False,
-            "enableServiceLinks": False,  # those of a Service named patroni would look like settings
+            "enableServiceLinks": False,  # the variables for a Service named patroni would look like settings
             "terminationGracePeriodSeconds": setup.drain_seconds + places.STOP_SECONDS,
             "containers": [container],
             "volumes": [{"name": "shared-memory", "emptyDir": {"medium": "Memory"}}, *volumes],
@@ -123,7 +137,10 @@ def _make_definition_spec(setup: Setup, container: Mapping[str, Any], volumes: l
 
 
 def _add_backups(runtime: dict[str, Any], database: Database, setup: Setup) -> None:
-    """A member also starts without the Secret of the store."""
+    """Add rclone and the Secret of the store to ``runtime``, the Pod spec of the members.
+
+    The Secret is optional, so that a member also starts without it.
+    """
     secret = {"secretName": get_store_secret_name(database), "optional": True, "defaultMode": 0o440}
     runtime["initContainers"] = [make_rclone_container(setup)]
     runtime["volumes"] += [TOOLS_VOLUME, {"name": "store", "secret": secret}]
@@ -136,7 +153,10 @@ def _add_backups(runtime: dict[str, Any], database: Database, setup: Setup) -> N
 
 
 def make_rclone_container(setup: Setup) -> dict[str, Any]:
-    """It copies rclone into TOOLS_VOLUME. Its requests are its limits, so that the Pod keeps its class of service."""
+    """Return the init container that copies the program rclone into TOOLS_VOLUME.
+
+    Its requests equal its limits, so that the Pod keeps its quality of service class.
+    """
     resources = {"cpu": "100m", "memory": "128Mi"}
     return {
         "name": "rclone",
@@ -149,7 +169,10 @@ def make_rclone_container(setup: Setup) -> dict[str, Any]:
 
 
 def _make_environment(database: Database, setup: Setup) -> list[dict[str, Any]]:
-    """None of it is in the Cluster, because KubeBlocks gives those variables to each container of the Pod."""
+    """Return the environment variables of a member's container.
+
+    None of them is in the Cluster, because KubeBlocks gives the variables of a Cluster to each container of the Pod.
+    """
     fields = {"PATRONI_NAME": "metadata.name", "NAMESPACE": "metadata.namespace"}
     values = {
         "PATRONI_POSTGRESQL_CONNECT_ADDRESS": f"$(PATRONI_NAME).$(NAMESPACE).svc:{PORT}",
@@ -172,7 +195,8 @@ def _make_environment(database: Database, setup: Setup) -> list[dict[str, Any]]:
 
 
 def _make_container(database: Database, setup: Setup) -> dict[str, Any]:
-    restart = {"terminationGracePeriodSeconds": places.STOP_SECONDS}  # a probe does not wait for a turn
+    """Return the container of a member, which runs Patroni, PostgreSQL and the guard."""
+    restart = {"terminationGracePeriodSeconds": places.STOP_SECONDS}  # a restart by a probe waits for no turn
     return {
         "name": POSTGRESQL,
         "image": setup.image,
@@ -207,6 +231,7 @@ def _make_container(database: Database, setup: Setup) -> dict[str, Any]:
 
 
 def _make_cluster(database: Database, setup: Setup, definition: Mapping[str, Any], policy: str) -> dict[str, Any]:
+    """Return the Cluster that uses this ComponentDefinition, with the setup in an annotation."""
     service = {"name": "member", "podService": True, "serviceType": "ClusterIP", "annotations": dict(setup.mesh)}
     component = {
         "name": POSTGRESQL,
@@ -226,82 +251,107 @@ def _make_cluster(database: Database, setup: Setup, definition: Mapping[str, Any
 
 
 def format_resources(resources: Mapping[str, Any]) -> dict[str, Any]:
-    """A Cluster takes whole numbers and texts, but not 0.5."""
+    """Return requests and limits in a form that a Cluster accepts, such as ``500m`` for 0.5.
+
+    A Cluster takes whole numbers and texts, but no fractions.
+    """
     return {kind: _format_quantities(each) for kind, each in resources.items()}
 
 
 def _format_quantities(quantities: Mapping[str, Any]) -> dict[str, Any]:
+    """Return these quantities with each floating-point number written in thousandths, such as ``500m``."""
     return {name: f"{round(1000 * each)}m" if isinstance(each, float) else each for name, each in quantities.items()}
 
 
 def make_files(database: Database, purpose: str, files: Mapping[str, str]) -> dict[str, Any]:
-    """A ConfigMap that is named by its content, so that the files of a running Pod never change."""
+    """Return an immutable ConfigMap with these files, whose name has ``purpose`` and a hash of the content.
+
+    Other files get another ConfigMap, so the files of a running Pod never change.
+    """
     metadata = make_metadata(database, f"{database.name}-{purpose}-{make_id(json.dumps(files))[:10]}")
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "immutable": True, "data": dict(files)}
 
 
 def make_volume(name: str, config_map: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a Pod volume that provides the files of this ConfigMap as executable files."""
     return {"name": name, "configMap": {"name": config_map["metadata"]["name"], "defaultMode": 0o555}}
 
 
 def _get_settings_name(database: Database) -> str:
+    """Return the name of the ConfigMap with the settings that can change while a Pod runs."""
     return f"{database.name}-settings"
 
 
 def make_settings_volume(database: Database) -> dict[str, Any]:
+    """Return the Pod volume for the ConfigMap with the settings that can change while the Pod runs."""
     return make_volume("settings", {"metadata": {"name": _get_settings_name(database)}})
 
 
 def make_tls_volume(database: Database) -> dict[str, Any]:
+    """Return the Pod volume for the Secret with the certificate of the database, its key and the trusted CAs."""
     return _make_secret_volume("tls", get_files_name(database.name))
 
 
 def _make_secret_volume(name: str, secret: str) -> dict[str, Any]:
-    """PostgreSQL takes a key that belongs to root if only its group may read it."""
+    """Return a Pod volume for a Secret, whose files only root and the Pod's group may read.
+
+    PostgreSQL accepts a private key that belongs to root if only its group may also read it.
+    """
     return {"name": name, "secret": {"secretName": secret, "defaultMode": 0o440}}
 
 
 def make_temporary_volume(name: str, setup: Setup) -> dict[str, Any]:
-    """Like that of a member, but it is deleted with its Pod."""
+    """Return a Pod volume with the size and StorageClass of a member's volume, which is deleted with its Pod."""
     template = {"spec": make_claim(setup.storage, setup.storage_class)["spec"]}
     return {"name": name, "ephemeral": {"volumeClaimTemplate": template}}
 
 
 def make_metadata(database: Database, name: str) -> dict[str, Any]:
+    """Return the metadata for an object of this database, with the labels that show to whom it belongs."""
     return {"namespace": database.namespace, "name": name, "labels": {**OWN_LABELS, LABEL: database.name}}
 
 
 def get_secret_name(database: Database) -> str:
+    """Return the name of the Secret with the passwords of our own accounts, such as ``db-passwords``."""
     return f"{database.name}-passwords"
 
 
 def get_etcd_secret_name(database: Database) -> str:
+    """Return the name of the Secret with the client certificate for the coordinator."""
     return f"{database.name}-etcd-client"
 
 
 def get_store_secret_name(database: Database) -> str:
+    """Return the name of the Secret with the settings of the store."""
     return f"{database.name}-store"
 
 
 def make_secret(database: Database, passwords: Mapping[str, str]) -> dict[str, Any]:
+    """Return the Secret with the passwords of our own accounts, such as ``postgres`` and ``replicator``."""
     return make_named_secret(database, get_secret_name(database), passwords)
 
 
 def make_store_secret(database: Database, settings: str) -> dict[str, Any]:
-    """Return the Secret for the members, and for the control plane. ``settings``: see rules/backups.py."""
+    """Return the Secret with the settings of the store, for the members and for the control plane.
+
+    ``settings`` is a result of ``make_store_settings`` in rules/backups.py.
+    """
     return make_named_secret(database, get_store_secret_name(database), {places.STORE_SETTINGS.name: settings})
 
 
 def make_named_secret(database: Database, name: str, texts: Mapping[str, str]) -> dict[str, Any]:
+    """Return a Secret of this database with this name, and with ``texts`` encoded as its data."""
     data = {key: base64.b64encode(value.encode()).decode() for key, value in texts.items()}
     return {"apiVersion": "v1", "kind": "Secret", "metadata": make_metadata(database, name), "data": data}
 
 
 def make_passwords_volume(database: Database, accounts: Iterable[str]) -> dict[str, Any]:
+    """Return a Pod volume that provides only the passwords of these accounts, from the Secret with all of them."""
     volume = _make_secret_volume("passwords", get_secret_name(database))
     volume["secret"]["items"] = [{"key": key, "path": key} for key in list_keys(accounts)]
     return volume
 
 
 def make_variables(values: Mapping[str, str]) -> list[dict[str, Any]]:
+    """Return names and values as the list ``env`` of a container."""
     return [{"name": name, "value": value} for name, value in values.items()]

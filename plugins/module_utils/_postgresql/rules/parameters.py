@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The parameters of PostgreSQL: their defaults, those that are refused, and those in effect. Pure functions."""
+"""Compute the parameters of PostgreSQL, refuse harmful ones, and compare them with those in effect.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -94,7 +97,7 @@ Problem = tuple[str, str, str]  # what is wrong, its impact, and its cure
 
 
 def get_memory(resources: Mapping[str, Any]) -> int:
-    """Bytes that a member may use. 0 if that is unknown."""
+    """Return the bytes of memory that a member may use: its limit, or else its request, or else 0."""
     limit, request = (str((resources.get(kind) or {}).get("memory", "")) for kind in ("limits", "requests"))
     return parse_size(limit) or parse_size(request)
 
@@ -102,7 +105,12 @@ def get_memory(resources: Mapping[str, Any]) -> int:
 def make_parameters(
     requested: Mapping[str, Any], volume: int, memory: int, extensions: Collection[str] = ()
 ) -> dict[str, str]:
-    """All that the members get. ``volume`` and ``memory``: in bytes."""
+    """Return all parameters that the members get: the requested ones, and our defaults for the others.
+
+    Some defaults are computed from ``volume`` and ``memory``, which are in bytes. A ``memory`` of 0 is unknown. The
+    libraries that the ``extensions`` need are added to ``shared_preload_libraries``. The parameter LOADED gets a hash
+    of all the others.
+    """
     between_checkpoints = min(volume // 8, 16 * 2**30)
     sizes = {
         "max_wal_size": between_checkpoints,
@@ -119,26 +127,36 @@ def make_parameters(
 
 
 def _add_libraries(requested: str, extensions: Collection[str]) -> str:
-    """citus must be the first, and pg_stat_kcache must come after pg_stat_statements."""
+    """Return ``shared_preload_libraries`` with pg_stat_statements and the libraries of these extensions.
+
+    citus must be the first library, and pg_stat_kcache must come after pg_stat_statements.
+    """
     own = [name.strip() for name in requested.split(",") if name.strip()]
     libraries = dict.fromkeys([STATISTICS, *own, *(name for name in _PRELOADED if name in extensions)])
     return ", ".join(sorted(libraries, key=lambda name: name != "citus"))
 
 
 def _normalize(parameters: Mapping[str, Any]) -> dict[str, str]:
-    """PostgreSQL ignores the case of names."""
+    """Return parameters with their values as text, and their names in lower case, since PostgreSQL ignores case."""
     return {str(name).lower(): _format_value(value) for name, value in parameters.items()}
 
 
 def _format_value(value: Any) -> str:
-    """YAML reads on and off as booleans."""
+    """Return a value from the inventory as the text that PostgreSQL expects.
+
+    YAML reads on and off as booleans, so booleans are turned back into these words.
+    """
     if isinstance(value, bool):
         return "on" if value else "off"
     return ", ".join(map(_format_value, value)) if isinstance(value, list) else str(value)
 
 
 def find_refused(requested: Mapping[str, Any]) -> Iterator[Problem]:
-    """What PostgreSQL would accept, or could not even be asked."""
+    """Yield a problem for each requested parameter that is malformed, reserved, unsafe or harmful.
+
+    A trial would not find these problems, because PostgreSQL would accept the parameter, or could not even be asked
+    about it.
+    """
     names = [str(name).lower() for name in requested]
     for name, value in zip(names, requested.values(), strict=True):
         start, text = f"postgresql_parameters has {name!r}", _format_value(value)
@@ -158,7 +176,10 @@ def find_refused(requested: Mapping[str, Any]) -> Iterator[Problem]:
 
 
 def _parse_bytes(text: str, unit: int) -> int:
-    """0 for what is no size: the trial refuses that."""
+    """Return the bytes of a size such as ``128MB``, where a plain number counts in units of ``unit`` bytes.
+
+    Returns 0 for a text that is no size, which the trial refuses later.
+    """
     match = _SIZE.fullmatch(text.strip())
     if not match:
         return 0
@@ -167,13 +188,19 @@ def _parse_bytes(text: str, unit: int) -> int:
 
 
 def select_too_large(parameters: Mapping[str, str], memory: int) -> dict[str, int]:
-    """Those that do not fit into so many bytes of memory, with their own."""
+    """Return the memory parameters that need more than three quarters of ``memory``, each with its size.
+
+    All sizes are in bytes. The result is empty if ``memory`` is 0, which means unknown.
+    """
     sizes = {name: _parse_bytes(parameters.get(name, ""), unit) for name, unit in _IN_MEMORY.items()}
     return {name: size for name, size in sizes.items() if memory and size > _MOST * memory}
 
 
 def find_misfits(parameters: Mapping[str, str], volume: int, memory: int) -> Iterator[Problem]:
-    """``parameters``: from make_parameters."""
+    """Yield a problem for each way in which the parameters could exhaust a member's memory or fill its volume.
+
+    ``parameters`` is a result of ``make_parameters``. ``volume`` and ``memory`` are in bytes.
+    """
     for name, size in select_too_large(parameters, memory).items():
         message = f"{name} is {format_size(size)}, but a member has {format_size(memory)} of memory"
         yield message, "the members would be killed", "Lower it, or raise the limit in postgresql_resources"
@@ -190,37 +217,42 @@ def find_misfits(parameters: Mapping[str, str], volume: int, memory: int) -> Ite
 
 
 class Setting(NamedTuple):
-    """A row of pg_settings. ``file``: from which it was read."""
+    """Hold one parameter of a running server, from its row of pg_settings."""
 
     value: str
     context: str
     source: str
-    file: str
-    is_pending: bool
+    file: str  # The configuration file from which the value was read.
+    is_pending: bool  # A new value waits for a restart.
 
 
 @dataclass(frozen=True)
 class Differences:
-    """Between what a server should run with, and what it does. ``restart``: parameters that a restart applies.
-    ``lowered``: those among them that a standby only takes after its primary. ``overridden``: name → why."""
+    """List the parameters in which a running server differs from what it should run with."""
 
-    restart: list[str] = field(default_factory=list)
+    restart: list[str] = field(default_factory=list)  # The parameters that a restart applies.
+    # The parameters in restart that a standby only takes after its primary.
     lowered: list[str] = field(default_factory=list)
+    # Name → why that parameter is not in effect, although it needs no restart.
     overridden: dict[str, str] = field(default_factory=dict)
 
 
 def is_less(first: str, second: str) -> bool:
-    """False unless both are numbers, as PostgreSQL prints them."""
+    """Return whether two values of parameters are both whole numbers, and the first is the lower one."""
     return all(re.fullmatch("[0-9]{1,18}", each) for each in (first, second)) and int(first) < int(second)
 
 
 def compare(values: Mapping[str, str], running: Mapping[str, Setting]) -> Differences:
-    """``values``: from the trial. ``running``: of a server that has read these parameters."""
+    """Return which parameters of a server wait for a restart, and which are overridden.
+
+    ``values`` are the desired values, as the trial has shown them. ``running`` must be from a server that has already
+    read these parameters. A value that only holds for the asking session is ignored.
+    """
     found = Differences([name for name, each in running.items() if each.is_pending and name not in values])
     for name, value in values.items():
         setting = running.get(name)
         if setting is None:
-            found.restart.append(name)  # of a library that it has not loaded yet
+            found.restart.append(name)  # it belongs to a library that the server has not loaded yet
         elif setting.value == value or setting.source in _OF_SESSION:
             continue
         elif setting.file.endswith("postgresql.auto.conf") and not setting.is_pending:

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""How many connections to the primary the PgBouncers may keep. Pure functions."""
+"""Calculate how many connections to the primary the PgBouncers may keep.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ _SHARE = 0.75  # of the free connections, by default. The others are for clients
 
 
 def _count_free(parameters: Mapping[str, str]) -> int | None:
-    """Return how many connections are left for applications. None if a parameter is no plain number."""
+    """Return how many connections are left for applications, or None if a parameter is no plain number."""
     texts = [parameters.get(name, "0") for name in ("superuser_reserved_connections", "reserved_connections")]
     try:
         return int(parameters["max_connections"]) - sum(map(int, texts)) - _OF_OWN_ACCOUNTS
@@ -26,13 +29,21 @@ def _count_free(parameters: Mapping[str, str]) -> int | None:
 
 
 def choose_pool_size(requested: int, users: int, parameters: Mapping[str, str]) -> int:
-    """Return how many connections each PgBouncer may keep for one user. ``requested``: 0 for the default."""
+    """Return how many connections each PgBouncer may keep for one user.
+
+    That is ``requested``, unless it is 0. The default is from 1 to 10, and is chosen so that the pools of this number
+    of ``users`` take at most three quarters of the free connections, if that is possible.
+    """
     fitting = int(_SHARE * (_count_free(parameters) or 0) / (POOLERS * max(users, 1)))
     return requested or max(1, min(fitting, _LARGEST_DEFAULT))
 
 
 def check_pools(key: str, requested: int, users: int, parameters: Mapping[str, str]) -> list[Finding]:
-    """Check that all pools together fit the server. ``parameters``: all that the members get."""
+    """Return a risk if all pools together could take more connections than the server leaves for applications.
+
+    ``requested`` is the pool size, or 0 for the default. ``users`` is the number of users, and ``parameters`` are all
+    that the members get.
+    """
     size, free, users = choose_pool_size(requested, users, parameters), _count_free(parameters), max(users, 1)
     total = POOLERS * users * size
     if free is None or total <= free:

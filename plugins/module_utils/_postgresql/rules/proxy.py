@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The address of a PostgreSQL in each data plane: HAProxy, which asks the guards, and PgBouncer. Pure functions."""
+"""Render the proxies and Services that give a PostgreSQL a local address in each data plane.
+
+A proxy has HAProxy, which asks the guards where the primary is, and PgBouncer. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -49,9 +52,11 @@ _DRAIN_SECONDS = 30  # for open transactions, when a Pod is replaced
 
 
 def make_proxy(database: Database, setup: Setup, context: str, trusted: str) -> list[dict[str, Any]]:
-    """The objects in one data plane, the Deployment last. ``trusted``: the CAs of the members.
+    """Return the Services, the ConfigMap and, last, the Deployment of the proxies in one data plane.
 
-    A data plane without a member gets no secrets, and so no PgBouncer. KubeBlocks creates no Services there.
+    ``trusted`` are the CA certificates with which HAProxy checks the members. A data plane without a member gets no
+    Secrets, and so no PgBouncer. KubeBlocks creates no Services there, so in a mesh the list also has the Services of
+    the members.
     """
     files = {"haproxy.cfg": configure_haproxy(database, context), "start": START_HAPROXY, "stop": STOP_HAPROXY}
     files[HAPROXY_CA.name], volumes = trusted, []
@@ -80,7 +85,11 @@ def make_proxy(database: Database, setup: Setup, context: str, trusted: str) -> 
 
 
 def make_budget(deployment: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the PodDisruptionBudget of the proxies. It belongs to their Deployment, and is deleted with it."""
+    """Return the PodDisruptionBudget that lets only one proxy of this Deployment be evicted at a time.
+
+    The budget belongs to the Deployment, and is deleted with it. ``deployment`` must have been read from the cluster,
+    because its UID is needed.
+    """
     metadata = deployment["metadata"]
     owner = {"apiVersion": "apps/v1", "kind": "Deployment", "name": metadata["name"], "uid": metadata["uid"]}
     names = {key: metadata[key] for key in ("namespace", "name")}
@@ -99,7 +108,10 @@ def make_budget(deployment: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def make_external_services(database: Database, context: str, exposure: Exposure) -> list[dict[str, Any]]:
-    """For clients outside of the clusters. They lead to the proxy next to each member."""
+    """Return the Service for clients outside the clusters, which leads to the proxies in this data plane.
+
+    The list is empty if the data plane has no member, or if the exposure is neither a NodePort nor a load balancer.
+    """
     pods = database.members_in(context) if exposure.kind in (NODE_PORT, LOAD_BALANCER) else []
     names = {"namespace": database.namespace, "name": f"{database.name}-external"}
     metadata = [{**names, "labels": {DATABASE_LABEL: database.workload, MEMBER_LABEL: pod}} for pod in pods]
@@ -107,7 +119,11 @@ def make_external_services(database: Database, context: str, exposure: Exposure)
 
 
 def render_urls(endpoints: Sequence[Mapping[str, Any]], settings: RenderSettings) -> str:
-    """Connection strings without a password, as variables of a shell."""
+    """Return the connection strings of a PostgreSQL as assignments to shell variables, without a password.
+
+    There are URLs for writes, reads and the pool through the local proxy, for the members themselves, and for the
+    ``endpoints`` outside the clusters. If the settings have a folder for certificates, ``PGSSLROOTCERT`` is set too.
+    """
     local = f"{settings.name}.{settings.namespace}.svc"
     members = [
         f"{pod}.{settings.namespace}.svc:{PORT}" for pod in Database("", settings.name, POSTGRESQL, (), MEMBERS).pods
@@ -124,6 +140,7 @@ def render_urls(endpoints: Sequence[Mapping[str, Any]], settings: RenderSettings
 
 
 def _make_container(name: str, image: str, command: Sequence[str], port: int) -> dict[str, Any]:
+    """Return a container of a proxy, which mounts the programs and has started when ``port`` is open."""
     return {
         "name": name,
         "image": image,
@@ -135,6 +152,7 @@ def _make_container(name: str, image: str, command: Sequence[str], port: int) ->
 
 
 def _make_pooler(image: str, peers: str) -> dict[str, Any]:
+    """Return the container of the pooler, which finds all poolers in its cluster by the DNS name ``peers``."""
     variables = make_variables({"PYTHONPATH": str(PROGRAMS.parent), PEERS_VARIABLE: peers, **VERIFIED})
     variables.append({"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}})
     container = _make_container("pgbouncer", image, make_command(pooler), POOL_PORT)
@@ -143,12 +161,17 @@ def _make_pooler(image: str, peers: str) -> dict[str, Any]:
 
 
 def make_settings_annotation(setup: Setup) -> dict[str, str]:
+    """Return the annotation for a Deployment with a hash of the Pod settings and the resources of the proxies.
+
+    The hash changes when a setting is removed, so that the Deployment is written again.
+    """
     return {_SETTINGS: make_id(json.dumps([setup.pod_settings, setup.proxy_resources], sort_keys=True))}
 
 
 def _make_deployment(
     database: Database, containers: list[dict[str, Any]], volumes: list[dict[str, Any]], setup: Setup
 ) -> dict[str, Any]:
+    """Return the Deployment of the proxies in one data plane, whose Pods prefer different nodes."""
     labels = {LABEL: database.name}
     apart = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": labels}}
     pod = {
@@ -174,9 +197,11 @@ def _make_deployment(
 
 
 def _make_service_spec(database: Database, context: str) -> dict[str, Any]:
+    """Return the spec of a Service for the proxies, with the port of the pool only beside a member."""
     ports = {"write": PORT, "read": READ_PORT} | ({"pool": POOL_PORT} if database.members_in(context) else {})
     return {"selector": {LABEL: database.name}, "ports": make_ports(ports)}
 
 
 def _make_service(metadata: Mapping[str, Any], spec: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a Service with this metadata and spec."""
     return {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The configuration files of HAProxy and PgBouncer. Pure functions."""
+"""Provide the configuration files of HAProxy and PgBouncer, and the scripts that start and stop HAProxy.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,7 @@ from ..pod.places import (
 from .pools import FOR_LOGINS
 
 READ_PORT, METRICS_PORT = 5433, 8404
-HAPROXY_CA = PROGRAMS / "ca.pem"  # it only reads that when it starts, so another one gives it new Pods
+HAPROXY_CA = PROGRAMS / "ca.pem"  # HAProxy only reads this file when it starts, so another CA means new Pods
 # A guard holds a check until it has news, so the next one may follow at once.
 _CHECK = f"check port {GUARD_PORT} check-ssl verify required ca-file {HAPROXY_CA}"
 _CHECK += " rise 1 fall 2 fastinter 20ms downinter 200ms"
@@ -142,7 +145,10 @@ log_disconnections = 0
 
 
 def configure_haproxy(database: Database, context: str) -> str:
-    """Return the configuration for the proxies in this data plane."""
+    """Return the content of ``haproxy.cfg`` for the proxies in this data plane.
+
+    The port for writes leads to the primary. The port for reads prefers the member in this data plane.
+    """
     pods = database.pods
     local = database.members_in(context)
     # The time limit is for data that a member does not acknowledge. HAProxy ignores it without the prefix ipv4@.
@@ -169,9 +175,9 @@ def configure_haproxy(database: Database, context: str) -> str:
 
 
 def _make_backend(primary: str, addresses: Mapping[str, str]) -> str:
-    """Return the backend for the sessions of this member. They end when another member has become the primary.
+    """Return the HAProxy backend for the sessions of one member, which end when another member is the primary.
 
-    HAProxy can only do that for the sessions of a backup server, so this member is the backup for the others.
+    HAProxy can only end the sessions of a backup server in that way, so this member is the backup for the others.
     """
     lines = [f"backend {primary}", f"  {addresses[primary]} backup"]
     for pod, address in addresses.items():

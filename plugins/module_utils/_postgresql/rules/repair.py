@@ -1,5 +1,9 @@
 # Private to this collection.
-"""Which cure a member of PostgreSQL needs. Whether it may lose its data is decided in changes.py. Pure functions."""
+"""Decide which cure a member of a PostgreSQL needs: a new Pod, a new copy of the data or a new volume.
+
+Whether the member may lose its data is decided in changes.py. An argument ``states`` has several readings of one
+member, with the latest last. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +21,17 @@ _FULL = 2**25  # bytes; with less, there is no room for the next two files of th
 
 
 def _is_full(member: Member) -> bool:
+    """Return whether a member's volume is known to have no room for the next two WAL files."""
     return member.sample is not None and member.sample.get("free", _FULL) < _FULL
 
 
 def needs_reserve(members: Members) -> bool:
-    """A single member whose volume is full gets a new copy or a new volume instead, while the others go on."""
+    """Return whether the members must use the reserves on their full volumes, and become read-only.
+
+    That is so if a volume is full, and either fewer than two members work with room left, or only some members are
+    read-only so far. A single member whose volume is full gets a new copy of the data or a new volume instead, while
+    the others go on.
+    """
     full = [each for each in members.by_pod.values() if _is_full(each)]
     working = [each for each in members.by_pod.values() if each.report and each.report.is_working and each not in full]
     done = [each for each in members.reports.values() if each.is_read_only]
@@ -29,13 +39,20 @@ def needs_reserve(members: Members) -> bool:
 
 
 def may_go_on(members: Members) -> bool:
-    """Whether two members are not known to be full. They may only be restarting, or electing a primary."""
+    """Return whether at least two members are not known to have full volumes.
+
+    Such members may go on without their reserves, because they may only be restarting, or electing a primary.
+    """
     return sum(not _is_full(each) for each in members.by_pod.values()) >= 2
 
 
 def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tuple[str, str]:
-    """The cure and its reason, or two empty strings. ``history``: several readings, the latest last. ``is_named``: a
-    person has asked for a new volume."""
+    """Return the cure that the member ``pod`` needs and the reason, or two empty strings if it needs none.
+
+    The cure is NEW_POD, NEW_COPY or NEW_VOLUME. A member that still makes progress by itself gets none. ``history`` has
+    several readings of all members, with the latest last. ``is_named`` says that a person has asked for a new volume
+    for this member, and only then is NEW_VOLUME chosen.
+    """
     states = [each.by_pod[pod] for each in history]
     now = states[-1]
     if is_named and (reason := _find_volume_problem(now, history[-1])):
@@ -50,7 +67,7 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
 
 
 def _find_volume_problem(member: Member, members: Members) -> str:
-    """For which even a member that works may get a new volume."""
+    """Return a reason for which even a member that works may get a new volume, or an empty string."""
     if member.claim and member.claim["metadata"].get("deletionTimestamp"):
         return "the old one is being deleted"
     if member.report and member.report.has_bad_pages:
@@ -59,6 +76,7 @@ def _find_volume_problem(member: Member, members: Members) -> str:
 
 
 def _choose_for_standby(states: Sequence[Member], members: Members) -> tuple[str, str]:
+    """Return the cure and its reason for an unhealthy member whose guard answers, or two empty strings."""
     if _has_stopped_replaying(states, members):
         return NEW_POD, "it does not replay the WAL that it has"
     reason = _find_data_problem(states, members)
@@ -66,7 +84,11 @@ def _choose_for_standby(states: Sequence[Member], members: Members) -> tuple[str
 
 
 def _is_dead(pod: str, history: Sequence[Members]) -> bool:
-    """For one whose guard does not answer. The way into its container may be the cause, so the others must agree."""
+    """Return whether a member whose guard does not answer really does not run.
+
+    The way into its container may be the cause, so no other member may hear it or stream to it. If no other guard
+    answers, the state of its container decides.
+    """
     if any(each.by_pod[pod].settings for each in history):
         return False
     signs = [pod in (*each.guard.heard, *each.confirming) for each in history[-1].reports.values() if each.guard]
@@ -74,7 +96,11 @@ def _is_dead(pod: str, history: Sequence[Members]) -> bool:
 
 
 def _has_stopped_replaying(states: Sequence[Member], members: Members) -> bool:
-    """As when its startup process hangs. It confirms commits, so the third member must do that too."""
+    """Return whether a replica streams without replaying anything, and can be spared for a restart.
+
+    That happens when its startup process hangs. Such a replica still confirms commits, so the third member must confirm
+    them too.
+    """
     primary, reports = members.primary, [each.report for each in states]
     is_spare = bool(primary and primary.report and len(primary.report.confirming) == 2)
     positions = {each.lsn if each and each.is_streaming else 0 for each in reports}
@@ -82,19 +108,23 @@ def _has_stopped_replaying(states: Sequence[Member], members: Members) -> bool:
 
 
 def _is_short_alone(member: Member, members: Members) -> bool:
-    """It works, but keeps all of them read-only."""
+    """Return whether this member is read-only and alone lacks room, so that it keeps all members read-only."""
     short = [each.pod for each in members.by_pod.values() if not each.has_room]
     return member.report is not None and member.report.is_read_only and short == [member.pod]
 
 
 def rank_cure(member: Member, cure: str) -> tuple[bool, int]:
-    """The lowest comes first. Whether data may be deleted depends on the others: that they run, and on their votes."""
+    """Return the key by which cures are sorted: new Pods first, and then the members with the oldest votes.
+
+    The order matters, because whether a member's data may be deleted depends on the other members: on whether they run,
+    and on their votes.
+    """
     guard = member.report.guard if member.report else None
     return cure != NEW_POD, (guard.number or 0) if guard else 0
 
 
 def _is_waiting(states: Sequence[Member]) -> bool:
-    """Whether it has got a new volume already: it waits for the others, or copies their data."""
+    """Return whether a member has got a new volume already, and waits for the others or copies their data."""
     sizes = {each.sample.get("free") for each in states if each.sample}
     report = states[-1].report
     if not (report and report.guard and report.guard.role == EMPTY) or report.copy_error:
@@ -103,7 +133,10 @@ def _is_waiting(states: Sequence[Member]) -> bool:
 
 
 def _is_catching_up(states: Sequence[Member]) -> bool:
-    """As after its copy. One that stops again and again replays the same WAL each time."""
+    """Return whether a member has advanced in the later half of the readings, as it does after copying the data.
+
+    A member that stops again and again does not count, because it replays the same WAL each time.
+    """
     late = states[len(states) // 2 :]
     roles = {each.role for each in late}
     positions = {(each.report.lsn, each.segment) for each in late if each.report} - {(0, "")}
@@ -111,22 +144,26 @@ def _is_catching_up(states: Sequence[Member]) -> bool:
 
 
 def _find_data_problem(states: Sequence[Member], members: Members) -> str:
-    """Empty if it makes progress, or does not hear a primary."""
+    """Return why a member needs a new copy of the data, or an empty string.
+
+    The result is empty if the member makes progress, or does not hear a primary.
+    """
     report, primary = states[-1].report, members.primary
     if not (report and report.guard and primary and primary.pod in report.guard.heard):
         return ""
     roles = {each.role for each in states}
-    # Its own word is not enough: a receiver that the primary turns away is also streaming for a moment.
+    # The member's own report is not enough: a receiver that the primary turns away is also streaming for a moment.
     if EMPTY in roles or (report.is_streaming and primary.report and report.pod in primary.report.confirming):
         return ""
     if report.guard.number is None:
         return "its data has an unknown age"
-    if all(map(_is_full, states)):  # it ends in each recovery, and may never be seen stopped
+    if all(map(_is_full, states)):  # its server exits during each recovery, and may never be seen stopped
         return "its volume has no room for the WAL that it lacks"
     return _find_standstill(states, roles)
 
 
 def _find_standstill(states: Sequence[Member], roles: set[str]) -> str:
+    """Return why a member has made no progress during these readings, or an empty string if that is not certain."""
     # On a busy node, Patroni may not have tried yet. And after one stop, it may be in a long recovery.
     has_tried = bool(states[0].report and states[0].report.scope) or any(each.is_refused for each in states)
     if has_tried and STOPPED in {each.role for each in states[len(states) // 2 :]} and STANDBY not in roles:
@@ -138,7 +175,10 @@ def _find_standstill(states: Sequence[Member], roles: set[str]) -> str:
 
 
 def _keeps_its_position(states: Sequence[Member]) -> bool:
-    """Check whether a standby has replayed nothing. A single answer among timeouts does not show that."""
+    """Return whether a standby has replayed nothing during these readings.
+
+    A single answer among timeouts does not show that.
+    """
     readings = [each.report.lsn for each in states if each.report and each.role == STANDBY]
     answers = [lsn for lsn in readings if lsn]
     return len(set(answers)) == 1 and (len(answers) > 1 or answers == readings)

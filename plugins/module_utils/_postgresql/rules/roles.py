@@ -1,5 +1,9 @@
 # Private to this collection.
-"""The users and databases of the inventory: what is refused, and the SQL that makes them. Pure functions."""
+"""Check the users and SQL databases of the inventory, and plan the SQL that creates and changes them.
+
+An entry is one item of a list in the inventory, such as ``postgresql_users``. A team is a user that is no superuser.
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +68,7 @@ _READ_COLLATION = """
 SELECT coalesce(to_jsonb(c) -> 'colllocale', to_jsonb(c) -> 'colliculocale')::text FROM pg_collation c
 WHERE collnamespace = pg_my_temp_schema()
 """
-# The owner of a database can set these for all who connect to it, and Patroni does so for a logical slot.
+# The owner of a database can set these for all who connect to it, and Patroni connects to it for a logical slot.
 _PINNED = {
     "role": "none",
     "local_preload_libraries": "",
@@ -75,34 +79,40 @@ _PINNED = {
 
 @dataclass(frozen=True)
 class Catalog:
-    """The answer to READ_CATALOG, by names. Never print it."""
+    """Hold the roles, SQL databases and extensions of a server by name, as READ_CATALOG returns them.
+
+    Never print a catalog, because it has the verifiers of passwords.
+    """
 
     roles: Mapping[str, Entry]
     databases: Mapping[str, Entry]
     extensions: Mapping[str, Entry]  # those of the image, each with ``trusted`` and ``requires``
-    of_postgres: Mapping[str, str]  # the settings of that user in all databases
-    settings: Sequence[str]
+    of_postgres: Mapping[str, str]  # the settings that the user postgres has for all databases
+    settings: Sequence[str]  # the names of all parameters that the server knows
 
     def is_open(self, name: str) -> bool:
-        """Check whether this database exists, and takes connections."""
+        """Return whether this SQL database exists, and allows connections."""
         return bool(self.databases.get(name, {}).get("datallowconn"))
 
     def is_ready(self, entry: Entry) -> bool:
-        """Check whether the database of this entry is open, and already has its owner."""
+        """Return whether the SQL database of this entry is open, and already has the owner that the entry names."""
         return self.is_open(entry["name"]) and entry["owner"] in ("", self.databases[entry["name"]]["owner"])
 
     def belongs_to_superuser(self, name: str) -> bool:
-        """Check the owner of this database. One that is about to be created belongs to postgres."""
+        """Return whether a superuser owns this SQL database.
+
+        A database that is about to be created counts as belonging to postgres.
+        """
         return bool(self.roles.get(self.databases.get(name, {}).get("owner", "postgres"), {}).get("rolsuper"))
 
     def list_teams(self, name: str, besides: str) -> list[str]:
-        """Return the other users who own this database or objects in it, and are no superusers."""
+        """Return the users who own this SQL database or objects in it, except for superusers and ``besides``."""
         return sorted({*self.databases.get(name, {}).get("teams", ())} - {besides})
 
 
 @dataclass(frozen=True)
 class Step:
-    """One change in the server."""
+    """Describe one change in the server, with the SQL statements that make it."""
 
     line: str  # what it does, without a password
     statements: Sequence[str]
@@ -111,16 +121,17 @@ class Step:
 
 
 def quote_name(name: str) -> str:
+    """Quote a name as an SQL identifier."""
     return '"{}"'.format(name.replace('"', '""'))
 
 
 def quote_text(text: str) -> str:
-    """With any value of standard_conforming_strings."""
+    """Quote a text as an SQL string, which is read the same with any value of ``standard_conforming_strings``."""
     return "E'{}'".format(text.replace("\\", "\\\\").replace("'", "''"))
 
 
 def show(name: str) -> str:
-    """For a message."""
+    """Return a name as it should appear in a message: unchanged if it is plain, and otherwise quoted as in JSON."""
     return name if re.fullmatch(r"[\w.-]+", name) else json.dumps(name, ensure_ascii=not name.isprintable())
 
 
@@ -135,7 +146,7 @@ def make_database_change(name: str, *statements: str) -> list[str]:
 
 
 def _make_transaction(row: str, statements: Sequence[str]) -> list[str]:
-    """Lock this row of a catalog first.
+    """Return a transaction that first locks a row of a system catalog, and then runs these statements.
 
     ALTER and REVOKE fail if another transaction commits a change of their row while they wait. A team that did that
     again and again would keep a password or a right. The lock waits instead, and pod/commands.py ends what blocks it.
@@ -146,28 +157,33 @@ def _make_transaction(row: str, statements: Sequence[str]) -> list[str]:
 
 
 def select(entries: Sequence[Entry], state: str = PRESENT) -> dict[str, Entry]:
+    """Return the entries of the inventory that have this state, by name."""
     return {each["name"]: each for each in entries if each["state"] == state}
 
 
 def list_extensions(database: Entry) -> list[Entry]:
-    """An entry can be just a name."""
+    """Return the extensions in the entry of a SQL database, each as a dictionary with ``name`` and ``state``.
+
+    In the inventory, an extension can be just a name, which means that it is to be present.
+    """
     return [
         {"state": PRESENT, **(each if isinstance(each, dict) else {"name": each})} for each in database["extensions"]
     ]
 
 
 def list_databases_of(user: Entry, databases: Sequence[Entry]) -> list[str]:
-    """Those that are meant for it, its own first."""
+    """Return the SQL databases that the inventory gives to a user: first those it owns, then those it lists."""
     own = [name for name, each in select(databases).items() if each["owner"] == user["name"]]
     return [*dict.fromkeys([*own, *user["databases"]])]
 
 
 def _parse_flags(user: Entry) -> list[str]:
+    """Return the keywords in a user's ``role_attr_flags`` in capital letters, such as ``NOLOGIN``."""
     return str(user["role_attr_flags"]).replace(",", " ").upper().split()
 
 
 def find_refused_entries(users: Sequence[Entry], databases: Sequence[Entry]) -> Iterator[Problem]:
-    """What can be seen without a server."""
+    """Yield each problem in the entries of users and SQL databases that can be seen without a server."""
     for variable, entries in (("postgresql_users", users), ("postgresql_databases", databases)):
         for name, count in Counter(each["name"] for each in entries).items():
             if count > 1 or not 0 < len(name.encode()) <= _MAX_NAME or "\0" in name or name == "pgbouncer":
@@ -185,7 +201,10 @@ def find_refused_entries(users: Sequence[Entry], databases: Sequence[Entry]) -> 
 
 
 def find_refused_renewals(users: Sequence[Entry], names: Sequence[str]) -> Iterator[Problem]:
-    """``names``: of those that are to get a generated password."""
+    """Yield a problem for each of the users in ``names`` that cannot get a newly generated password.
+
+    A user cannot get one if it is unknown, or if the inventory sets its password.
+    """
     for name in names:
         start = f"postgresql_new_passwords has {show(name)}"
         if name not in (*ACCOUNTS, *select(users)):
@@ -199,6 +218,7 @@ def find_refused_renewals(users: Sequence[Entry], names: Sequence[str]) -> Itera
 
 
 def _find_user_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str]:
+    """Yield a phrase for each mistake in the entry of one user."""
     name, password = user["name"], user["password"]
     if password is not None and (not password or "\0" in password):
         yield "its password is empty, or has a zero byte"
@@ -221,6 +241,7 @@ def _find_user_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str
 
 
 def _find_access_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str]:
+    """Yield a phrase for each SQL database of a user or of its Secret that the inventory does not provide."""
     meant = list_databases_of(user, databases)
     if unknown := sorted({*user["databases"]} - {"postgres", *select(databases)}):
         yield f"its database {show(unknown[0])} is not in postgresql_databases"
@@ -231,6 +252,7 @@ def _find_access_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[s
 
 
 def _find_database_problems(database: Entry, absent_users: Mapping[str, Entry]) -> Iterator[str]:
+    """Yield a phrase for each mistake in the entry of one SQL database."""
     if database["name"] in _OWN_DATABASES[1:] or (
         database["name"] == "postgres" and (database["state"] == ABSENT or database["owner"])
     ):
@@ -243,18 +265,21 @@ def _find_database_problems(database: Entry, absent_users: Mapping[str, Entry]) 
 
 
 def list_other_options(database: Entry, existing: Entry) -> dict[str, str]:
-    """Return the options that cannot be changed, and that the inventory spells differently, with the server's value."""
+    """Return the server's value of each unchangeable option of a SQL database that the entry spells differently.
+
+    These options are the encoding and the locales. ``existing`` is what the catalog has about the database.
+    """
     stored = {option: existing[key] or "" for option, key in _FIXED.items() if database[option]}
     return {option: value for option, value in stored.items() if _simplify(database[option]) != _simplify(value)}
 
 
 def _simplify(name: str) -> str:
-    """UTF-8 and utf8 are the same."""
+    """Return a name with only its letters and digits, in lower case, so that UTF-8 and utf8 are equal."""
     return re.sub("[^a-z0-9]", "", name.lower())
 
 
 def make_spelling_query(option: str, value: str) -> list[str]:
-    """Return statements that print in JSON how PostgreSQL would store this option, such as UTF8 for unicode."""
+    """Return statements that print in JSON how PostgreSQL would save this option, such as UTF8 for unicode."""
     if option == "encoding":
         return [f"SELECT to_json(pg_encoding_to_char(pg_char_to_encoding({quote_text(value)})))::text"]
     if option == "icu_locale":
@@ -281,11 +306,12 @@ def find_owner_problem(database: Entry, users: Sequence[Entry], catalog: Catalog
 
 
 def has_password(name: str, password: str, catalog: Catalog) -> bool:
+    """Return whether the role ``name`` exists in the catalog, and has a SCRAM verifier of this password."""
     return fits_verifier(password, catalog.roles.get(name, {}).get("rolpassword") or "")
 
 
 def is_unlocking(user: Entry, catalog: Catalog) -> bool:
-    """Check whether this entry gives LOGIN to an existing user who lacks it."""
+    """Return whether this entry gives LOGIN to an existing user who lacks it."""
     existing = catalog.roles.get(user["name"])
     return existing is not None and not existing["rolcanlogin"] and "LOGIN" in _parse_flags(user)
 
@@ -310,13 +336,16 @@ def make_unlock_risk(key: str, name: str, catalog: Catalog, pods: Sequence[str])
 
 
 def plan_user(user: Entry, verifier: str, catalog: Catalog) -> Iterator[Step]:
-    """``verifier``: of its new password. It is empty if the password stays."""
+    """Yield the step that creates a user, or that changes its attributes and password if they differ.
+
+    ``verifier`` is that of the new password, or empty if the password stays.
+    """
     name, existing = user["name"], catalog.roles.get(user["name"], {})
     changes = [flag for flag in _parse_flags(user) if existing.get(_FLAGS[flag.removeprefix("NO")]) != (flag in _FLAGS)]
     if user["conn_limit"] not in (None, existing.get("rolconnlimit")):
         changes.append(f"CONNECTION LIMIT {user['conn_limit']}")
     statements = [f"ALTER ROLE {quote_name(name)} {each}" for each in changes]
-    if "REPLICATION" in changes:  # members have 5 s, in which a reader does not answer while it is busy
+    if "REPLICATION" in changes:  # the timeout for members is 5 s, in which a busy reader may not answer
         statements.append(f"ALTER ROLE {quote_name(name)} SET wal_sender_timeout = '1min'")
     if verifier:
         changes.append("a new password")
@@ -328,7 +357,10 @@ def plan_user(user: Entry, verifier: str, catalog: Catalog) -> Iterator[Step]:
 
 
 def plan_database(database: Entry, catalog: Catalog) -> Iterator[Step]:
-    """Open this database after ``plan_creation``, and set its limit of connections."""
+    """Yield the steps that open a SQL database after ``plan_creation``, and set its limit of connections.
+
+    PUBLIC loses its rights on the database when that is opened. A step that is not needed is left out.
+    """
     name, alter = database["name"], f"ALTER DATABASE {quote_name(database['name'])}"
     if not catalog.is_open(name):
         closing = f"REVOKE ALL ON DATABASE {quote_name(name)} FROM PUBLIC"
@@ -340,7 +372,7 @@ def plan_database(database: Entry, catalog: Catalog) -> Iterator[Step]:
 
 
 def plan_creation(database: Entry) -> Step:
-    """Create this database. It belongs to postgres at first, and nobody can connect to it."""
+    """Return the step that creates a SQL database, which at first belongs to postgres and allows no connections."""
     options = [f"{option} {quote_text(database[option])}" for option in _FIXED if database[option]]
     options += ["LOCALE_PROVIDER icu"] if database["icu_locale"] else []
     # No other template than template0 can get another encoding or locale.
@@ -350,7 +382,10 @@ def plan_creation(database: Entry) -> Step:
 
 
 def _get_privileges(name: str) -> str:
-    """Return what a user of this database gets. With any privilege on it, another user could lock its row."""
+    """Return the privileges that a user of this SQL database gets, as they are written in GRANT.
+
+    With any privilege on the database, another user could lock its row.
+    """
     return "CONNECT" if name in _OWN_DATABASES else "CONNECT, TEMPORARY"
 
 
@@ -360,10 +395,11 @@ def make_grant(name: str, user: str) -> str:
 
 
 def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
-    """Decide who may connect to this database.
+    """Yield the steps that grant and revoke the right to connect to one SQL database, as the inventory says.
 
-    PostgreSQL lets everybody connect to a new one. That ends when the inventory has a user, but the users that were
-    made with SQL keep what they had.
+    PostgreSQL lets everybody connect to a new database. That ends when the inventory has a user, or declares this
+    database and it is not ``postgres``. The users that were made with SQL keep what they had. The sessions of users who
+    lose the right are ended.
     """
     declared, existing = {each["name"] for each in users} | {*ROLES}, catalog.databases[name]
     others = {user for user, each in catalog.roles.items() if each["rolcanlogin"] and not each["rolsuper"]} - declared
@@ -384,7 +420,10 @@ def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], c
 
 
 def _revoke(name: str, database: Entry, users: Sequence[str]) -> Iterator[str]:
-    """Only its grantor can take a right back. The newest goes first, since it can depend on an older one."""
+    """Yield the statements that take the right to connect to a SQL database away from these users.
+
+    Only its grantor can take a right back. The newest grant goes first, since it can depend on an older one.
+    """
     for user, grantor in reversed(database["grants"]):
         if user in users:
             yield f"SET ROLE {quote_name(grantor)}"
@@ -393,7 +432,11 @@ def _revoke(name: str, database: Entry, users: Sequence[str]) -> Iterator[str]:
 
 
 def plan_pins(name: str, catalog: Catalog) -> Iterator[Step]:
-    """What is set for a user in a database outranks what is set for the database."""
+    """Yield a step that shields the sessions of postgres from the settings of a SQL database that a team owns.
+
+    The owner could otherwise stop Patroni with a setting such as ``lock_timeout``. The step sets these parameters for
+    postgres in that database, because what is set for a user in a database outranks what is set for the database.
+    """
     existing = catalog.databases[name]
     missing = [each for each in _PINNED if each in catalog.settings and each not in existing["pinned"]]
     if missing and not catalog.belongs_to_superuser(name):
@@ -405,5 +448,8 @@ def plan_pins(name: str, catalog: Catalog) -> Iterator[Step]:
 
 
 def plan_user_drop(name: str) -> Step:
-    """PostgreSQL refuses to drop a user that still owns something, or has other rights than ``plan_rights`` takes."""
+    """Return the step that drops a user and ends its sessions.
+
+    PostgreSQL refuses to drop a user that still owns something, or has other rights than ``plan_rights`` takes away.
+    """
     return Step(f"drop user {show(name)}", [*make_role_change(name, f"DROP ROLE {quote_name(name)}"), END_SESSIONS])

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The configuration of Patroni. Pure functions."""
+"""Render the configuration of Patroni, and compare it with the configuration that Patroni has.
+
+"Settings" are Patroni's dynamic configuration, which is in the coordinator. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -34,11 +37,12 @@ from .programs import WRAPPERS, make_command
 POSTGRESQL = "postgresql"  # name of the engine
 ETCD_PORT = 2379
 ARCHIVE_COMMAND = shlex.join(make_command(wal, "push", "%p"))
-# With backups. Replicas archive too, because a primary that is lost may not have. The timeout leaves 15 s of a minute.
+# The parameters of a database with backups. Replicas archive too, because a lost primary may not have archived its
+# last WAL. The timeout leaves 15 s for the upload, so that a commit is in the store within a minute.
 ARCHIVING = {"archive_mode": "always", "archive_command": ARCHIVE_COMMAND, "archive_timeout": "45s"}
-# In Patroni's dynamic configuration. None of them runs a program or lets anybody in.
+# The keys of Patroni's dynamic configuration that people may set. None of them runs a program or lets anybody in.
 _LEFT_TO_PEOPLE = ("pause", "slots")
-DECLARED = "declared"  # a key of our own in each of these slots that is in the inventory
+DECLARED = "declared"  # a key of our own, in each slot of Patroni's configuration that is in the inventory
 FIXED_PARAMETERS = {
     "unix_socket_directories": str(TEMPORARY),
     "restart_after_crash": "off",  # each run of the server has to begin with the wrapper
@@ -57,17 +61,21 @@ ACCESS = [
 
 
 def make_settings(parameters: Mapping[str, str], failover_seconds: int) -> dict[str, Any]:
-    """Patroni's dynamic configuration, which is in etcd."""
+    """Return Patroni's dynamic configuration, with these parameters of PostgreSQL in it.
+
+    Patroni keeps this configuration in the coordinator. ``failover_seconds`` is the time without a response after which
+    the guards give up a primary.
+    """
     return {
         "ttl": 20,  # the shortest that Patroni allows
         "loop_wait": 2,
         "retry_timeout": 5,
         # The guards replace a primary that does not come up. Patroni would also kill a winner that still replays.
         "primary_start_timeout": DAY,
-        # The guard compares the members. With the default, none would stand during a large import.
+        # The guard compares the members. With Patroni's default, none would be a candidate during a large import.
         "maximum_lag_on_failover": 2**50,
         "member_slots_ttl": 30 * DAY,  # by default, a member cannot catch up after half an hour
-        # Patroni would drop those of subscribers, also in the middle of their first copy.
+        # Patroni would drop the slots of subscribers, even while they copy their tables for the first time.
         "ignore_slots": [{"type": "logical"}],
         "synchronous_mode": False,  # with it, Patroni would change who confirms commits
         "failsafe_mode": True,
@@ -82,27 +90,38 @@ def make_settings(parameters: Mapping[str, str], failover_seconds: int) -> dict[
 
 
 def make_patch(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
-    """What differs, besides what is left to people. Empty if nothing does."""
+    """Return the desired settings of Patroni that differ from the observed ones, with None for a surplus key.
+
+    The keys ``pause`` and ``slots`` are left to people, and are ignored. The result is empty if nothing differs.
+    """
     return _select_different({name: each for name, each in observed.items() if name not in _LEFT_TO_PEOPLE}, desired)
 
 
 def list_replacements(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """The bodies for PUT, in their order. A PATCH could not remove a key whose value is null.
+    """Return the bodies of the PUT requests, in their order, that give Patroni the desired settings.
 
-    Patroni compares values as text, and does not store 20 in the place of "20" unless something else differs too.
+    The keys ``pause`` and ``slots`` keep their observed values. PUT is needed because a PATCH could not remove a key
+    whose value is null.
+
+    Patroni compares values as text, and does not save 20 in the place of "20" unless something else differs too. In
+    that case, a first body has an additional key.
     """
     whole = {name: each for name, each in observed.items() if name in _LEFT_TO_PEOPLE} | dict(desired)
     return [whole | {"is_replaced": True}, whole] if _is_same_text(observed, whole) else [whole]
 
 
 def _is_same_text(observed: Any, desired: Any) -> bool:
+    """Return whether two configurations are equal when their values are compared as text, as Patroni does."""
     if isinstance(observed, dict) and isinstance(desired, dict):
         return observed.keys() == desired.keys() and all(_is_same_text(observed[key], desired[key]) for key in desired)
     return str(observed) == str(desired)
 
 
 def _select_different(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
-    """None stands for a key that is not desired. As JSON, because 1.0 equals True for Python, and not for Patroni."""
+    """Return the desired values that differ from the observed ones, with None for a key that is not desired.
+
+    The values are compared as JSON, because 1.0 equals True for Python, but not for Patroni.
+    """
     different: dict[str, Any] = dict.fromkeys(name for name in observed if name not in desired)
     for name, value in desired.items():
         if json.dumps(observed.get(name), sort_keys=True) != json.dumps(value, sort_keys=True):
@@ -112,7 +131,11 @@ def _select_different(observed: Mapping[str, Any], desired: Mapping[str, Any]) -
 
 
 def list_foreign_settings(observed: Mapping[str, Any]) -> list[str]:
-    """Those that no inventory can ask for. ``observed``: empty if it is unknown."""
+    """Return the names of Patroni's settings that differ from ours in a way that no inventory can ask for.
+
+    A name can have a section, as in ``postgresql.pg_hba``. An empty ``observed`` means that the settings are unknown,
+    and gives an empty list.
+    """
     own = make_settings(get_parameters(observed), observed.get(FAILOVER_SECONDS, 0))
     patch = make_patch(observed, own) if observed else {}
     below = [f"postgresql.{name}" for name in patch.pop("postgresql", {})]
@@ -120,30 +143,42 @@ def list_foreign_settings(observed: Mapping[str, Any]) -> list[str]:
 
 
 def get_slots(settings: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the replication slots in Patroni's dynamic configuration, by name."""
     return _get_section(settings, "slots")
 
 
 def list_declared_slots(settings: Mapping[str, Any]) -> list[str]:
+    """Return the names of the slots in Patroni's dynamic configuration that have come from the inventory."""
     return [name for name in get_slots(settings) if DECLARED in _get_section(get_slots(settings), name)]
 
 
 def get_parameters(settings: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the parameters of PostgreSQL in Patroni's dynamic configuration, by name."""
     return _get_section(_get_section(settings, "postgresql"), "parameters")
 
 
 def _get_section(settings: Mapping[str, Any], name: str) -> Mapping[str, Any]:
-    """Empty if it has another form. Patroni stores any JSON."""
+    """Return a section of Patroni's settings, or an empty dictionary if it is missing or has another form.
+
+    Patroni saves any JSON that it is given.
+    """
     section = settings.get(name)
     return section if isinstance(section, dict) else {}
 
 
 def make_settings_id(settings: Mapping[str, Any]) -> str:
-    """Of those that an inventory chooses. They can have a password, so status only gets this."""
+    """Return a hash of the settings of Patroni that an inventory chooses: the parameters and the failover time.
+
+    A parameter can contain a password, so ``status`` only gets this hash.
+    """
     return make_id(json.dumps([get_parameters(settings), settings.get(FAILOVER_SECONDS)], sort_keys=True))
 
 
 def make_bootstrap(settings: Mapping[str, Any], *, is_restored: bool) -> dict[str, Any]:
-    """The part of Patroni's file that only counts when the database is created."""
+    """Return the section ``bootstrap`` of Patroni's file, which only counts when the database is created.
+
+    With ``is_restored``, Patroni runs pod/recovery.py instead of ``initdb``.
+    """
     if is_restored:
         method = {"command": shlex.join(make_command(recovery)), "no_params": True}
         return {"dcs": settings, "method": "restore", "restore": method}
@@ -151,7 +186,10 @@ def make_bootstrap(settings: Mapping[str, Any], *, is_restored: bool) -> dict[st
 
 
 def make_configuration(version: int, pod: str) -> dict[str, Any]:
-    """The rest of that file, which wins over what is in etcd. ``pod``: any member."""
+    """Return Patroni's configuration file without its section ``bootstrap``.
+
+    This file wins over the settings in the coordinator. It is the same for all members, so ``pod`` can be any of them.
+    """
     verified = {"sslmode": "verify-full", "sslrootcert": str(CA)}
     return {
         "restapi": {
@@ -183,11 +221,14 @@ def make_configuration(version: int, pod: str) -> dict[str, Any]:
 
 
 def make_guard_request(method: str, path: str) -> list[str]:
-    """A command for the container of a member. It fails unless the guard agrees."""
+    """Return a curl command that sends a request to the guard, from inside the container of its member.
+
+    The command fails unless the guard agrees.
+    """
     options = ["-s", "--fail", "--noproxy", "*", "--unix-socket", str(GUARD_SOCKET), "--request", method]
     return ["curl", *options, f"http://guard/{path}"]
 
 
 def get_programs(version: int) -> str:
-    """Their folder in the image."""
+    """Return the folder of the image that has the programs of this major version of PostgreSQL."""
     return f"/usr/lib/postgresql/{version}/bin"

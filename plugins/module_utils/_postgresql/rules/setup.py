@@ -1,5 +1,8 @@
 # Private to this collection.
-"""All that the objects of a PostgreSQL are made from. Pure functions."""
+"""Define the setup of a PostgreSQL, from which all its Kubernetes objects are rendered.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -28,23 +31,16 @@ OPTIONS = (
 
 @dataclass(frozen=True)
 class Setup:
-    """It is in an annotation of the Cluster, and so in the copies for a new control plane.
+    """Hold all settings of one PostgreSQL.
 
-    The fields up to ``storage_class`` never change. ``scope``: its name in etcd. ``etcd``: namespace/name.
-    ``etcd_hosts``: host and port of each etcd member, first those beside the members. ``mesh``: annotations of the
-    members' Services. ``etcd_contexts``: that of each etcd member if they use load balancers, and empty in a mesh.
-    ``has_tls``: only false if an earlier version has created it.
-    ``primary``: the context of its home, or empty. ``extensions``: that a database has got, and none has dropped.
-    ``is_logical``: whether it has had a logical slot. A server does not start with one, unless its wal_level fits.
-    ``backup_image``: the one with rclone, or empty without backups. ``restore``: what it is
-    restored from, until that is finished. The last three are the result of a trial: ``tried`` is its ``trial_id``,
-    ``patroni`` the version in the image, and ``values`` the parameters as PostgreSQL shows them.
+    The setup is saved as JSON in an annotation of the Cluster, and so it is also in the copies of the Cluster for a new
+    control plane. The fields up to ``storage_class`` never change. The last three fields are the result of a trial.
     """
 
-    scope: str
-    etcd: str
-    etcd_hosts: Sequence[str]
-    mesh: Mapping[str, str]
+    scope: str  # The name of the database in its coordinator.
+    etcd: str  # The coordinator, as namespace/name.
+    etcd_hosts: Sequence[str]  # The host:port of each etcd member, first those beside the members of the PostgreSQL.
+    mesh: Mapping[str, str]  # The annotations of the members' Services.
     version: int
     storage_class: str
     storage: str
@@ -54,54 +50,66 @@ class Setup:
     pull_secrets: Sequence[str]
     parameters: Mapping[str, Any]
     failover_seconds: int
-    backup_image: str = ""
-    # These four stay when backups are turned off.
+    backup_image: str = ""  # The image with rclone, or empty without backups.
+    # The next four fields keep their values when backups are turned off.
     backup_place: str = ""  # the address of the bucket, with the prefix
     backup_keep_days: float = 0
-    backup_former_days: Mapping[str, float] = field(default_factory=dict)  # of each place when it was left
+    # Place → its backup_keep_days at the time when the backups left that place.
+    backup_former_days: Mapping[str, float] = field(default_factory=dict)
     backup_changes: int = 0  # how often the place or the days have changed, or backups were turned on or off
-    primary: str = ""
+    primary: str = ""  # The context that is the home of the primary, or empty.
     pool_size: int = 0  # as it was requested, 0 for the default
     drain_seconds: int = 600  # for which a member that is evicted may wait for its turn
     # Context → UID of the cluster that has got the passwords for its member. See rules/fence.py.
     cluster_uids: Mapping[str, str] = field(default_factory=dict)
-    user_count: int = 0  # of the inventory, without our own accounts
+    user_count: int = 0  # the number of users in the inventory, without our own accounts
     proxy_resources: Mapping[str, Any] = field(default_factory=dict)
     tolerations: Sequence[Mapping[str, Any]] = field(default_factory=list)
     node_selector: Mapping[str, Any] = field(default_factory=dict)
     priority_class: str = ""
     pod_labels: Mapping[str, Any] = field(default_factory=dict)
     pod_annotations: Mapping[str, Any] = field(default_factory=dict)
+    # The extensions that the inventory has given to a SQL database, and has not dropped since.
     extensions: Sequence[str] = field(default_factory=list)
     locales: Sequence[str] = field(default_factory=list)  # of the databases in the inventory
+    # Whether the database has ever had a logical slot. A server with such a slot only starts if its wal_level fits.
     is_logical: bool = False
-    has_tls: bool = False
+    has_tls: bool = False  # Only false if an earlier version of this collection has created the database.
+    # Etcd member → its context, if the members use load balancers. It is empty in a mesh.
     etcd_contexts: Mapping[str, str] = field(default_factory=dict)
+    # What the database is restored from. It is empty when the restore is finished.
     restore: Mapping[str, Any] = field(default_factory=dict)
-    tried: str = ""
-    patroni: str = ""
-    values: Mapping[str, str] = field(default_factory=dict)
+    tried: str = ""  # The trial_id of the setup that was last tried.
+    patroni: str = ""  # The version of Patroni in the image.
+    values: Mapping[str, str] = field(default_factory=dict)  # The parameters as PostgreSQL shows them.
 
     @property
     def has_balancers(self) -> bool:
+        """Return whether the members reach each other through load balancers instead of a mesh."""
         return bool(self.etcd_contexts)
 
     @property
     def pod_settings(self) -> PodSettings:
+        """Return the settings that all Pods of the database get, such as tolerations and labels."""
         return make_pod_settings(vars(self))
 
     @property
     def definitions(self) -> str:
-        """How the names of its ComponentDefinitions begin."""
+        """Return the prefix with which the names of all ComponentDefinitions of this database begin."""
         return f"{DEFINITION}{make_id(self.scope)[:6]}-"
 
     @property
     def prefix(self) -> str:
-        """Of its keys in etcd."""
+        """Return the prefix of the database's keys in its coordinator, such as ``/service/db-1a2b3c4d/``."""
         return f"/service/{self.scope}/"
 
     @property
     def all_parameters(self) -> dict[str, str]:
+        """Return all parameters of PostgreSQL that the members get, by name.
+
+        The requested parameters win over the defaults, which depend on the version, the sizes, the backups and the
+        slots.
+        """
         own = (ARCHIVING if self.backup_image else {}) | ({"wal_level": "logical"} if self.is_logical else {})
         if self.backup_image and self.backup_keep_days:
             own |= {KEEP_DAYS: str(self.backup_keep_days), KEEP_PLACE: make_id(self.backup_place)}
@@ -114,10 +122,12 @@ class Setup:
 
     @property
     def trial_id(self) -> str:
+        """Return a hash of all that a trial tests: the image, the parameters, the extensions and the locales."""
         return make_id(json.dumps([self.image, self.all_parameters, self.extensions, self.locales], sort_keys=True))
 
     @property
     def settings(self) -> dict[str, Any]:
+        """Return the dynamic configuration that Patroni is to have, including the parameters of PostgreSQL."""
         return make_settings(self.all_parameters, self.failover_seconds)
 
     def __str__(self) -> str:
@@ -125,7 +135,10 @@ class Setup:
 
 
 def get_setup(body: Mapping[str, Any]) -> Setup:
-    """``body``: the Cluster. Raises ModuleError if this collection did not create it."""
+    """Return the setup that is saved in an annotation of the Cluster ``body``.
+
+    Raises ModuleError if the annotation is missing or invalid, as in a Cluster that this collection did not create.
+    """
     metadata = body["metadata"]
     try:
         return Setup(**json.loads(metadata["annotations"][ANNOTATION]))

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The replication slots of the inventory, which Patroni keeps on all members. Pure functions."""
+"""Check and configure the replication slots of the inventory, which Patroni keeps on all members.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,10 @@ _OF_MEMBER = re.compile(r".*_postgresql_\d")
 def find_refused_slots(
     slots: Sequence[Entry], databases: Sequence[Entry], parameters: Mapping[str, str]
 ) -> Iterator[Problem]:
-    """``parameters``: all that the members get."""
+    """Yield a problem for each slot with a bad name, an undeclared SQL database or too low a ``wal_level``.
+
+    ``parameters`` are all that the members get.
+    """
     names = [each["name"] for each in slots]
     for slot in slots:
         start = f"postgresql_slots has {show(slot['name'])}"
@@ -32,22 +38,31 @@ def find_refused_slots(
 
 
 def has_logical_slots(slots: Sequence[Entry]) -> bool:
+    """Return whether the inventory asks for a logical slot, which is a slot that names a SQL database."""
     return any(each["database"] for each in select(slots).values())
 
 
 def _describe(slot: Entry) -> dict[str, Any]:
+    """Return a slot of the inventory as Patroni's configuration has it, with our own key ``declared``."""
     logical = {"type": "logical", "database": slot["database"], "plugin": slot["plugin"]}
     return {**(logical if slot["database"] else {"type": "physical"}), DECLARED: True}
 
 
 def make_patch(slots: Sequence[Entry], configured: Mapping[str, Any]) -> dict[str, Any]:
-    """For the key slots of Patroni's configuration. Empty if nothing differs."""
+    """Return the patch that makes the key ``slots`` of Patroni's configuration agree with the inventory.
+
+    ``configured`` is the present value of that key. An absent slot gets None, which removes it. Slots that the
+    inventory does not name stay. The patch is empty if nothing differs.
+    """
     new = {name: _describe(each) for name, each in select(slots).items() if configured.get(name) != _describe(each)}
     return new | dict.fromkeys(select(slots, ABSENT).keys() & configured.keys())
 
 
 def find_changed_slots(slots: Sequence[Entry], existing: Mapping[str, Sequence[str]]) -> Iterator[Problem]:
-    """``existing``: the database and the plugin of each slot in the primary. Patroni would replace these."""
+    """Yield a problem for each existing slot to which the inventory gives another SQL database or plugin.
+
+    Patroni would replace such a slot. ``existing`` has the database and the plugin of each slot in the primary.
+    """
     for name, slot in select(slots).items():
         requested = [slot["database"], slot["plugin"] if slot["database"] else ""]
         if [*existing.get(name, requested)] != requested:
@@ -56,6 +71,6 @@ def find_changed_slots(slots: Sequence[Entry], existing: Mapping[str, Sequence[s
 
 
 def make_drop(name: str) -> str:
-    """A statement that leaves it alone while it is read."""
+    """Return a statement that drops a replication slot, unless somebody is reading from it."""
     condition = f"slot_name = {quote_text(name)} AND NOT active"
     return f"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE {condition}"  # noqa: S608 - quoted

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The names in the certificate of a PostgreSQL, and the Secrets with certificates in its Pods. Pure functions."""
+"""List the names in the certificate of a PostgreSQL, and the Secrets with certificates that its Pods mount.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -17,12 +20,19 @@ from .setup import get_setup
 
 
 def list_names(database: Database) -> list[str]:
-    """HAProxy passes TLS through, so clients look for the name of its Service in the certificate of a member."""
+    """Return the DNS names for the certificate of the members: those of the members and of the proxies' Services.
+
+    HAProxy passes TLS through, so clients look for the name of its Service in the certificate of a member.
+    """
     return list_service_names(database.namespace, [database.name, f"{database.name}-external", *database.pods])
 
 
 def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
-    """That of its own files, and that of its etcd's. None if an earlier version has created it."""
+    """Return descriptions of the two Secrets with certificates that are kept beside each member.
+
+    The first Secret has the certificate of the PostgreSQL, and the second has the client certificate for its
+    coordinator. The list is empty if an earlier version of this collection has created the database without TLS.
+    """
     database, setup = parse_database(cluster, POSTGRESQL), get_setup(cluster)
     members = (POSTGRESQL, database.labels)
     poolers = ("pgbouncer", {LABEL: database.name}, f"{database.name}-proxy-")
