@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Lists, adds and deletes the backups of a database, in a folder or in a bucket."""
+"""List, find and delete the backups of a database, and write their manifests, in a folder or a bucket."""
 
 from __future__ import annotations
 
@@ -20,35 +20,75 @@ STORE_OPTIONS: dict[str, Any] = {"folder": {"type": "path", "required": True}, "
 
 
 class Store(Protocol):
-    """Where files are kept. Each file appears under its name only when it is complete."""
+    """Describe a place that keeps the files of backups: a folder of this host, or a bucket in a store.
+
+    Each file appears under its name only when it is complete. The methods raise ModuleError.
+    """
 
     @property
-    def location(self) -> str: ...
-    def list_sizes(self) -> dict[str, int]: ...
-    def read(self, name: str) -> bytes: ...
-    def write(self, name: str, data: bytes) -> None: ...
-    def prepare(self, name: str) -> Path: ...
-    def add(self, source: Path, name: str) -> None: ...
-    def fetch(self, name: str) -> Path: ...
-    def discard(self, name: str) -> None: ...
-    def delete(self, name: str) -> None: ...
+    def location(self) -> str:
+        """Return the path of the folder or the URL of the bucket, for messages."""
+        ...
+
+    def list_sizes(self) -> dict[str, int]:
+        """Return the size in bytes of each file, by its name."""
+        ...
+
+    def read(self, name: str) -> bytes:
+        """Return the content of a small file, which is empty if the file does not exist."""
+        ...
+
+    def write(self, name: str, data: bytes) -> None:
+        """Write a small file, or replace it."""
+        ...
+
+    def prepare(self, name: str) -> Path:
+        """Create an empty temporary file on this host for the content of the file ``name``, and return its path."""
+        ...
+
+    def add(self, source: Path, name: str) -> None:
+        """Keep the finished temporary file ``source``, which ``prepare`` has created, as the file ``name``."""
+        ...
+
+    def fetch(self, name: str) -> Path:
+        """Return a path on this host with the content of a file. Call ``discard`` when it is no longer needed."""
+        ...
+
+    def discard(self, name: str) -> None:
+        """Delete the temporary file that ``prepare`` or ``fetch`` has created for this name, if there is one."""
+        ...
+
+    def delete(self, name: str) -> None:
+        """Delete a file and its temporary file, as far as they exist."""
+        ...
 
 
 def open_store(params: Mapping[str, Any]) -> Store:
-    """Raises ModuleError if the options cannot be used."""
+    """Return the bucket that a module's option ``s3`` names, or else the folder in its option ``folder``.
+
+    Raises ModuleError if the options cannot be used.
+    """
     folder = Folder(params["folder"])
     return Bucket(params["s3"], folder) if params["s3"] else folder
 
 
 def list_backups(store: Store, database: str) -> tuple[list[Backup], dict[str, int]]:
-    """The backups of a database, the oldest first, also those that are not complete. And the sizes of all files."""
+    """Read the manifests of a database's backups, including the backups that are not complete.
+
+    ``database`` is the result of ``make_database_key``. Returns the backups, the oldest first, and the size in bytes of
+    each file in that place, by its name. Raises ModuleError.
+    """
     sizes = store.list_sizes()
     parsed = [parse_manifest(name, store.read(name)) for name in select_manifests(sizes, database)]
     return [backup for backup in parsed if backup], sizes
 
 
 def find_backup(store: Store, name: str, database: str) -> Backup:
-    """A backup by its name, or the latest one of a database. Raises ModuleError if it does not exist or is damaged."""
+    """Return the complete backup with this name, or the latest one of ``database`` if the name is ``latest``.
+
+    A backup that is named may belong to another database. Raises ModuleError if the backup does not exist or is
+    damaged, or if the latest backup may not be the one that a person expects.
+    """
     owner = database if name == LATEST else name.rsplit("_", 2)[0]
     backups, sizes = list_backups(store, owner)
     usable = [backup for backup in backups if is_usable(backup, sizes) and name in (LATEST, backup.name)]
@@ -67,11 +107,16 @@ def find_backup(store: Store, name: str, database: str) -> Backup:
 
 
 def write_manifest(store: Store, backup: Backup) -> None:
+    """Write the manifest of a backup next to its snapshot, or replace it. Raises ModuleError."""
     store.write(backup.manifest, backup.to_json().encode())
 
 
 def delete_backup(store: Store, backup: Backup) -> None:
-    """If this is interrupted, the manifest says that the next run has to finish it."""
+    """Delete the snapshot and the manifest of a backup.
+
+    A complete backup first gets the state DELETING in its manifest, so that the next run finishes an interrupted
+    deletion. Raises ModuleError.
+    """
     store.discard(backup.snapshot)  # first, because without free space no manifest can be written
     if backup.state == COMPLETE:
         write_manifest(store, replace(backup, state=DELETING))

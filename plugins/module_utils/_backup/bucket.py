@@ -1,7 +1,8 @@
 # Private to this collection.
-"""Keeps backups in a bucket of an S3 store.
+"""Keep backups in a bucket of an S3 store.
 
-boto3 finds the credentials itself, in its environment variables, files or roles. So they are never options or results.
+boto3 finds the credentials itself, in its environment variables, files or roles. So the credentials are never options
+or results.
 """
 
 from __future__ import annotations
@@ -44,7 +45,11 @@ _CHECKSUM_SETTINGS = ("request_checksum_calculation", "response_checksum_validat
 
 
 class Bucket:
-    """S3 shows an object only when all of it was uploaded. ``folder``: where snapshots are until then."""
+    """Keep the files of backups as objects under one prefix of an S3 bucket.
+
+    S3 shows an object only when all of it was uploaded. Snapshots wait in ``folder`` before an upload and after a
+    download. The methods raise ModuleError.
+    """
 
     def __init__(self, options: Mapping[str, Any], folder: Folder) -> None:
         self._options, self._folder = options, folder
@@ -53,10 +58,11 @@ class Bucket:
 
     @property
     def location(self) -> str:
+        """Return the URL ``s3://bucket/prefix``, for messages."""
         return f"s3://{self._bucket}/{self._prefix}"
 
     def list_sizes(self) -> dict[str, int]:
-        """Object without the prefix → its size in bytes."""
+        """Return the size in bytes of each object directly under the prefix, by its name without the prefix."""
         with self._reported("list"):
             pages = self.client.get_paginator("list_objects_v2").paginate(
                 Bucket=self._bucket, Prefix=self._prefix, Delimiter="/"
@@ -65,7 +71,7 @@ class Bucket:
         return {entry["Key"].removeprefix(self._prefix): entry["Size"] for entry in objects}
 
     def read(self, name: str) -> bytes:
-        """A small object. Empty if another run has just deleted it."""
+        """Return the content of a small object, which is empty if another run has just deleted the object."""
         with self._reported("read from"):
             try:
                 response = self.client.get_object(Bucket=self._bucket, Key=self._prefix + name)
@@ -74,19 +80,25 @@ class Bucket:
             return bytes(response["Body"].read())
 
     def write(self, name: str, data: bytes) -> None:
+        """Upload these bytes as a small object, or replace the object."""
         with self._reported("write to"):
             self.client.put_object(Bucket=self._bucket, Key=self._prefix + name, Body=data)
 
     def prepare(self, name: str) -> Path:
+        """Create an empty temporary file on this host for the content of an object, and return its path."""
         return self._folder.prepare(name)
 
     def add(self, source: Path, name: str) -> None:
-        """Upload a finished file in parts, and delete it here."""
+        """Upload a finished temporary file in parts as the object ``name``, and delete the file on this host."""
         with self._reported("write to"):
             self.client.upload_file(str(source), self._bucket, self._prefix + name)
         self._folder.discard(name)
 
     def fetch(self, name: str) -> Path:
+        """Download an object into a temporary file that only its owner can read, and return the file's path.
+
+        Call ``discard`` when the file is no longer needed.
+        """
         path = self._folder.prepare(name)
         try:
             # download_file would replace the file by one that others can read.
@@ -98,16 +110,18 @@ class Bucket:
         return path
 
     def discard(self, name: str) -> None:
+        """Delete the temporary file for an object on this host, if there is one. The object is not touched."""
         self._folder.discard(name)
 
     def delete(self, name: str) -> None:
+        """Delete an object from the bucket, and its temporary file from this host."""
         with self._reported("delete from"):
             self.client.delete_object(Bucket=self._bucket, Key=self._prefix + name)
         self._folder.discard(name)
 
     @contextmanager
     def _reported(self, verb: str) -> Iterator[None]:
-        """Errors of boto3 as ModuleError. Their text has no credentials."""
+        """Turn the errors of boto3 in a ``with`` block into ModuleError. Their text has no credentials."""
         try:
             yield
         except (Boto3Error, BotoCoreError, ClientError, RetriesExceededError) as problem:
@@ -118,6 +132,7 @@ class Bucket:
 
 
 def _make_client(options: Mapping[str, Any]) -> Any:
+    """Return boto3's S3 client for the option ``s3``, or raise ModuleError if that is wrong or boto3 is missing."""
     try:
         session = boto3.session.Session(profile_name=options["profile"], region_name=options["region"])
     except NameError as problem:
@@ -136,6 +151,7 @@ def _make_client(options: Mapping[str, Any]) -> Any:
 
 
 def _make_config(options: Mapping[str, Any]) -> Any:
+    """Return the timeouts, retries, checksum settings and addressing style for boto3's S3 client."""
     settings: dict[str, Any] = {}
     if options["endpoint_url"]:
         known = [name for name in _CHECKSUM_SETTINGS if name in Config.OPTION_DEFAULTS]  # older versions add none

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Where the last backup of each database is. It is noted in the control plane, for people on other hosts."""
+"""Keep the record of each database's last backup in the control plane, for people on other hosts."""
 
 from __future__ import annotations
 
@@ -17,16 +17,23 @@ BACKUPS_CONFIG_MAP = "kubeblocks-multicluster-backups"
 
 
 def note_backup(control: Client, namespace: str, backup: Backup, location: str, author: str) -> None:
-    """``namespace``: of the operator. Raises ApiError."""
+    """Write the name, time, location and author of a database's new backup into the record of last backups.
+
+    That record is a ConfigMap in the control plane, in the operator's ``namespace``. Raises ApiError.
+    """
     note = {"name": backup.name, "time": backup.time, "location": location, "by": author}
     metadata = {"namespace": namespace, "name": BACKUPS_CONFIG_MAP, "labels": dict(OWN_LABELS)}
     body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}
     control.apply(object_path(body), body)
-    control.patch(object_path(body), {"data": {backup.database: json.dumps(note)}})  # those of others stay
+    control.patch(object_path(body), {"data": {backup.database: json.dumps(note)}})  # keeps other databases' notes
 
 
 def describe_last_backups(control: Client, namespace: str) -> dict[str, str]:
-    """By the key of each database in names of backups. Raises ApiError."""
+    """Return a line for each database that says when, by whom and where its last backup was saved.
+
+    The lines come from the record of last backups in the operator's ``namespace``, without its invalid entries. The
+    keys have the form ``namespace_name_component``. Raises ApiError.
+    """
     body = control.get(f"{collection_path('v1', 'ConfigMap', namespace)}/{BACKUPS_CONFIG_MAP}")
     lines = {}
     for key, text in ((body or {}).get("data") or {}).items():
@@ -38,4 +45,5 @@ def describe_last_backups(control: Client, namespace: str) -> dict[str, str]:
 
 
 def describe_age(backup: Backup) -> str:
+    """Return the time since a backup began, as a text for people."""
     return describe_duration(max(0.0, (datetime.now(UTC) - backup.began).total_seconds()))

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Tells the members of an etcd when the load balancer of one has got another address."""
+"""Correct the member list of an etcd when the load balancer of a member has got another address."""
 
 from __future__ import annotations
 
@@ -25,9 +25,11 @@ from .running import RunningEtcd
 
 
 def update_peer_urls(module: Module) -> dict[str, Any] | None:
-    """Write the new address of each moved member into the member list, and restart that member.
+    """Write the new address of each member's load balancer into etcd's member list, and restart that member.
 
-    Returns None if no member shows its list, as while etcd has no quorum. Raises ApiError and ModuleError.
+    Returns ``changed`` for the module's result, or None if no member shows the member list, as while etcd has no
+    quorum. A member is only restarted if the others have a quorum without it. Holds the Lease during each change.
+    Raises ApiError and ModuleError.
     """
     params, control = module.params, module.client()
     cluster = control.get(cluster_path(params["namespace"], params["name"]))
@@ -52,7 +54,7 @@ def update_peer_urls(module: Module) -> dict[str, Any] | None:
 
 
 def _find_new_url(etcd: RunningEtcd, member: ListedMember) -> str:
-    """Empty if the one in the list is right, or the address is unknown."""
+    """Return a member's new peer URL, or "" if the listed URL is right or the member's address is unknown."""
     name, database = member["name"], etcd.database
     client = etcd.clients.get(database.get_context(name)) if name in database.pods else None
     services = list_peer_services(client, database, PEER_PORT) if client else []
@@ -91,7 +93,7 @@ def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
 
 
 def _update_url(etcd: RunningEtcd, asked: str, member: ListedMember, url: str, credentials: Credentials | None) -> None:
-    """Change the member list through the Pod ``asked``."""
+    """Set the peer URL of a member in the member list, with etcdctl in the Pod ``asked``."""
     found = find_member_pods(etcd.clients, etcd.database, (), credentials)
     if asked not in found.reachable:
         raise ModuleError(f"{etcd.database.key}: cannot ask {asked}: {found.problems[asked]}. Run again later.")

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Creates or updates the Cluster of an etcd, and its configuration."""
+"""Create or update the Cluster of an etcd, and the ConfigMap with its configuration."""
 
 from __future__ import annotations
 
@@ -42,7 +42,11 @@ from .update import get_component
 
 
 def require_features(module: Module) -> None:
-    """Before anything is changed. Raises ModuleError."""
+    """Raise ModuleError if the options have invalid Pod metadata, or need a feature that KubeBlocks lacks.
+
+    The features are TLS, a version or settings of etcd, and settings of the Pods. Whether they exist depends on the
+    release series. Call this before anything is changed.
+    """
     params = module.params
     key = f"{params['namespace']}/{params['name']}"
     if findings := check_pod_metadata(key, params):
@@ -57,7 +61,11 @@ def require_features(module: Module) -> None:
 
 
 def require_requested_tls(module: Module) -> None:
-    """Before anything is changed. Raises ModuleError."""
+    """Raise ModuleError if the etcd cannot have the TLS setting that the module's options request.
+
+    That is the case if the requested version is too old for TLS, or if an existing etcd has another TLS setting. Call
+    this before anything is changed.
+    """
     params, desired = module.params, make_cluster(module.params)
     if problem := find_tls_problem(params["version"]) if params["tls"] else "":
         raise ModuleError(f"{params['namespace']}/{params['name']}: cannot give it TLS: {problem}.")
@@ -67,8 +75,14 @@ def require_requested_tls(module: Module) -> None:
 
 
 def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]], dict[str, Any]]) -> dict[str, Any]:
-    """Create or update the Cluster, when its ComponentDefinition is available. ``create_certificates``: gets a new
-    one with TLS before it is written."""
+    """Create or update the Cluster of an etcd from the module's options, unless the change is unsafe.
+
+    Before it writes the Cluster, it writes the stubs, the NetworkPolicies and the configuration, and waits until the
+    ComponentDefinition is available. For a new etcd with TLS, it also calls ``create_certificates`` with the Cluster.
+
+    Returns the module's result: ``changed``, ``objects``, ``diff`` if there is one, and ``cluster`` with ``namespace``
+    and ``name``. Raises ApiError, and ModuleError if the change is refused.
+    """
     params, client = module.params, module.client()
     observed = client.get(object_path(make_cluster(params)))
     data_planes = Contexts(params).data
@@ -95,7 +109,7 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     result = summarize_steps([*changes, *settings]) | {
         "cluster": {"namespace": params["namespace"], "name": params["name"]}
     }
-    if data_planes:  # first, so that no member ever runs without them
+    if data_planes:  # first, so that no member ever runs without its stub and its NetworkPolicy
         database = parse_database(desired, "etcd")
         result = join_results(create_stubs(module, database), close_ports(module, database), result)
     if observed is None and params["tls"]:
@@ -125,6 +139,7 @@ def _require_creatable(
 
 
 def _require_definition(module: Module) -> None:
+    """Wait for the ComponentDefinition, and raise ModuleError if the requested version is not offered."""
     params, client = module.params, module.client()
     wait_for_definition(module, client, params["definition"], params["wait_timeout"])
     if params["version"]:
@@ -132,6 +147,7 @@ def _require_definition(module: Module) -> None:
 
 
 def _choose_clouds(module: Module, observed: Mapping[str, Any] | None) -> list[str]:
+    """Return the clouds whose annotations the members' load balancers get, and warn about those left out."""
     params = module.params
     clouds = select_clouds(observed, params["peer_clouds"])
     others = [each for each in params["peer_clouds"] if each not in clouds and CLOUDS[each][params["peer_scope"]]]
@@ -142,6 +158,10 @@ def _choose_clouds(module: Module, observed: Mapping[str, Any] | None) -> list[s
 
 
 def _require_protection(module: Module, observed: Mapping[str, Any]) -> None:
+    """Raise ModuleError if the Cluster is being deleted, or would lose its protection without consent.
+
+    If the loss of the protection is accepted, a pending deletion is allowed to finish before the error is raised.
+    """
     finish_deletion(module, observed)
     findings = check_protection(observed, module.params["termination_policy"])
     if blocking := select_blocking(findings, module.params["accept"]):
@@ -149,7 +169,10 @@ def _require_protection(module: Module, observed: Mapping[str, Any]) -> None:
 
 
 def _require_growing_volumes(params: Mapping[str, Any], observed: Mapping[str, Any]) -> None:
-    """If the operator cannot enlarge a volume, it tries again for ever, and does nothing else for this database."""
+    """Raise ModuleError if a volume would have to grow, and its StorageClass does not allow that.
+
+    If the operator cannot enlarge a volume, it tries again for ever, and does nothing else for this database.
+    """
     database, size, fixed = parse_database(observed, "etcd"), parse_size(params["storage"]), []
     templates = get_component(observed)[1].get("volumeClaimTemplates") or []
     for pod in database.pods if any(parse_size(get_storage(each["spec"])) < size for each in templates) else ():
@@ -173,8 +196,11 @@ def _require_growing_volumes(params: Mapping[str, Any], observed: Mapping[str, A
 def _plan_configuration(
     client: Client, params: Mapping[str, Any], observed: Mapping[str, Any] | None, desired: Mapping[str, Any]
 ) -> list[Change]:
-    """Creates etcd's own configuration. If a deleted Cluster of the same name left one, it is replaced, because with
-    its token the members of both would join the same etcd."""
+    """Return the change that writes the ConfigMap with the etcd's own configuration, if one is needed.
+
+    If a deleted Cluster of the same name has left such a ConfigMap, it is replaced. With the old token, the members of
+    both Clusters would join the same etcd.
+    """
     metadata = desired["metadata"]
     config_maps = [each.get("configMap") for each in get_component(desired)[1].get("configs", [])]
     if make_reference(metadata["name"])["configMap"] not in config_maps:
@@ -188,8 +214,10 @@ def _plan_configuration(
 def _choose_placement(
     params: Mapping[str, Any], data_planes: list[str], observed: Mapping[str, Any] | None
 ) -> list[str]:
-    """The requested placement. Otherwise the Cluster's current one, so that a new data plane moves no member. Otherwise
-    all data planes."""
+    """Return the requested placement, or else the Cluster's current placement, or else all data planes.
+
+    The current placement is preferred to all data planes so that a new data plane moves no member.
+    """
     existing = (observed or {}).get("metadata", {}).get("annotations", {}).get(PLACEMENT_ANNOTATION, "")
     requested: list[str] = params["placement"] or [context for context in existing.split(",") if context]
     if not requested and not data_planes:
@@ -201,6 +229,7 @@ def _choose_placement(
 
 
 def _require_safe_exposure(params: Mapping[str, Any]) -> None:
+    """Raise ModuleError if the members would get load balancers with settings that are not safe."""
     if params["peer_exposure"] != LOAD_BALANCER:
         return
     settings = (params["peer_clouds"], params["peer_scope"], params["peer_annotations"] or {})
@@ -211,7 +240,10 @@ def _require_safe_exposure(params: Mapping[str, Any]) -> None:
 
 
 def _keep_resolved_definition(observed: Mapping[str, Any] | None, desired: dict[str, Any]) -> None:
-    """The operator replaces the given prefix by the full name of the ComponentDefinition."""
+    """Copy the full name of the ComponentDefinition from the existing Cluster into ``desired``.
+
+    The options give only a prefix, which the operator replaces by the full name.
+    """
     component = desired["spec"]["componentSpecs"][0]
     for existing in (observed or {}).get("spec", {}).get("componentSpecs", []):
         resolved = existing.get("componentDef", "")

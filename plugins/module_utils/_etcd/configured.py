@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Changes the settings of an etcd that has a configuration of its own, and restarts its members one at a time."""
+"""Change the settings of an etcd that has its own configuration, and restart its members one at a time."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ from .volume import read_sizes
 
 _FILE = "etcd.conf"
 _SECONDS = 10.0
-_READ_SCRIPT = 'cat "$FOLDER/etcd.conf"'  # the copy with which the member was started
+_READ_SCRIPT = 'cat "$FOLDER/etcd.conf"'  # the file with which the member was started
 _MOUNTED_SCRIPT = "cat /etc/etcd/etcd.conf"
-# Prints the same, and then the times of connections to the other members. etcd's own metric of round trips begins with
-# low values, and later contains the time for new connections.
+# Prints etcd.conf, and then the times of connections to the other members. etcd's own metric of round trips is not
+# used, because it begins with low values, and later contains the time for new connections.
 _MEASURE_SCRIPT = (
     _READ_SCRIPT
     + r""" || exit
@@ -57,17 +57,26 @@ done <"$FOLDER/etcd.conf"
 
 @dataclass(frozen=True)
 class ConfiguredEtcd(RunningEtcd):
-    """An etcd whose settings can be changed."""
+    """Read and change the settings of a running etcd.
+
+    Its etcd.conf is in a ConfigMap in the control plane, which is called the source. Each data plane with members has a
+    copy of that configuration, which the Pods mount.
+    """
 
     def read_source(self) -> str:
-        """The configuration in the control plane, from which the operator makes those of the members. Empty if this
-        etcd has none of its own."""
+        """Return the text of etcd.conf in the control plane, or "" if this etcd has no configuration of its own.
+
+        The operator makes the configuration of the members from this text.
+        """
         config_map = self.control.get(self._source_path)
         return str(config_map["data"][_FILE]) if config_map else ""
 
     def read_members(self) -> tuple[dict[str, dict[str, str]], float]:
-        """The settings with which each member was started, and the longest typical round trip between two members in
-        milliseconds, 0 if it is unknown. Raises ModuleError if a member cannot be asked."""
+        """Read the settings with which each member was started, and measure the round trips between the members.
+
+        Returns the settings by Pod, and the longest typical round trip between two members in milliseconds, or 0 if
+        that is unknown. Raises ModuleError if a member cannot be asked.
+        """
         texts, errors = query_all(
             self.database.pods,
             lambda name: self.get_pod(name).run_script(
@@ -80,45 +89,63 @@ class ConfiguredEtcd(RunningEtcd):
         return {name: read_settings(text) for name, text in texts.items()}, max(map(get_round_trip, times))
 
     def read_sizes(self) -> dict[str, dict[str, int]]:
-        """See ``volume.read_sizes``. Members that do not respond are missing."""
+        """Return the ``free``, ``database`` and ``log`` bytes of each member that responds, by its Pod."""
         return query_all(self.database.pods, lambda name: read_sizes(self.get_pod(name)), 2 * _SECONDS)[0]
 
     def list_outdated(self, used: Mapping[str, Mapping[str, str]], settings: Mapping[str, str]) -> list[str]:
-        """The members to restart, because they were started with other settings, the leader last. Empty if writes would
-        stop meanwhile. ``used``: the result of read_members. Raises ModuleError if one cannot be asked."""
+        """List the Pods of the members that were started with other settings, with the leader last.
+
+        ``used`` has the settings of each member, from ``read_members``. The list is empty if a restart would stop
+        writes. Raises ModuleError if a cluster does not respond.
+        """
         outdated = [pod for pod, its in used.items() if its != settings]
         if not outdated or self.would_stop_writes():
             return []
         return self.sort_for_restart(outdated)
 
     def _raise(self, problems: Sequence[str]) -> None:
+        """Raise ModuleError if there are any ``problems`` with reading the settings of the members."""
         if problems:
             raise ModuleError(f"{self.database.key}: cannot read its settings: {'; '.join(problems)}. Run again later.")
 
     def find_old_copies(
         self, settings: Mapping[str, str], *, copies_only: bool = False
     ) -> list[tuple[Client, str, str]]:
-        """Where the configuration still has other settings: client, path and text.
+        """Return the client, path and text of each ConfigMap whose etcd.conf has other settings than these.
 
-        The operator only copies it when it creates members. The one in the control plane comes last, so that a run that
-        was killed is continued. ``copies_only``: without the one in the control plane."""
+        The data planes are included, because the operator only copies the configuration when it creates members. The
+        control plane comes last, so that a run that was killed is continued. ``copies_only`` leaves the control plane
+        out. Raises ApiError.
+        """
         places = [(client, self._copy_path) for client in self.clients.values()]
         places += [] if copies_only else [(self.control, self._source_path)]
         texts = [(client, path, client.get(path, missing_ok=False)["data"][_FILE]) for client, path in places]
         return [(client, path, text) for client, path, text in texts if read_settings(text) != settings]
 
     def write(self, settings: Mapping[str, str], *, copies_only: bool = False) -> None:
+        """Write these settings into etcd.conf in the ConfigMaps of the data planes, and then of the control plane.
+
+        ``copies_only`` leaves the control plane out. No member is restarted. Raises ApiError.
+        """
         for client, path, text in self.find_old_copies(settings, copies_only=copies_only):
             client.patch(path, {"data": {_FILE: change_settings(text, settings)}})
 
     def find_interrupted_update(self) -> dict[str, str]:
-        """The settings without the temporary value that a killed update has left in a copy. Empty if there is none."""
+        """Return the settings to put back if a killed update has left its temporary value in a data plane.
+
+        That value is ``snapshot-count: 1``. The result is empty if no data plane has it. Raises ModuleError if the data
+        planes do not agree on the other settings.
+        """
         is_interrupted = any(settings[SNAPSHOTS] == EACH_WRITE for settings in self._read_copies().values())
         return self.read_common_settings() if is_interrupted else {}
 
     def restart(self, settings: Mapping[str, str], timeout: float) -> list[str]:
-        """Restart the members that need it, one after the other, and return them. Raises ApiError, and ModuleError if
-        one does not come back."""
+        """Restart the members that run with other settings, one after the other, and return their Pods.
+
+        Before each restart, it waits until the Pod has the new file and all members work. ``timeout`` is the seconds
+        for each wait. Nothing is restarted if that would stop writes. Raises ApiError, and ModuleError if a member does
+        not come back.
+        """
         if self.would_stop_writes():
             self.module.display(
                 f"{self.database.key}: its members get the new settings when they restart. They are not restarted now, "
@@ -136,8 +163,10 @@ class ConfiguredEtcd(RunningEtcd):
         return restarted
 
     def read_common_settings(self) -> dict[str, str]:
-        """The settings that most data planes have, without the temporary value of an update. Raises ModuleError if
-        there are none, because they will be written to all."""
+        """Return the settings that most data planes have, without the temporary value of an update.
+
+        Raises ModuleError if there is no majority, because the result will be written to all data planes.
+        """
         versions = list_versions({context: repair_snapshots(each) for context, each in self._read_copies().items()})
         common = versions[0] if len(versions) == 1 else choose_version(versions, len(self.clients), ())
         if common is None:
@@ -149,7 +178,7 @@ class ConfiguredEtcd(RunningEtcd):
         return dict(common.content)
 
     def _read_copies(self) -> dict[str, dict[str, str]]:
-        """Context → the settings from which its members get theirs."""
+        """Return the settings in each data plane's ConfigMap, from which its members get theirs, by context."""
         return {
             context: read_settings(client.get(self._copy_path, missing_ok=False)["data"][_FILE])
             for context, client in self.clients.items()
@@ -157,23 +186,30 @@ class ConfiguredEtcd(RunningEtcd):
 
     @property
     def _copy_path(self) -> str:
+        """Return the API path of the ConfigMap with etcd.conf in a data plane."""
         return f"/api/v1/namespaces/{self.database.namespace}/configmaps/{self.database.workload}-config"
 
     @property
     def _source_path(self) -> str:
+        """Return the API path of the ConfigMap with etcd.conf in the control plane."""
         name = get_config_map_name(self.database.name)
         return f"/api/v1/namespaces/{self.database.namespace}/configmaps/{name}"
 
     def _read_file(self, pod: str, script: str) -> dict[str, str]:
+        """Run a script that prints an etcd.conf in a member's Pod, and return the settings in its output."""
         return read_settings(self.get_pod(pod).run_script("a script that reads etcd.conf", script, _SECONDS))
 
     def _find_old_file(self, pod: str, settings: Mapping[str, str]) -> list[str]:
-        """Kubernetes updates the files of a Pod within about a minute."""
+        """Return a line if the etcd.conf that is mounted in a Pod does not have these settings yet.
+
+        Kubernetes updates the files of a Pod within about a minute.
+        """
         return (
             [] if self._read_file(pod, _MOUNTED_SCRIPT) == settings else ["its configuration file is still the old one"]
         )
 
     def _find_unfinished(self, pod: str, settings: Mapping[str, str]) -> Sequence[str]:
+        """Return why a member does not run with these settings yet, or why the etcd is not healthy again."""
         try:
             is_new = self._read_file(pod, _READ_SCRIPT) == settings
         except ApiError as problem:
@@ -182,7 +218,13 @@ class ConfiguredEtcd(RunningEtcd):
 
 
 def apply_settings(module: Module) -> dict[str, Any]:
-    """Change what does not fit. Raises ModuleError if etcd would not start with the requested settings."""
+    """Give the etcd of the module's options the requested settings, and timeouts that fit its round trips.
+
+    Returns ``changed``, ``settings``, ``round_trip`` in milliseconds, and the ``restarted`` Pods. Nothing is changed if
+    the etcd does not exist yet, or has members in a cluster that is marked or not in the inventory. If it has no
+    configuration of its own, only the temporary value of a killed update is removed. Raises ApiError, and ModuleError
+    if etcd would not work with the requested settings, or a member does not come back.
+    """
     etcd, obstacle = find_etcd(module, ConfiguredEtcd)
     source = etcd.read_source() if etcd else ""
     if etcd and source:
@@ -196,7 +238,12 @@ def apply_settings(module: Module) -> dict[str, Any]:
 
 
 def change_settings_of(module: Module, etcd: ConfiguredEtcd, source: str) -> dict[str, Any]:
-    """``source``: the present configuration."""
+    """Choose and check new settings for an etcd, write them, and restart the members that need them.
+
+    ``source`` is the present etcd.conf in the control plane. Returns ``changed``, ``settings``, the ``restarted`` Pods,
+    ``round_trip`` in milliseconds, and ``diff``. Raises ModuleError before any change if the settings are invalid, or
+    if a new quota does not fit the data or the volumes.
+    """
     params, current = module.params, read_settings(source)
     used, round_trip = etcd.read_members()
     requested = RequestedSettings(
@@ -223,7 +270,11 @@ def _apply(
     *,
     copies_only: bool = False,
 ) -> dict[str, Any]:
-    """``used``: member → the settings with which it was started. ``copies_only``: see ConfiguredEtcd.write."""
+    """Write the settings and restart the outdated members under the Lease, and return the module's result.
+
+    ``used`` has the settings with which each member was started. ``copies_only`` leaves the ConfigMap in the control
+    plane as it is.
+    """
     params, outdated = module.params, etcd.list_outdated(used, settings)
     is_written = not etcd.find_old_copies(settings, copies_only=copies_only)
     if (outdated or not is_written) and not module.check_mode:
@@ -234,4 +285,5 @@ def _apply(
 
 
 def _get_name(module: Module) -> str:
+    """Return ``namespace/name`` of the etcd in the module's options."""
     return f"{module.params['namespace']}/{module.params['name']}"

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""etcd as a database engine."""
+"""Provide etcd to the playbooks as a database engine."""
 
 from __future__ import annotations
 
@@ -47,26 +47,35 @@ _SECONDS = 30.0
 def _prepare_return(
     module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str]
 ) -> list[str]:
+    """Set the old data of given-up members aside before their clusters return, and list these members.
+
+    Raises ModuleError if an interrupted restore has to be finished first.
+    """
     require_finished_restores(module, control, clients)
     return set_old_data_aside(module, control, clients, returning=returning)
 
 
 def _finish_return(module: Module, control: Client, clients: Mapping[str, Client]) -> None:
+    """Raise ModuleError if an interrupted restore is left after the lost members have returned."""
     require_finished_restores(module, control, clients, have_returned=True)
 
 
 def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
+    """Return the lines for ``status`` about open ports of an etcd, and about missing stubs."""
     places = [name for name in clients if database.members_in(name)]
     missing = query_all(places, lambda name: find_missing_stub(clients[name], database), _SECONDS)[0]
     return inspect_ports(clients, database, samples)._replace(advice=[*chain(*missing.values())])
 
 
 def _restore(module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
+    """Restore the backup that the options name, or else continue the etcd from its one best member."""
     target = RestoredDatabase.from_module(module, database, prefixes)
     return restore_backup(target) if module.params["backup"] else continue_alone(target)
 
 
 class Etcd(Engine):
+    """Implement the interface of a database engine for etcd."""
+
     name = definition = ETCD
     client_port, peer_port = CLIENT_PORT, PEER_PORT
     leader_move = EtcdLeaderMove
@@ -89,36 +98,51 @@ class Etcd(Engine):
     )
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
+        """Return the state of the member in a Pod, or None if etcd does not respond yet. Raises ApiError."""
         return read_member(client, namespace, pod, timeout)
 
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
+        """Return a line for each reason why the members do not form one working etcd.
+
+        ``unavailable`` is the number of members in marked clusters, which are not expected to answer.
+        """
         return find_member_problems(samples, replicas, unavailable)
 
     def find_alarms(self, samples: Sequence[MemberSample]) -> list[str]:
+        """Return a line for each active alarm of etcd, such as ``NOSPACE``."""
         return find_alarms(samples)
 
     def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
+        """Return a line for each member that has almost reached its quota, or is listed with an invalid URL."""
         return find_space_problems(samples) + find_changed_urls(samples)
 
     def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
+        """Return a line if the Cluster shows that an update to another version of etcd has not finished."""
         line = "an update of etcd to another version was interrupted. Run site to continue it"
         return [line] if is_unfinished(cluster) else []
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
+        """Return the command with which a member checks which other members and API servers it reaches."""
         return make_member_command(pod, apis)
 
     def parse_probe(self, text: str) -> MemberView:
+        """Parse the output of the command from ``make_probe`` into what the member has reached."""
         return parse_member_view(text)
 
     def check_replicas(self, replicas: int) -> list[Finding]:
+        """Return a fatal finding if an etcd cannot have this number of members."""
         return check_replicas(replicas)
 
     def check_placement(
         self, replicas: int, placement: Sequence[str], data_planes: Sequence[str], domains: Mapping[str, str]
     ) -> list[Finding]:
+        """Return one finding that says whether the etcd survives the loss of any one failure domain."""
         return check_failure_domains(replicas, placement, data_planes, domains)
 
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
-        """KubeBlocks adds a container without requests to each member, and the addon sets no securityContext."""
+        """Return a Pod spec like that of a member, for a dry run.
+
+        KubeBlocks adds a container without requests to each member, and the addon sets no securityContext.
+        """
         agent = {"name": "kbagent", "image": image, "resources": {"limits": {"cpu": "0", "memory": "0"}}}
         return {"containers": [{"name": ETCD, "image": image, "resources": resources}, agent]}

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Runs etcdctl and etcdutl in the Pod of a member, through the API server of its own cluster."""
+"""Run etcdctl, etcdutl and scripts in the Pod of a member, through the API server of its cluster."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from .rules.services import CLIENT_PORT, PEER_PORT
 
 ETCD_CONTAINER = "etcd"
 AGENT_CONTAINER = "kbagent"  # has the same image and the same volume, and runs while etcd restarts again and again
-MEMBER_FOLDER = "/var/run/etcd"  # of the addon: has etcd.conf, and the data in default.etcd
-# In addition to the time limit of a command, for the API server and the start of the process.
+MEMBER_FOLDER = "/var/run/etcd"  # where the addon keeps etcd.conf, and the data in default.etcd
+# Seconds that are added to the time limit of a command, for the API server and the start of the process.
 _MARGIN = 10.0
 _TERMINATED = 128 + 15  # exit code of a command that reached its time limit
 
@@ -33,7 +33,7 @@ if [ "${{TLS_ENABLED:-}}" = true ]; then
 fi
 own=--endpoints=127.0.0.1:$client_port
 """
-# The user comes by standard input, because API servers log the command.
+# The user and the password come by standard input, because API servers log the command.
 _CONNECT_SCRIPT = (
     ADDRESSES
     + r"""
@@ -73,40 +73,47 @@ limited "$LIMIT" run "$@"
 
 # Inside a container, process 1 can't be ended by SIGKILL. Programs in Go also end after SIGQUIT.
 _RESTART_SCRIPT = 'kill 1; sleep "$GRACE"; kill -QUIT 1'
-# In seconds, for a member whose data has been replaced: nobody needs its last requests.
+# Seconds until etcd is forced to end in a member whose data has been replaced. Nobody needs its last requests.
 SHORT_GRACE = 2
 
 
 @dataclass(frozen=True)
 class MemberPod:
-    """The Pod of a member. ``container``: where the programs run. ``credentials``: a user with the role root, if etcd
-    has authentication enabled. ``folder``: where the addon keeps the data."""
+    """Run programs in one container of the Pod of an etcd member."""
 
     client: Client
     namespace: str
     name: str
-    container: str = ETCD_CONTAINER
-    credentials: Credentials | None = None
-    folder: str = MEMBER_FOLDER
+    container: str = ETCD_CONTAINER  # where the programs run
+    credentials: Credentials | None = None  # a user with the role root, if etcd has authentication enabled
+    folder: str = MEMBER_FOLDER  # where the addon keeps etcd.conf and the data
 
     def etcdctl(self, *words: str, timeout: float = 5.0) -> Any:
-        """Ask this member. Returns the JSON value that etcdctl prints, None if it prints none. Raises ApiError.
-        ``timeout``: seconds for the command."""
+        """Run etcdctl with these arguments against the member in this Pod.
+
+        Returns the JSON value that etcdctl prints, or None if it prints none. ``timeout`` is the seconds for the
+        command. Raises ApiError if the command fails.
+        """
         limits = [f"--dial-timeout={timeout:g}s", f"--command-timeout={timeout:g}s"]
         command = _make_command(_ETCDCTL_SCRIPT, self._environment, *limits, "--write-out=json", *words)
         return parse_output(self._run(f"etcdctl {_describe(words)}", command, timeout, self._user))
 
     def etcdutl(self, *words: str, timeout: float = 60.0) -> Any:
-        """Work on files in the Pod. Returns the JSON value that etcdutl prints, None if it prints none. Raises
-        ApiError."""
+        """Run etcdutl, which works on the data files in this Pod, with these arguments.
+
+        Returns the JSON value that etcdutl prints, or None if it prints none. Raises ApiError if the command fails, or
+        takes more than ``timeout`` seconds.
+        """
         command = _make_command(_ETCDUTL_SCRIPT, {"LIMIT": f"{timeout:g}"}, "--write-out=json", *words)
         return parse_output(self._run(f"etcdutl {_describe(words)}", command, timeout))
 
     def run_commands(self, purpose: str, *commands: str, timeout: float, stdin: str = "") -> list[tuple[int, str]]:
-        """The exit code and output of each Bash command. One request for all of them takes less time than several.
+        """Run several Bash commands in this Pod, and return the exit code and the output of each.
 
-        They have ``FOLDER`` and the function ``ask_etcd``. ``timeout``: seconds for all. Raises
-        ApiError.
+        One request for all commands takes less time than several requests. The commands can use the variable ``FOLDER``
+        and the function ``ask_etcd``. Each output ends with the command's error output. ``timeout`` is the seconds for
+        all commands, and ``purpose`` names them in an error. Raises ApiError if they cannot be run, but not if one of
+        them fails.
         """
         command, count = _make_command(_COMMANDS_SCRIPT, self._environment, *commands), len(commands)
         parts = self._run(purpose, command, timeout, self._user + stdin).split("\0")
@@ -116,28 +123,35 @@ class MemberPod:
         return [(int(code), output + error) for output, code, error in zip(outputs, codes, errors, strict=True)]
 
     def make_error(self, purpose: str, reason: str) -> ApiError:
+        """Return an ApiError which says that ``purpose`` could not be run in this Pod, with advice if any is known."""
         target = f"Pod {self.namespace}/{self.name} container {self.container}"
         return ApiError(self.client.context, f"run {purpose} in", target, reason, hint=suggest_cure(reason))
 
     def run_script(self, purpose: str, script: str, timeout: float = 10.0, **environment: str) -> str:
-        """The output of a Bash script that has ``FOLDER`` and this environment. ``purpose``: what it
-        does, for the error if it fails. Raises ApiError."""
+        """Run a Bash script in this Pod, and return its output.
+
+        The script gets the variable ``FOLDER`` and those in ``environment``. ``purpose`` names the script in an error.
+        Raises ApiError if the script fails, or takes much longer than ``timeout`` seconds.
+        """
         return self._run(purpose, _make_command(script, {"FOLDER": self.folder, **environment}), timeout)
 
     def restart_etcd(self, grace: int = 30) -> None:
-        """End etcd. Kubernetes starts it again. ``grace``: seconds until it is forced to end, because without a quorum
-        etcd may wait forever for its last requests."""
+        """End the process of etcd in this Pod, so that Kubernetes starts it again.
+
+        After ``grace`` seconds etcd is forced to end, because without a quorum it may wait forever for its last
+        requests. This does not wait for the new process, and ignores ApiError.
+        """
         # There may be no answer, because the container ends. If etcd does not run, there is nothing to do.
         with suppress(ApiError):
             container = replace(self, container=ETCD_CONTAINER)
             container.run_script("kill 1", _RESTART_SCRIPT, grace + 10.0, GRACE=str(grace))
 
     def open_script(self, script: str, timeout: float, *, has_input: bool = False, **environment: str) -> ExecStream:
-        """Start a Bash script whose output is read while it runs. Raises ApiError.
+        """Start a Bash script in this Pod, and return a stream from which its output is read while it runs.
 
-        It also has the function ``ask_etcd``, which replaces its process by etcdctl, so it must run in the background.
-        ``timeout``: seconds without output after which the connection counts as lost. ``has_input``: whether the caller
-        will write to its standard input.
+        The script can use the function ``ask_etcd``, which replaces its process by etcdctl, and so must run in the
+        background. After ``timeout`` seconds without output, the connection counts as lost. ``has_input`` says that the
+        caller will write to the script's standard input. Raises ApiError.
         """
         functions = f'{_CONNECT_SCRIPT}ask_etcd() {{ exec etcdctl "$own" "$@"; }}\n'
         command = _make_command(functions + script, {**self._environment, **environment})
@@ -146,14 +160,16 @@ class MemberPod:
 
     @property
     def _environment(self) -> dict[str, str]:
+        """Return the variables that tell a script the addon's folder, and whether it gets a user."""
         return {"FOLDER": self.folder, "HAS_USER": "yes" if self.credentials else ""}
 
     @property
     def _user(self) -> str:
-        """The standard input of a script that asks etcd."""
+        """Return the user and the password as the standard input of a script, or "" without credentials."""
         return f"{self.credentials.name}\0{self.credentials.password}\0" if self.credentials else ""
 
     def _run(self, purpose: str, command: list[str], timeout: float, stdin: str = "") -> str:
+        """Run a command in the container and return its output, or raise ApiError if it fails."""
         code, output = self.client.execute(self.namespace, self.name, self.container, command, timeout + _MARGIN, stdin)
         if code:
             reason = f"not finished within {timeout:g} s" if code == _TERMINATED else explain_exit(code, output)
@@ -162,16 +178,20 @@ class MemberPod:
 
 
 def choose_container(pod: Mapping[str, Any], preferred: str = ETCD_CONTAINER) -> str:
-    """The container of a member's Pod in which programs can run now. Empty if there is none."""
+    """Return the name of a running container of a member's Pod in which programs can run, or "" if none runs.
+
+    The ``preferred`` container comes first, then that of etcd, then that of KubeBlocks' agent.
+    """
     statuses = pod.get("status", {}).get("containerStatuses") or []
     running = {entry["name"] for entry in statuses if "running" in entry.get("state", {})}
     return next((name for name in (preferred, ETCD_CONTAINER, AGENT_CONTAINER) if name in running), "")
 
 
 def _make_command(script: str, environment: Mapping[str, str], *words: str) -> list[str]:
+    """Return the command line that runs a Bash script with this environment and these arguments."""
     return ["env", *(f"{name}={value}" for name, value in environment.items()), "bash", "-c", script, "bash", *words]
 
 
 def _describe(words: tuple[str, ...]) -> str:
-    """The command without its options."""
+    """Return the words of a command without its options, for an error message."""
     return " ".join(word for word in words if not word.startswith("-"))

@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Sends requests to etcd's JSON gateway through several endpoints. Each request uses a new connection, as after a
-failover."""
+"""Send requests to etcd's JSON gateway through several endpoints.
+
+Each request uses a new connection, as a client does after a failover.
+"""
 
 from __future__ import annotations
 
@@ -31,16 +33,18 @@ _MIN_SECONDS = 0.05  # for the response, if connecting took all the time
 _RETRY_PAUSE = 0.2
 USER_REQUIRED = "user name is empty"  # etcd's refusal of a request without a user
 _AUTHENTICATION_DISABLED = "authentication is not enabled"
-# Tokens end after a while, when a member restarts, and when users or roles change. Then a request is certainly not
-# executed.
+# A token becomes invalid after a while, when a member restarts, and when users or roles change. A request that gets one
+# of these errors was certainly not executed.
 _TOKEN_ENDED = (USER_REQUIRED, "invalid auth token", "revision of auth store is old")
 Response = dict[str, Any]
 StepResult = TypeVar("StepResult")
 
 
 class RequestError(Exception):
-    """A request without a valid response from etcd. ``outcome``: whether it was certainly not executed, or whether that
-    is unknown."""
+    """Report a request that got no valid response from etcd.
+
+    ``outcome`` is REFUSED if the request was certainly not executed, and otherwise UNKNOWN.
+    """
 
     def __init__(self, reason: str, outcome: str) -> None:
         super().__init__(reason)
@@ -49,6 +53,8 @@ class RequestError(Exception):
 
 @dataclass(frozen=True)
 class Endpoint:
+    """Hold the scheme, host and port of one address at which clients reach an etcd."""
+
     scheme: str
     host: str
     port: int
@@ -59,7 +65,7 @@ class Endpoint:
 
 
 def parse_endpoint(text: str) -> Endpoint:
-    """Parse ``host:port``, ``http://host:port`` or ``https://host:port``. Raises ModuleError."""
+    """Parse ``host:port``, ``http://host:port`` or ``https://host:port``, or raise ModuleError."""
     endpoint = None
     with suppress(ValueError):
         endpoint = _parse_url(text if "://" in text else f"http://{text}")
@@ -74,7 +80,10 @@ def parse_endpoint(text: str) -> Endpoint:
 
 
 def _parse_url(text: str) -> Endpoint | None:
-    """Raises ValueError."""
+    """Return the endpoint in a URL, or None unless it has just a scheme, a host and a port.
+
+    Raises ValueError if the URL is malformed.
+    """
     url = urlsplit(text)
     host, port = url.hostname or "", url.port or 0
     host.encode("idna")
@@ -87,7 +96,11 @@ def _parse_url(text: str) -> Endpoint | None:
 
 
 def make_tls_context(ca_cert: str | None, client_cert: str | None, client_key: str | None) -> ssl.SSLContext:
-    """TLS settings from the paths of PEM files. Without ``ca_cert`` the system's CAs are used. Raises ModuleError."""
+    """Return the TLS settings of a client from the paths of PEM files.
+
+    Without ``ca_cert``, the system's CAs are trusted. Without ``client_key``, the key must be in the file
+    ``client_cert``. Raises ModuleError if a file cannot be used.
+    """
     try:
         context = ssl.create_default_context(cafile=ca_cert)
     except (OSError, ValueError) as problem:
@@ -107,8 +120,10 @@ def make_tls_context(ca_cert: str | None, client_cert: str | None, client_key: s
 
 
 class Gateway:
-    """Several endpoints of one etcd. The endpoint that responded last is tried first. ``timeout``: seconds for one
-    request."""
+    """Send JSON requests to one etcd through any of its endpoints, and log in if there are credentials.
+
+    The endpoint that responded last is tried first. ``timeout`` is the seconds for one request.
+    """
 
     def __init__(
         self,
@@ -126,10 +141,14 @@ class Gateway:
         self._preferred = 0
 
     def ordered_endpoints(self) -> list[Endpoint]:
+        """Return all endpoints in the order in which to try them, beginning with the last that responded."""
         return self.endpoints[self._preferred :] + self.endpoints[: self._preferred]
 
     def request(self, endpoint: Endpoint, path: str, body: Mapping[str, Any]) -> Response:
-        """Send a request to one endpoint, after logging in if necessary. Raises RequestError."""
+        """Send a request to one endpoint, after logging in if necessary, and return etcd's JSON response.
+
+        If the token is no longer valid, it logs in again and repeats the request once. Raises RequestError.
+        """
         if self._credentials is None:
             return self._request(endpoint, path, body)
         if self._token is not None:
@@ -142,7 +161,7 @@ class Gateway:
         return self._request(endpoint, path, body)
 
     def _log_in(self, endpoint: Endpoint, credentials: Credentials) -> str:
-        """A token, empty if authentication is disabled. Raises RequestError."""
+        """Log in and return the token, or "" if authentication is disabled. Raises RequestError."""
         body = {"name": credentials.name, "password": credentials.password}
         try:
             return str(self._request(endpoint, "/v3/auth/authenticate", body)["token"])
@@ -153,7 +172,11 @@ class Gateway:
             raise RequestError(f"cannot log in as {credentials.name}: {problem}", REFUSED) from problem
 
     def _request(self, endpoint: Endpoint, path: str, body: Mapping[str, Any]) -> Response:
-        """A valid response always has a revision. Raises RequestError."""
+        """Send one request and return the response, or raise RequestError unless it is a success from etcd.
+
+        A response from etcd always has a revision. After a success, the cluster ID is noted and this endpoint is
+        preferred.
+        """
         status, text = self._send(endpoint, path, json.dumps(body))
         response = _parse_json(text)
         if status != http.client.OK:
@@ -169,7 +192,10 @@ class Gateway:
         return response
 
     def request_any(self, path: str, body: Mapping[str, Any]) -> Response:
-        """Try the endpoints one after the other. Raises RequestError with the reason of each."""
+        """Send a request to one endpoint after the other, and return the first valid response.
+
+        Raises RequestError with the reason of each endpoint if all fail.
+        """
         reasons = []
         for endpoint in self.ordered_endpoints():
             try:
@@ -179,7 +205,10 @@ class Gateway:
         raise RequestError("; ".join(reasons), UNKNOWN)
 
     def request_until(self, path: str, body: Mapping[str, Any], end: float) -> Response:
-        """Retry until an endpoint responds or ``end`` is reached (monotonic clock). Raises RequestError."""
+        """Repeat a request through all endpoints until one of them responds, and return the response.
+
+        Raises RequestError when the monotonic clock reaches ``end``.
+        """
         while True:
             try:
                 return self.request_any(path, body)
@@ -189,6 +218,7 @@ class Gateway:
             time.sleep(_RETRY_PAUSE)
 
     def _send(self, endpoint: Endpoint, path: str, text: str) -> tuple[int, bytes]:
+        """Post a JSON text on a new connection, and return the HTTP status and the body of the response."""
         end = time.monotonic() + self.timeout
         connection = self._open_connection(endpoint)
         try:
@@ -203,6 +233,7 @@ class Gateway:
             connection.close()
 
     def _open_connection(self, endpoint: Endpoint) -> http.client.HTTPConnection:
+        """Return an HTTP or HTTPS connection to an endpoint, which is not connected yet."""
         if endpoint.scheme != HTTPS:
             return http.client.HTTPConnection(endpoint.host, endpoint.port, timeout=self.timeout)
         return http.client.HTTPSConnection(
@@ -210,6 +241,7 @@ class Gateway:
         )
 
     def _run_step(self, step: Callable[[], StepResult], outcome: str) -> StepResult:
+        """Call one step of a request, and turn its network errors into a RequestError with this ``outcome``."""
         try:
             return step()
         except TimeoutError as problem:
@@ -219,12 +251,13 @@ class Gateway:
 
 
 def _read_response(connection: http.client.HTTPConnection) -> tuple[int, bytes]:
+    """Return the HTTP status of the response, and at most 32 MiB of its body."""
     with connection.getresponse() as response:
         return response.status, response.read(_MAX_BYTES)
 
 
 def _parse_json(text: bytes) -> Response:
-    """The JSON object in a body. Empty if it is truncated or something else."""
+    """Return the JSON object in a body, or an empty dictionary if the body is truncated or something else."""
     with suppress(ValueError):
         parsed = json.loads(text)
         return parsed if isinstance(parsed, dict) else {}
@@ -232,12 +265,13 @@ def _parse_json(text: bytes) -> Response:
 
 
 def _get_first_line(text: bytes) -> str:
-    """The first line of a text body. Empty for HTML and JSON."""
+    """Return the beginning of the first line of a text body, or "" if the body is HTML or JSON."""
     lines = text[:_MAX_SHOWN_BYTES].decode(errors="replace").strip().splitlines()
     return "" if not lines or lines[0].startswith(("<", "{")) else lines[0]
 
 
 def _describe_error(problem: Exception) -> str:
+    """Describe an error of the network, HTTP, TLS or a file in a few words."""
     if isinstance(problem, ssl.SSLError):
         return _describe_tls_error(problem)
     if isinstance(problem, http.client.RemoteDisconnected):
@@ -250,6 +284,7 @@ def _describe_error(problem: Exception) -> str:
 
 
 def _describe_tls_error(problem: ssl.SSLError) -> str:
+    """Describe a TLS error in a few words, with its likely cause if that is known."""
     if isinstance(problem, ssl.SSLCertVerificationError):
         return f"the server's certificate is not trusted: {problem.verify_message}"
     if isinstance(problem, ssl.SSLEOFError):

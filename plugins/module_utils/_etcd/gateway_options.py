@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Makes a gateway from the options of a module."""
+"""Make a client for etcd's JSON gateway from the options of a module."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ from .gateway import HTTPS, Gateway, make_tls_context, parse_endpoint
 
 
 def make_gateway(params: Mapping[str, Any]) -> Gateway:
-    """Raises ModuleError for invalid options, and ApiError if the Secret cannot be read."""
+    """Return a Gateway with the endpoints, certificates and credentials that a module's options name.
+
+    Raises ModuleError for invalid options, and ApiError if a Secret cannot be read.
+    """
     endpoints = list(dict.fromkeys(parse_endpoint(text) for text in params["endpoints"]))
     if not endpoints:
         raise ModuleError("endpoints: the list is empty. Add at least one as host:port.")
@@ -34,6 +37,7 @@ def make_gateway(params: Mapping[str, Any]) -> Gateway:
 
 
 def _load_certificates(params: Mapping[str, Any]) -> ssl.SSLContext:
+    """Return the TLS settings from the Secret in the option ``tls_secret``, or else from the options' files."""
     if not (secret := params["tls_secret"]):
         return make_tls_context(params["ca_cert"], params["client_cert"], params["client_key"])
     data = read_named_secret(secret)

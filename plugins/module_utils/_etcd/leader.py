@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Moves the leader of an etcd to another member."""
+"""Move the leadership of an etcd to another member."""
 
 from __future__ import annotations
 
@@ -16,13 +16,24 @@ _MOVE_SECONDS = 15.0
 
 @dataclass
 class EtcdLeaderMove(LeaderMove):
+    """Move the leadership of an etcd to another member with etcdctl."""
+
     _pods: Mapping[str, MemberPod] = field(default_factory=dict, init=False)
 
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
+        """Run ``etcdctl move-leader`` in the leader's Pod, and return ``target`` as the new leader.
+
+        ``read_candidates`` must have been called before. Raises ApiError.
+        """
         self._pods[leader.pod].etcdctl("move-leader", f"{int(target.id):x}", timeout=_MOVE_SECONDS)
         return target
 
     def read_candidates(self) -> list[Candidate]:
+        """Ask all members for their status, and return for each Pod whether it leads or could lead.
+
+        Members in marked clusters come last, and have a ``problem`` unless they lead. Raises ApiError if etcd requires
+        a user.
+        """
         found = find_member_pods(self.clients, self.database, credentials=self.credentials)
         self._pods = found.reachable
         statuses, errors = read_statuses(found.reachable)

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Finds the Pods of an etcd's members, and asks each member through etcdctl."""
+"""Find the Pods of an etcd's members, and ask each member for its status through etcdctl."""
 
 from __future__ import annotations
 
@@ -27,13 +27,12 @@ _MARGIN = 30.0
 
 @dataclass(frozen=True)
 class MemberPods:
-    """The Pods of a database by name. ``bodies``: those that exist. ``reachable``: where programs can run.
-    ``problems``: why they cannot run in the others. ``responding``: contexts whose Pods are known."""
+    """Hold the Pods of an etcd's members by name, and say in which of them programs can run."""
 
-    bodies: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
-    reachable: Mapping[str, MemberPod] = field(default_factory=dict)
-    problems: Mapping[str, str] = field(default_factory=dict)
-    responding: Collection[str] = ()
+    bodies: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)  # the Pods that exist
+    reachable: Mapping[str, MemberPod] = field(default_factory=dict)  # the Pods in which programs can run
+    problems: Mapping[str, str] = field(default_factory=dict)  # why programs cannot run in each other Pod
+    responding: Collection[str] = ()  # the contexts whose Pods could be listed
 
 
 def find_member_pods(
@@ -42,7 +41,12 @@ def find_member_pods(
     marked: Collection[str] = (),
     credentials: Credentials | None = None,
 ) -> MemberPods:
-    """Find the members in all contexts at once. Those in marked contexts are left out, and have a problem."""
+    """Find the Pods of an etcd's members in all its clusters at once, and a running container in each.
+
+    The ``marked`` contexts are not asked. Their members are among the ``problems`` of the result, and so are the
+    members in clusters that do not respond. With ``credentials``, a Pod that the operator does not own is a problem
+    too, so that it gets no password.
+    """
     contexts = [context for context in dict.fromkeys(database.placement) if context not in marked]
 
     def query(context: str) -> dict[str, Any]:
@@ -75,41 +79,62 @@ def find_member_pods(
 
 
 def _has_owner(pod: Mapping[str, Any], database: Database) -> bool:
-    """By name, because the UID changes with the control plane. From KubeBlocks 1.1 on, it can have that of the Pod."""
+    """Check that a Pod has the owner that the operator gives to the members of this database.
+
+    Names are compared, because the UID changes with the control plane. From KubeBlocks 1.1 on, the owner can have the
+    name of the Pod.
+    """
     owners = {reference.get("name") for reference in pod["metadata"].get("ownerReferences") or []}
     return bool(owners & {database.workload, pod["metadata"]["name"]})
 
 
 def read_statuses(pods: Mapping[str, MemberPod]) -> tuple[dict[str, MemberStatus], dict[str, str]]:
-    """Pod → its status, and Pod → why there is none. Raises ApiError if etcd requires a user."""
+    """Ask the members in these Pods for their status, all at once.
+
+    Returns two dictionaries by Pod: the statuses, and why the other members have given none. Raises ApiError if etcd
+    requires a user.
+    """
     answers, errors = query_all(pods, lambda name: read_status(pods[name]), _COMMANDS_SECONDS + _MARGIN)
     raise_if_user_missing(errors)
     return answers, {name: get_reason(error) for name, error in errors.items()}
 
 
 def raise_if_user_missing(errors: Mapping[str, Exception]) -> None:
-    """Raise the first error with which etcd requires a user, if there is one. All other members would do the same."""
+    """Raise the first of these errors that says that etcd requires a user, if there is one.
+
+    All other members would refuse in the same way.
+    """
     for error in errors.values():
         if isinstance(error, ApiError) and is_user_missing(error.reason):
             raise error
 
 
 def read_status(pod: MemberPod) -> MemberStatus:
-    """Ask one member. Raises ApiError if it does not respond, or requires a user."""
+    """Ask one member for its status and for the member list.
+
+    Raises ApiError if the member does not respond, or requires a user.
+    """
     (result,) = pod.run_commands("etcdctl", make_status_command(), timeout=_COMMANDS_SECONDS)
     return build_status(pod, *result)
 
 
 def make_status_command(seconds: float = STATUS_SECONDS, *, alarms: bool = False) -> str:
-    """For ``MemberPod.run_commands``. ``seconds``: how long to wait for the member's own status. It comes soon or not
-    at all, for example if etcd still waits for the others. The rest needs the quorum, which may be electing a leader.
+    """Return the Bash command that asks a member for its status, the member list and, if set, the ``alarms``.
+
+    The command is for ``MemberPod.run_commands``. It waits ``seconds`` for the member's own status, which comes soon or
+    not at all, for example if etcd still waits for the others. The other questions get more time, because they need the
+    quorum, which may be electing a leader.
     """
     parts = [f"ask_etcd {seconds:g} endpoint status", "ask_etcd 5 member list", *(["ask_etcd 5 alarm list"] * alarms)]
     return " && ".join(parts)
 
 
 def build_status(pod: MemberPod, code: int, output: str) -> MemberStatus:
-    """The result of the command. Raises ApiError if the member does not respond, or requires a user."""
+    """Return a member's status from the exit code and the output of the command of ``make_status_command``.
+
+    If the member has only given its own status, ``refusal`` says why the member list is missing. Raises ApiError if the
+    member does not respond, or requires a user.
+    """
     answers = dict(enumerate(map(parse_output, output.splitlines())))
     status = parse_status(answers.get(0))
     if status and not code:

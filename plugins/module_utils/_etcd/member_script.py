@@ -1,7 +1,7 @@
 # Private to this collection.
-"""Bash functions that check the etcd member in whose container they run.
+"""Define Bash functions that check the etcd member in whose container they run.
 
-They need no user. With authentication enabled, a user could only log in while there is a quorum.
+The functions need no user. With authentication enabled, a user could only log in while there is a quorum.
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Queries the members of an etcd, each through the API server of its own cluster."""
+"""Query the members of an etcd without a user, each through the API server of its own cluster."""
 
 from __future__ import annotations
 
@@ -27,13 +27,17 @@ reads "$LIMIT" && echo "read yes"
 member_list "$LIMIT"
 wait
 """
-    # etcd reads the first for each connection.
+    # etcd reads cert.pem for each connection, so the file shows the certificate that is in use.
     + f'[ -z "$secure" ] || echo certificates $(cat {TLS_FOLDER}/cert.pem {TLS_FOLDER}/ca.pem)\n'
 )
 
 
 def read_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
-    """None if etcd does not respond yet. Raises ApiError."""
+    """Return the state of the member in a Pod, or None if etcd does not respond yet.
+
+    The state includes the size and the quota of its database, the space in its volume, and when its certificates
+    expire. ``timeout`` is the seconds for each question to etcd. Raises ApiError.
+    """
     output = _run_script(client, namespace, pod, _STATE_SCRIPT, timeout)
     state = parse_member_state(output)
     if state:
@@ -42,14 +46,20 @@ def read_member(client: Client, namespace: str, pod: str, timeout: float) -> Mem
 
 
 def read_space(client: Client, namespace: str, pod: str) -> Space:
-    """In the container that runs while etcd does not. Raises ApiError."""
+    """Return the ``free`` bytes and the ``capacity`` of a member's volume.
+
+    They are read in the container of KubeBlocks' agent, which also runs while etcd does not. Raises ApiError.
+    """
     return parse_sizes(
         MemberPod(client, namespace, pod, AGENT_CONTAINER).run_script("df", make_free_script(MEMBER_FOLDER))
     )
 
 
 def read_member_list(client: Client, namespace: str, pod: str, timeout: float) -> Sequence[ListedMember]:
-    """etcd's member list as this member has it, which may be outdated. Empty if it does not respond."""
+    """Return etcd's member list as one member has it, or an empty list if that member does not respond.
+
+    The list needs no quorum, and so may be outdated. ``timeout`` is in seconds.
+    """
     try:
         output = _run_script(client, namespace, pod, _LIST_SCRIPT, timeout)
     except ApiError:
@@ -58,6 +68,6 @@ def read_member_list(client: Client, namespace: str, pod: str, timeout: float) -
 
 
 def _run_script(client: Client, namespace: str, pod: str, script: str, timeout: float) -> str:
-    """The output of a script in a member's container. Raises ApiError."""
+    """Run a script in the container of etcd, and return its output whatever its exit code. Raises ApiError."""
     command = ["env", f"LIMIT={timeout:g}", "bash", "-c", script]
     return client.execute(namespace, pod, ETCD_CONTAINER, command, 3 * timeout)[1]

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Gives the members of an etcd the settings of all Pods."""
+"""Give the members of an etcd the Pod settings of the inventory, such as the priority class."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ _MAY_CHANGE = {"apps.kubeblocks.io/skip-immutable-check": "true"}
 
 
 def require_unmarked(module: Module, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> None:
-    """Raises ModuleError if the operator would restart members while others are away."""
+    """Raise ModuleError if the Pod settings of an etcd would change while a member is in a marked cluster.
+
+    The operator would restart the other members, and that could stop writes.
+    """
     if observed is None or get_pod_settings(observed) == get_pod_settings(desired):
         return
     database = parse_database(observed, ETCD)
@@ -34,9 +37,10 @@ def require_unmarked(module: Module, observed: Mapping[str, Any] | None, desired
 
 
 def prepare_pod_settings(module: Module, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> bool:
-    """Write what the Cluster cannot carry, and return whether the priority class has changed.
+    """Write the Pod settings that a Cluster cannot carry, and return whether the priority class has changed.
 
-    Raises ApiError and ModuleError.
+    Annotations that are no longer desired are removed from the members, and the priority class is set in the
+    ComponentDefinitions. Raises ApiError and ModuleError.
     """
     if observed:
         remove_pod_annotations(module, parse_database(observed, ETCD), list_removed_annotations(observed, desired))
@@ -45,8 +49,11 @@ def prepare_pod_settings(module: Module, observed: Mapping[str, Any] | None, des
 
 
 def _set_priority_class(control: Client, cluster: Mapping[str, Any]) -> bool:
-    """A Cluster has no field for it, and the addon's chart no value. So all etcds of a definition have the same.
-    Returns whether that had another. Raises ApiError."""
+    """Write a Cluster's priority class into its ComponentDefinitions, and return whether any has changed.
+
+    A Cluster has no field for the priority class, and the addon's chart has no value for it. So all etcds of one
+    definition have the same priority class. Raises ApiError.
+    """
     requested, prefix = get_pod_settings(cluster).get(PRIORITY), parse_database(cluster, ETCD).definition
     definitions = [body for body in control.list(_DEFINITIONS) if body["metadata"]["name"].startswith(prefix)]
     names = [body["metadata"]["name"] for body in definitions if body["spec"]["runtime"].get(PRIORITY) != requested]
@@ -61,7 +68,11 @@ def _set_priority_class(control: Client, cluster: Mapping[str, Any]) -> bool:
 def prepare_takeover(
     control: Client, _clients: object, cluster: Mapping[str, Any], _namespace: str
 ) -> Mapping[str, Any]:
-    """Or the new operator would replace the members."""
+    """Set the priority class of an etcd in the ComponentDefinitions of a new control plane.
+
+    Without that, the new operator would replace the Pods of the members. Returns the Cluster unchanged. Raises
+    ApiError.
+    """
     if PRIORITY in get_pod_settings(cluster) and parse_database(cluster, ETCD).definition:
         _set_priority_class(control, cluster)
     return cluster

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Closes the ports of the members that nobody needs, and checks that from another Pod."""
+"""Close the ports of etcd's members that nobody needs, and check from another Pod that they are closed."""
 
 from __future__ import annotations
 
@@ -42,40 +42,51 @@ from .rules.cluster_object import ETCD
 from .rules.services import PEER_PORT
 
 _SECONDS = 60.0
-_EFFECT_SECONDS = 20.0  # in which a network plugin learns of a new policy, or of a new Pod
+_EFFECT_SECONDS = 20.0  # the time in which a network plugin learns of a new policy, or of a new Pod
 Answer = TypeVar("Answer")
 
 
 @dataclass(frozen=True)
 class _Ports:
-    """Of the members in one cluster. All methods raise ApiError."""
+    """Read and test which ports the members of an etcd have open in one cluster.
+
+    All methods raise ApiError.
+    """
 
     client: Client
     database: Database
 
     def list_policies(self) -> list[dict[str, Any]]:
+        """List all NetworkPolicies in the namespace of the database."""
         return self.client.list(collection_path(API_VERSION, KIND, self.database.namespace))
 
     def list_pods(self) -> list[dict[str, Any]]:
+        """List the Pods of the members that are placed in this cluster."""
         pods = list_member_pods(self.client, self.database.namespace, self.database.name, self.database.component)
         return [pod for pod in pods if pod["metadata"]["name"] in self.database.members_in(self.client.context)]
 
     def list_labels(self) -> list[dict[str, str]]:
-        """Of each member, or of one that does not exist yet."""
+        """Return the labels of each member's Pod, or the database's labels alone if there is no Pod yet."""
         return [pod["metadata"]["labels"] for pod in self.list_pods()] or [self.database.labels]
 
     def check_policies(self) -> list[Finding]:
+        """Return a finding if the NetworkPolicies of this cluster leave KubeBlocks' agent in the members open."""
         return rules.check_policies(self.client.context, self.list_policies(), self.list_labels(), self.database.line)
 
     def read_result(self) -> str:
+        """Read the result of the last check of the ports from its ConfigMap: OPEN, CLOSED, UNKNOWN, or "" if none."""
         return rules.parse_record(self.client.get(object_path(rules.make_record(self.database, ""))))
 
     def write_result(self, result: str) -> None:
+        """Save the result of a check of the ports in its ConfigMap in this cluster."""
         record = rules.make_record(self.database, result)
         self.client.apply(object_path(record), record)
 
     def count_reached(self, pod: str, container: str, hosts: Sequence[str], numbers: Collection[int]) -> int:
-        """How many of these ports accept a connection from this container. Also raises ProbeError."""
+        """Connect from a container to each of these ports on each host, and count the connections that succeed.
+
+        Raises ApiError, and ProbeError if the script fails.
+        """
         targets = {f"{host}:{number}": (host, number) for host, number in product(hosts, numbers)}
         variables = [f"{name}={value}" for name, value in make_connect_environment(targets, tries=1).items()]
         command = ["env", *variables, "bash", "-c", CONNECT_SCRIPT]
@@ -86,11 +97,15 @@ class _Ports:
 
 
 def _select(clients: Mapping[str, Client], database: Database) -> dict[str, _Ports]:
+    """Return a ``_Ports`` for each of these clusters that has members of the database, by context."""
     return {context: _Ports(client, database) for context, client in clients.items() if database.members_in(context)}
 
 
 def _run_everywhere(module: Module, database: Database, step: Callable[[Module, _Ports], Answer]) -> list[Answer]:
-    """In each cluster with members that is not marked. Raises ModuleError."""
+    """Run a step at once in all clusters that have members and are not marked, and return its results.
+
+    Raises ModuleError if the step fails in any cluster.
+    """
     places = _select(connect_unmarked(module), database)
     answers, errors = query_all(places, lambda context: step(module, places[context]), _get_deadline(module))
     if errors:
@@ -102,15 +117,22 @@ def _run_everywhere(module: Module, database: Database, step: Callable[[Module, 
 
 
 def _get_deadline(module: Module) -> float:
+    """Return the seconds that closing or checking the ports may take in one cluster."""
     return float(module.params["wait_timeout"]) + 4 * _SECONDS
 
 
 def close_ports(module: Module, database: Database) -> dict[str, Any]:
-    """Also before the members exist. Raises ModuleError."""
+    """Write the NetworkPolicy that leaves only the client port and the peer port of an etcd's members open.
+
+    It is written to each cluster with members that is not marked, unless other policies already say who may reach the
+    members. This also works before the members exist. Returns ``changed``, ``objects`` and, after a change, ``diff``.
+    Raises ModuleError.
+    """
     return summarize_steps([change for change in _run_everywhere(module, database, _close) if change])
 
 
 def _close(module: Module, ports: _Ports) -> Change | None:
+    """Write the NetworkPolicy in one cluster and return the change, or None if there is nothing to write."""
     desired = rules.make_policy(ports.database)
     observed = ports.client.get(object_path(desired))
     require_own_objects(ports.client.context, [observed])
@@ -119,8 +141,8 @@ def _close(module: Module, ports: _Ports) -> Change | None:
     if observed and observed["spec"] == desired["spec"]:
         return None
     if not module.check_mode:
-        ports.write_result("")  # it was of another policy
-        if observed:  # to apply it would keep the fields that others have added
+        ports.write_result("")  # the saved result was found with another policy
+        if observed:  # server-side apply would keep the fields that others have added
             change = {"op": "replace", "path": "/spec", "value": desired["spec"]}
             ports.client.patch(object_path(desired), [change], JSON_PATCH)
         else:
@@ -129,9 +151,14 @@ def _close(module: Module, ports: _Ports) -> Change | None:
 
 
 def require_closed_ports(module: Module) -> dict[str, Any]:
-    """For members that run. Check mode makes no Pod, and only warns. Raises ModuleError unless it is accepted."""
+    """Raise ModuleError if other Pods may reach KubeBlocks' agent in the members, unless that risk is accepted.
+
+    The members must be running. In each cluster without a good or accepted result, a temporary Pod tries the agent's
+    ports, and the result is saved in a ConfigMap. Returns ``changed``, which says whether a saved result has changed.
+    Check mode creates no Pod, and only warns.
+    """
     cluster = module.client().get(cluster_path(module.params["namespace"], module.params["name"]))
-    if cluster is None:  # in check mode
+    if cluster is None:  # check mode has not created it
         return {"changed": False}
     database = parse_database(cluster, ETCD)
     answers = _run_everywhere(module, database, _check)
@@ -146,7 +173,10 @@ def require_closed_ports(module: Module) -> dict[str, Any]:
 
 
 def _check(module: Module, ports: _Ports) -> tuple[list[Finding], bool]:
-    """Also whether the result is a new one. A good one is kept, and so is an open agent that is accepted."""
+    """Check the ports in one cluster, and return the findings and whether a new result was saved.
+
+    There is no new test if the saved result is CLOSED, or is OPEN and that risk is accepted.
+    """
     if findings := ports.check_policies():
         return findings, False
     result = recorded = ports.read_result()
@@ -158,12 +188,16 @@ def _check(module: Module, ports: _Ports) -> tuple[list[Finding], bool]:
 
 
 def _is_settled(module: Module, result: str) -> bool:
+    """Check whether a result needs no new test: the agent is closed, or is open and that risk is accepted."""
     is_known = result in (rules.OPEN, rules.CLOSED)
     return is_known and not select_blocking(rules.check_result("", result), module.params["accept"])
 
 
 def _probe(module: Module, ports: _Ports) -> str:
-    """From the namespace of the members, from which policies usually allow most."""
+    """Try to reach the members' agents from a temporary Pod, and return OPEN, CLOSED or UNKNOWN.
+
+    The Pod runs in the namespace of the members, from which policies usually allow most.
+    """
     params, client, seconds = module.params, ports.client, _get_deadline(module)
     of_member = copy_pod_settings(next((pod["spec"] for pod in ports.list_pods()), {}))
     settings = adapt_pod_settings(of_member, params, in_control_plane=False)
@@ -184,8 +218,12 @@ def _probe(module: Module, ports: _Ports) -> str:
 
 
 def _try_agents(ports: _Ports, probe: str) -> str:
-    """An agent that does not answer only counts if its etcd does, if it answers within its own Pod, and if nothing has
-    restarted meanwhile. Kubernetes shows a restart late, so neither of the last two is enough."""
+    """Connect once from the Pod ``probe`` to the agent of each member, and return OPEN, CLOSED or UNKNOWN.
+
+    An agent that does not answer only counts as closed if its etcd does answer, if the agent answers within its own
+    Pod, and if nothing has restarted meanwhile. Kubernetes shows a restart late, so neither of the last two conditions
+    is enough alone.
+    """
     pods, agent = ports.list_pods(), rules.AGENT_PORT
     hosts = [pod["status"]["podIP"] for pod in pods if is_host(pod["status"].get("podIP", ""))]
     count_from_outside = partial(ports.count_reached, probe, PROBE_CONTAINER, hosts)
@@ -198,7 +236,11 @@ def _try_agents(ports: _Ports, probe: str) -> str:
 
 
 def inspect_ports(clients: Mapping[str, Client], database: Database, _samples: Sequence[MemberSample]) -> Inspection:
-    """For status, which makes no Pod: by the present policies, and by the last check."""
+    """Return notes for ``status`` about the clusters in which the members' agents may be open to other Pods.
+
+    ``status`` creates no Pod, so the notes come from the present NetworkPolicies and from the saved result of the last
+    check.
+    """
     places = _select(clients, database)
 
     def query(context: str) -> list[Finding]:

@@ -1,6 +1,8 @@
 # Private to this collection.
-"""The Bash script that runs in a member's Pod and checks what it can reach. ``rules/member_probe.py`` parses its
-output."""
+"""Make the Bash script with which a member checks which other members and API servers it reaches.
+
+``rules/probe.py`` parses its output.
+"""
 
 from __future__ import annotations
 
@@ -49,6 +51,9 @@ wait
 
 
 def make_member_command(pod: str, apis: Mapping[str, str]) -> list[str]:
-    """``apis``: context → address of its API server, for all contexts except the Pod's own."""
+    """Return the command with which the member in ``pod`` checks its quorum, its peers and the API servers.
+
+    ``apis`` has the address of the API server of each context, except for the Pod's own context.
+    """
     targets = " ".join(f"{context},{server}" for context, server in apis.items())
     return ["env", f"APIS={targets}", f"HOSTNAME={pod}", "bash", "-c", MEMBER_FUNCTIONS + _SCRIPT]

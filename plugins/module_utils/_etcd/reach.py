@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Tests from a member which addresses of an etcd answer."""
+"""Test from the Pod of a member which addresses of an etcd answer, and how fast."""
 
 from __future__ import annotations
 
@@ -18,7 +18,11 @@ _UNITS = {"ns": 1e-6, "µs": 1e-3, "us": 1e-3, "ms": 1.0, "s": 1000.0}
 
 
 def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[Target], seconds: float) -> Times:
-    """A linearizable read through each address with etcdctl in a member's Pod. Raises ApiError."""
+    """Time a linearizable read through each of these addresses, with etcdctl in a member's Pod.
+
+    Returns the milliseconds by ``host:port``, with None for an address that does not work. ``seconds`` limits the whole
+    command. Raises ApiError.
+    """
     urls = [f"{target['scheme']}://{format_host_port(target)}" for target in targets]
     options = ["--dial-timeout=1s", "--command-timeout=1500ms", f"--endpoints={','.join(urls)}"]
     arguments = ["bash", "-c", _SCRIPT, "bash", *options, "endpoint", "health", "-w", "json"]
@@ -27,7 +31,11 @@ def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[T
 
 
 def parse_endpoint_health(output: str, targets: Sequence[Target]) -> Times:
-    """Parses the output of ``etcdctl endpoint health -w json``, which may contain other lines."""
+    """Return the milliseconds that each target took, from the output of ``etcdctl endpoint health -w json``.
+
+    The keys are ``host:port``, and a target that is missing or not healthy has None. The output may contain other
+    lines.
+    """
     entries: list[dict[str, Any]] = []
     for line in output.splitlines():
         with suppress(ValueError):
@@ -40,13 +48,16 @@ def parse_endpoint_health(output: str, targets: Sequence[Target]) -> Times:
 
 
 def _is_healthy(entry: Mapping[str, Any]) -> bool:
-    """A full database counts as healthy: it can be read, and clients must reach it to free space. So does an etcd that
-    requires a user, because it refuses this read only after the quorum has answered."""
+    """Check whether an entry of ``etcdctl endpoint health`` shows an address that clients can use.
+
+    A full database counts as healthy: it can be read, and clients must reach it to free space. So does an etcd that
+    requires a user, because it refuses this read only after the quorum has answered.
+    """
     error = str(entry.get("error", ""))
     return bool(entry.get("took")) and (bool(entry.get("health")) or error.endswith(("NOSPACE", "user name is empty")))
 
 
 def _parse_duration(text: str) -> float:
-    """Milliseconds of a duration as Go prints it, below one minute."""
+    """Convert a duration below one minute as Go prints it, such as ``1.5s``, to milliseconds."""
     number = text.rstrip("nµums")
     return float(number) * _UNITS[text[len(number) :]]

@@ -1,9 +1,9 @@
 # Private to this collection.
-"""Renders the endpoints of an etcd for a shell, HAProxy, Envoy, a DNS server and Kubernetes. Pure functions.
+"""Render the endpoints of an etcd for a shell, HAProxy, Envoy, a DNS server and Kubernetes.
 
-An endpoint is a dictionary: ``member`` (name of the Pod), ``context``, ``host`` (address or DNS name), ``port``,
-``scheme`` (http or https), ``leader`` and ``reached``. The leader comes first; members in disabled contexts are left
-out. Each format describes what it does with an endpoint that was not reached.
+An endpoint is a dictionary with ``member`` (name of the Pod), ``context``, ``host`` (address or DNS name), ``port``,
+``scheme`` (http or https), ``leader`` and ``reached``. The leader comes first, and members in marked clusters are left
+out. Each format describes what it does with an endpoint that was not reached. The functions are pure.
 """
 
 from __future__ import annotations
@@ -27,13 +27,16 @@ NOT_REACHED = "not reachable when this was written"
 LEADER = "the leader when this was written"
 MANAGED_BY = "kubeblocks.multicluster"
 _PORT = 2379
-# Returns 200 after a linearizable read. A full database counts as healthy, because all members have that alarm at once,
-# and clients must reach them to free space.
+# This path returns 200 after a linearizable read. A full database counts as healthy, because all members have that
+# alarm at once, and clients must reach them to free space.
 _HEALTH = "/health?exclude=NOSPACE"
 
 
 def render_env(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """Variables for etcdctl. Endpoints that were not reached come last, because etcdctl tries them in order."""
+    """Return a file for a shell or systemd that sets etcdctl's variables for the endpoints and for TLS.
+
+    Endpoints that were not reached come last, because etcdctl tries the endpoints in order.
+    """
     ordered = sorted(endpoints, key=lambda endpoint: not endpoint["reached"])
     lines = [
         f"# Client endpoints of etcd {_get_title(settings)}, the leader first. For a shell (. FILE) and for systemd",
@@ -53,8 +56,10 @@ def render_env(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
 
 
 def render_haproxy(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """A complete section for HAProxy. Endpoints that were not reached are included, because its health checks notice
-    when they return."""
+    """Return a complete configuration with which HAProxy spreads clients over the healthy members.
+
+    Endpoints that were not reached are included, because HAProxy's health checks notice when they return.
+    """
     title = _make_haproxy_name(f"{settings.namespace}-{settings.name}")
     has_names = any(not _get_ip_version(endpoint["host"]) for endpoint in endpoints)
     lines = [
@@ -76,6 +81,7 @@ def render_haproxy(endpoints: Sequence[Endpoint], settings: RenderSettings) -> s
 
 
 def _make_haproxy_check(settings: RenderSettings) -> list[str]:
+    """Return the options of a ``server`` line with which HAProxy's health checks use TLS."""
     trusted, client = (shlex.quote(settings.locate(ETCD, file)) for file in (TRUSTED, CLIENT))
     return ["check-ssl", "verify", "required", "ca-file", trusted, "crt", client]
 
@@ -114,8 +120,10 @@ _HAPROXY_TLS = "    # TLS here is only for the checks: clients connect to etcd w
 
 
 def render_envoy(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """Static resources for Envoy. Endpoints that were not reached are included, because its health checks notice when
-    they return."""
+    """Return the static resources, as YAML, with which Envoy spreads clients over the healthy members.
+
+    Endpoints that were not reached are included, because Envoy's health checks notice when they return.
+    """
     title = f"{settings.namespace}-{settings.name}"
     host, port = settings.bind.rsplit(":", 1)
     host = "0.0.0.0" if host in ("", "*") else host.strip("[]")  # noqa: S104 - what the user wrote
@@ -192,7 +200,10 @@ _ENVOY_TLS = Template("""\
 
 
 def render_dns(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """A DNS zone. Endpoints that were not reached are left out, because DNS has no health checks."""
+    """Return a DNS zone file with a name and an SRV record for each endpoint, and the name ``etcd`` for all.
+
+    Endpoints that were not reached are left out, because DNS has no health checks.
+    """
     reached = [endpoint for endpoint in endpoints if endpoint["reached"]]
     labels = _make_unique(_make_label(settings, endpoint) for endpoint in reached)
     lines = [
@@ -216,7 +227,11 @@ def render_dns(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
 
 
 def _make_shared_records(reached: Sequence[Endpoint]) -> list[str]:
-    """Records of the name ``etcd`` for all members: every address. A CNAME cannot be combined with other records."""
+    """Return the lines of the zone that give the name ``etcd`` the addresses of all these endpoints.
+
+    A CNAME cannot be combined with other DNS records. So the first CNAME is used if no endpoint has an IP address, and
+    all others become comments.
+    """
     records = dict.fromkeys(_make_record(endpoint) for endpoint in reached)
     addresses = [record for record in records if not record.startswith("CNAME")]
     used = addresses or list(records)[:1]
@@ -227,13 +242,17 @@ def _make_shared_records(reached: Sequence[Endpoint]) -> list[str]:
 
 
 def _make_record(endpoint: Endpoint) -> str:
+    """Return the type and the value of the DNS record for an endpoint's host, such as ``A 192.0.2.1``."""
     return {4: "A {}", 6: "AAAA {}", 0: "CNAME {}."}[_get_ip_version(endpoint["host"])].format(
         endpoint["host"].rstrip(".")
     )
 
 
 def _make_srv_record(label: str, endpoint: Endpoint) -> str:
-    """The SRV record of an endpoint. Its target must not be an alias."""
+    """Return the SRV record of an endpoint, with a priority that prefers the leader.
+
+    The target of an SRV record must not be an alias, so a DNS name is used directly, and not through ``label``.
+    """
     service = "_etcd-client-ssl" if endpoint["scheme"] == "https" else "_etcd-client"
     priority = 0 if endpoint["leader"] else 10
     target = label if _get_ip_version(endpoint["host"]) else f"{endpoint['host'].rstrip('.')}."
@@ -241,13 +260,17 @@ def _make_srv_record(label: str, endpoint: Endpoint) -> str:
 
 
 def _make_label(settings: RenderSettings, endpoint: Endpoint) -> str:
+    """Return a DNS label for an endpoint from its member and its context, such as ``etcd-0-k8s-1``."""
     text = f"{endpoint['member'].removeprefix(f'{settings.name}-')}-{endpoint['context']}".lower()
     return re.sub(r"[^a-z0-9]+", "-", text)[:60].strip("-")
 
 
 def render_kubernetes(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """A Service and its EndpointSlices. Endpoints that were not reached are not ready, since nothing checks them
-    later."""
+    """Return the YAML of a Service and its EndpointSlices, through which another cluster reaches the etcd.
+
+    Endpoints that were not reached are not ready, because nothing checks them later. Hosts that an EndpointSlice cannot
+    contain, such as DNS names, are only named in comments.
+    """
     fitting = [endpoint for endpoint in endpoints if _fits_endpoint_slice(endpoint["host"])]
     others = [endpoint for endpoint in endpoints if endpoint not in fitting]
     lines = [
@@ -296,6 +319,7 @@ endpoints:""")
 
 
 def _render_slice(settings: RenderSettings, family: int, port: int, members: Sequence[Endpoint]) -> list[str]:
+    """Return the YAML lines of the EndpointSlice for the endpoints with one IP version and one port."""
     values = {"name": _quote(settings.name), "namespace": _quote(settings.namespace), "owner": MANAGED_BY}
     title = _quote(f"{settings.name}-ipv{family}-{port}")
     lines = [_SLICE.substitute(values, slice=title, family=family, port=port)]
@@ -307,7 +331,7 @@ def _render_slice(settings: RenderSettings, family: int, port: int, members: Seq
 
 
 def _fits_endpoint_slice(host: str) -> bool:
-    """Whether the API server accepts the host in an EndpointSlice: an address that is valid in every cluster."""
+    """Check whether an EndpointSlice may contain a host, which must be an IP address valid in every cluster."""
     if not _get_ip_version(host):
         return False
     address = ipaddress.ip_address(host)
@@ -315,7 +339,7 @@ def _fits_endpoint_slice(host: str) -> bool:
 
 
 def _get_ip_version(host: str) -> int:
-    """4 or 6, and 0 for a DNS name."""
+    """Return 4 or 6 for an IP address, and 0 for a DNS name."""
     try:
         return ipaddress.ip_address(host).version
     except ValueError:
@@ -323,46 +347,56 @@ def _get_ip_version(host: str) -> int:
 
 
 def _format_host_port(endpoint: Endpoint) -> str:
+    """Return ``host:port`` of an endpoint, with brackets around an IPv6 address."""
     host = endpoint["host"]
     return f"[{host}]:{endpoint['port']}" if _get_ip_version(host) == 6 else f"{host}:{endpoint['port']}"
 
 
 def _make_url(endpoint: Endpoint) -> str:
+    """Return the URL of an endpoint, as ``scheme://host:port``."""
     return f"{endpoint['scheme']}://{_format_host_port(endpoint)}"
 
 
 def _uses_tls(endpoints: Sequence[Endpoint]) -> bool:
+    """Check whether any of the endpoints uses HTTPS."""
     return any(endpoint["scheme"] == "https" for endpoint in endpoints)
 
 
 def _get_title(settings: RenderSettings) -> str:
+    """Return ``namespace/name`` of the etcd, for the first comment of a file."""
     return f"{settings.namespace}/{settings.name}"
 
 
 def _get_member_label(endpoint: Endpoint) -> str:
+    """Return the context and the member of an endpoint on one line, for a comment."""
     return " ".join(f"{endpoint['context']} {endpoint['member']}".split())
 
 
 def _make_notes(endpoint: Endpoint) -> list[str]:
+    """Return the comments which say that an endpoint is the leader, or was not reached."""
     return ([LEADER] if endpoint["leader"] else []) + ([] if endpoint["reached"] else [NOT_REACHED])
 
 
 def _make_server_name(endpoint: Endpoint) -> str:
+    """Return the name of an endpoint's server in HAProxy, as ``context.member``."""
     return _make_haproxy_name(f"{endpoint['context']}.{endpoint['member']}")
 
 
 def _make_haproxy_name(text: str) -> str:
-    """A valid name for HAProxy. Names of contexts may have any character."""
+    """Replace the characters that HAProxy does not allow in a name by hyphens.
+
+    Names of contexts may have any character.
+    """
     return re.sub(r"[^\w.:-]", "-", text, flags=re.ASCII)
 
 
 def _quote(text: str) -> str:
-    """A quoted string for YAML."""
+    """Quote a string for YAML."""
     return json.dumps(text)
 
 
 def _make_unique(texts: Iterable[str]) -> list[str]:
-    """The texts in order, with a number appended to repeated ones."""
+    """Return the texts in their order, with ``-2``, ``-3`` and so on appended to repeated texts."""
     unique: list[str] = []
     for text in texts:
         numbered = (f"{text}-{number}" for number in itertools.count(2))
@@ -373,6 +407,7 @@ def _make_unique(texts: Iterable[str]) -> list[str]:
 
 
 def _join_lines(lines: Iterable[str]) -> str:
+    """Join lines into the text of a file, with a newline after each line."""
     return "".join(f"{line}\n" for line in lines)
 
 

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""An etcd whose members all respond, and restart one at a time."""
+"""Check the members of a running etcd, and restart them one at a time."""
 
 from __future__ import annotations
 
@@ -29,20 +29,20 @@ from .rules.placement import get_failure_tolerance
 
 @dataclass(frozen=True)
 class RunningEtcd:
-    """``clients``: of the clusters with its members, by context."""
+    """Ask the members of an existing etcd for their state, and restart them."""
 
     module: Module
     control: Client
-    clients: Mapping[str, Client]
+    clients: Mapping[str, Client]  # the clients of the clusters with its members, by context
     database: Database
 
     def find_problems(self) -> list[str]:
-        """Why no member may restart now, a line each."""
+        """Return a line for each problem of the etcd or its clusters because of which no member may restart now."""
         samples, problems = self.read_samples()
         return problems + find_member_problems(samples, self.database.replicas)
 
     def read_samples(self) -> tuple[list[MemberSample], list[str]]:
-        """The members, and the clusters that do not respond, a line each."""
+        """Return the state of each member that has a Pod, and a line for each cluster that does not respond."""
         answers, errors = query_all(
             self.clients,
             lambda context: read_members(self.clients[context], self.database, ETCD_CONTAINER, read_member),
@@ -57,15 +57,16 @@ class RunningEtcd:
         return [sample["pod"] for sample in self.read_samples()[0] if sample["linearizable"]]
 
     def get_pod(self, name: str) -> MemberPod:
+        """Return a MemberPod that runs programs in the container of etcd in the Pod with this name."""
         client = self.clients[self.database.get_context(name)]
         return MemberPod(client, self.database.namespace, name, ETCD_CONTAINER)
 
     def would_stop_writes(self) -> bool:
-        """Whether there are no writes while one member restarts."""
+        """Check whether the etcd has so few members that it accepts no writes while one of them restarts."""
         return get_failure_tolerance(self.database.replicas) == 0
 
     def sort_for_restart(self, pods: Collection[str]) -> list[str]:
-        """The leader last. Raises ModuleError if a member cannot be asked."""
+        """Return these Pods with the present leader last, or raise ModuleError if a cluster does not respond."""
         samples, problems = self.read_samples()
         if problems:
             raise ModuleError(f"{self.database.key}: cannot find its leader: {'; '.join(problems)}. Run again later.")
@@ -73,7 +74,10 @@ class RunningEtcd:
         return sorted(pods, key=lambda pod: pod in leaders)
 
     def await_member(self, pod: str, find_missing: Callable[[], Sequence[str]], timeout: float) -> None:
-        """Raises ModuleError if something is still missing at the timeout."""
+        """Wait until ``find_missing`` returns nothing, or raise ModuleError after ``timeout`` seconds.
+
+        The progress and the error name ``pod`` as the member that is waited for.
+        """
         subject = f"{self.database.key} {pod}"
         missing = wait_until(find_missing, timeout, self.module.display, subject=subject)
         if missing:
@@ -93,11 +97,13 @@ class RunningEtcd:
         self.await_member(pod, partial(self._find_old_process, pod, before), timeout)
 
     def _identify_process(self, pod: str) -> tuple[str, int]:
+        """Return the UID of a Pod and the restart count of its etcd, which together change with each restart."""
         body = self.get_pod(pod).client.get(get_pod_path(self.database, pod), missing_ok=False)
         statuses = [each for each in body["status"].get("containerStatuses", []) if each["name"] == ETCD_CONTAINER]
         return body["metadata"]["uid"], sum(each.get("restartCount", 0) for each in statuses)
 
     def _find_old_process(self, pod: str, before: tuple[str, int]) -> list[str]:
+        """Return a line if a Pod still has the etcd process that ``before`` identifies, or cannot be read."""
         try:
             return ["it has not restarted yet"] if self._identify_process(pod) == before else []
         except ApiError as problem:
@@ -108,7 +114,11 @@ Etcd = TypeVar("Etcd", bound=RunningEtcd)
 
 
 def find_etcd(module: Module, kind: type[Etcd]) -> tuple[Etcd | None, str]:
-    """The etcd of the module's options, or why its members must not restart now."""
+    """Find the etcd that the module's options name, if its members may be restarted now.
+
+    Returns an instance of ``kind`` and "". Returns None and the reason if the etcd does not exist yet, or has members
+    in a cluster that is marked or not in the inventory. The health of the members is not checked. Raises ApiError.
+    """
     params, client = module.params, module.client()
     cluster = client.get(cluster_path(params["namespace"], params["name"]))
     database = parse_database(cluster, "etcd") if cluster else None

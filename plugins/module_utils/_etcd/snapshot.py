@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Saves a snapshot in the Pod of a member, checks it there, and copies it to this host."""
+"""Save a snapshot of etcd in the Pod of a member, check it there, and copy it to this host."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from .volume import read_sizes
 # The Pod writes a line every few seconds, so a longer pause means that the connection is lost.
 _QUIET_SECONDS, _BEAT_SECONDS = 60.0, 10
 _MAX_HEADER = 4096
-# The files of each run are in a folder with the number of its process.
+# The files of each run are in a folder that is named after its process ID.
 _DELETE_OLD_FILES = r"""
 all=$FOLDER/kubeblocks-multicluster-backup.$CONTAINER
 for old in "$all"/*; do
@@ -37,8 +37,8 @@ done
 
 # Prints a line of JSON, and then the snapshot. Its files are deleted at its end, also if the connection is lost. If
 # that was not possible, the next run deletes them.
-# It only ends when it has read a line. Once a command has ended, Kubernetes drops the megabytes that a slow reader has
-# not fetched yet, and still reports success.
+# The script only ends when it has read a line. Once a command has ended, Kubernetes drops the megabytes that a slow
+# reader has not fetched yet, and still reports success.
 _SAVE_SCRIPT = (
     TIMEOUT_FUNCTION
     + _DELETE_OLD_FILES
@@ -80,17 +80,22 @@ wait "$!" && read -r
 
 
 def delete_old_files(pod: MemberPod) -> None:
-    """Delete the files of runs that were killed in this Pod. They may leave no room for another snapshot."""
+    """Delete the files that killed backups have left in a member's volume.
+
+    These files may leave no room for another snapshot. Raises ApiError.
+    """
     pod.run_script("a script that deletes old files", _DELETE_OLD_FILES, CONTAINER=pod.container)
 
 
 def save_snapshot(
     pod: MemberPod, path: Path, limit: int, *, restore: bool, display: Callable[[str], None]
 ) -> dict[str, Any]:
-    """Save a snapshot to a file of this host. Returns ``size``, ``sha256``, and the ``hash``, ``revision`` and
-    ``total_keys`` that etcdutl has read from it.
+    """Take a snapshot of etcd in a member's Pod, and copy it to the file ``path`` on this host.
 
-    ``limit``: seconds for all of it. ``restore``: whether to restore it in the Pod first, as a test. Raises ApiError.
+    Returns its ``size`` in bytes and its ``sha256``, and the ``hash``, ``revision`` and ``total_keys`` that etcdutl has
+    read from it. ``limit`` is the seconds for all of this. With ``restore``, the snapshot is first restored into a
+    temporary folder in the Pod, as a test. Raises ApiError, also if the file arrives altered, and ModuleError if it
+    cannot be written.
     """
     stream = pod.open_script(
         _SAVE_SCRIPT,
@@ -125,12 +130,16 @@ def save_snapshot(
 
 
 def _make_error(pod: MemberPod, reason: str) -> ApiError:
+    """Return an ApiError which says why no snapshot could be saved in this Pod, and what to do."""
     target = f"Pod {pod.namespace}/{pod.name} container {pod.container}"
     return ApiError(pod.client.context, "save a snapshot in", target, reason, hint=suggest_cure(reason) or "Run again.")
 
 
 def _read_header(stream: ExecStream) -> tuple[dict[str, Any] | None, bytes]:
-    """The first line, and what was received after it. None if there is no complete line."""
+    """Read the line of JSON that precedes the snapshot, and return it with the bytes received after it.
+
+    The header is None if there is no complete line of JSON.
+    """
     received = b""
     while b"\n" not in received and len(received) < _MAX_HEADER:
         part = stream.read()
@@ -145,7 +154,7 @@ def _read_header(stream: ExecStream) -> tuple[dict[str, Any] | None, bytes]:
 
 
 def _write(path: Path, parts: Iterable[bytes]) -> tuple[int, str]:
-    """Write a file part by part. Returns its size and SHA-256."""
+    """Write a file part by part, and return its size in bytes and its SHA-256. Raises ModuleError."""
     sha256, size = hashlib.sha256(), 0
     try:
         with path.open("wb") as file:
@@ -159,7 +168,7 @@ def _write(path: Path, parts: Iterable[bytes]) -> tuple[int, str]:
 
 
 def _read_parts(first: bytes, stream: ExecStream, size: int) -> Iterator[bytes]:
-    """Yield ``first`` and the rest of the output. Let the script end when ``size`` bytes have arrived."""
+    """Yield ``first`` and the rest of the output, and let the script end when ``size`` bytes have arrived."""
     yield first
     received = len(first)
     while received < size and (part := stream.read()):
@@ -173,7 +182,13 @@ def _read_parts(first: bytes, stream: ExecStream, size: int) -> Iterator[bytes]:
 def choose_backup_source(
     module: Module, database: Database, marked: Collection[str], uids: Mapping[str, str]
 ) -> BackupSource:
-    """A member that has the latest writes and room for a snapshot. Raises ModuleError if there is none."""
+    """Choose a member that has the latest writes as the source of a backup, and check that it has room.
+
+    The result has the member's facts for the manifest, and a function that saves the snapshot. Members in ``marked``
+    contexts are not used. ``uids`` has the recorded identity of each context, which the chosen cluster must still have.
+    The files of killed backups are deleted from the chosen Pod, except in check mode. Raises ApiError, and ModuleError
+    if no member can be used, or the chosen one has no room for a snapshot.
+    """
     params, contexts = module.params, Contexts(module.params)
     credentials = read_credentials(params["credentials_secret"])
     pods = find_member_pods(contexts.clients(), database, marked, credentials)

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""etcd as the store of another database."""
+"""Manage the users and keys that other databases have in an etcd that is their coordinator."""
 
 from __future__ import annotations
 
@@ -27,21 +27,32 @@ tolerate() {
 
 @dataclass(frozen=True)
 class EtcdStore(Store):
-    """Members in ``marked`` contexts are not used: they may have formed an etcd of their own."""
+    """Add, change and delete the users of a coordinator, with etcdctl in the Pod of any member that works.
+
+    ``admin`` is None if etcd has no authentication. All methods raise ModuleError if they succeed in no member.
+    """
 
     clients: Mapping[str, Client]
     database: Database
-    marked: Collection[str]
+    marked: Collection[str]  # members in these contexts are not used: they may have formed an etcd of their own
 
     def has_user(self, user: Credentials) -> bool:
+        """Check whether a user exists and has the role of the same name, which is the last step of ``add_user``.
+
+        It asks as that user, so a password that etcd refuses also gives False.
+        """
         is_unknown = '[[ $output == *"not found"* || $output == *"authentication failed"* ]]'
         command = (
             f'output=$(ask_etcd 5 user get "$ETCDCTL_USER" 2>&1); code=$?; echo "$output"; {is_unknown} || exit $code'
         )
-        lines = self._run(user, f"read user {user.name}", command).splitlines()  # also those of its log
+        lines = self._run(user, f"read user {user.name}", command).splitlines()  # etcdctl's log lines are among them
         return any(user.name in (parse_output(line) or {}).get("roles", []) for line in lines)
 
     def add_user(self, admin: Credentials | None, user: Credentials, prefix: str) -> None:
+        """Create a user and a role of the same name that may read and write the keys with this prefix.
+
+        An existing user of that name is deleted first.
+        """
         name = shlex.quote(user.name)
         commands = [
             "read -r password",
@@ -54,16 +65,18 @@ class EtcdStore(Store):
         self._run(admin, f"add user {user.name}", " && ".join(commands), f"{user.password}\n")
 
     def set_password(self, admin: Credentials | None, user: Credentials) -> None:
+        """Give an existing user of etcd the password in ``user``, in one step."""
         name = shlex.quote(user.name)
         command = f'read -r password && echo "$password" | ask_etcd 5 user passwd {name} --interactive=false'
         self._run(admin, f"change the password of user {user.name}", command, f"{user.password}\n")
 
     def delete_user(self, admin: Credentials | None, name: str, prefix: str) -> None:
+        """Delete a user, the role of the same name, and all keys with this prefix, as far as they exist."""
         commands = [f"tolerate 'not found' {kind} delete {shlex.quote(name)}" for kind in ("user", "role")]
         self._run(admin, f"delete {prefix}", " && ".join([*commands, f"ask_etcd 5 del --prefix {shlex.quote(prefix)}"]))
 
     def _run(self, user: Credentials | None, purpose: str, command: str, stdin: str = "") -> str:
-        """The output in the first member where it succeeds."""
+        """Run a Bash command as ``user`` in one member after the other, and return the first successful output."""
         found = find_member_pods(self.clients, self.database, self.marked, user)
         reasons = dict(found.problems)
         for name, pod in found.reachable.items():

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The certificates of an etcd. It reads its own for each connection, but the trusted CAs only when it starts."""
+"""Create and renew the certificates of an etcd.
+
+etcd reads its own certificate for each connection, but the trusted CAs only when it starts.
+"""
 
 from __future__ import annotations
 
@@ -26,11 +29,15 @@ from .rules.configuration import TLS_FOLDER
 from .rules.services import PEER_PORT
 from .running import RunningEtcd
 
-ListCopies = Callable[[Client, str], list[Copy]]  # of all databases, by control plane and namespace of the operator
+# Lists the Secrets with certificates of all databases. It gets the control plane and the namespace of the operator.
+ListCopies = Callable[[Client, str], list[Copy]]
 
 
 def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
-    """The Pods mount a Secret with this name, which the operator only writes in the control plane."""
+    """Describe the Secret with certificates that the members of an etcd mount, in a list that is empty without TLS.
+
+    The operator only writes a Secret of this name in the control plane, so the data planes need a copy of it.
+    """
     database = parse_database(cluster, ETCD)
     keys = {TRUSTED: SIGNERS, CERTIFICATE: CERTIFICATE, KEY: KEY}
     reader = Reader(ETCD_CONTAINER, database.labels)
@@ -39,7 +46,10 @@ def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
 
 
 def list_names(database: Database) -> list[str]:
-    """Those of its Services, and of the one that endpoints renders."""
+    """List the DNS names that the certificate of an etcd must have.
+
+    These are the names of its Services and Pods, and of the Service that the playbook ``endpoints`` renders.
+    """
     suffixes = ["", "-client", *([SUFFIX] if database.has_unique_services else [])]
     services = [
         *(pod + suffix for suffix in suffixes for pod in database.pods),
@@ -51,12 +61,21 @@ def list_names(database: Database) -> list[str]:
 
 
 def create_certificates(module: Module, list_all: ListCopies, cluster: Mapping[str, Any]) -> dict[str, Any]:
-    """Before this Cluster exists. Raises ModuleError."""
+    """Create the certificates for an etcd whose Cluster is not written yet, and a CA if it has none.
+
+    They are saved in Secrets in the control plane and in the data planes that are not marked. Returns ``changed``,
+    ``objects`` and, after a change, ``diff``. Raises ModuleError.
+    """
     return _make_renewal(module, list_all, cluster, bool).create()
 
 
 def update_certificates(module: Module, list_all: ListCopies) -> dict[str, Any]:
-    """Of the etcd of the module's options, if it has any. Raises ModuleError."""
+    """Renew the certificates of the etcd in the module's options, if it has TLS and they need that.
+
+    It first waits for the addresses of the members' load balancers, and restarts the members if they must trust other
+    CAs. Changes are made under the Lease. Returns ``changed`` and, for an etcd with TLS, ``objects`` and any ``diff``.
+    Raises ModuleError.
+    """
     cluster = module.client().get(cluster_path(module.params["namespace"], module.params["name"]))
     if cluster is None or not has_tls(cluster):
         return {"changed": False}
@@ -70,6 +89,7 @@ def update_certificates(module: Module, list_all: ListCopies) -> dict[str, Any]:
 def _make_renewal(
     module: Module, list_all: ListCopies, cluster: Mapping[str, Any], lock: Callable[[], object]
 ) -> Renewal:
+    """Return the Renewal of an etcd's certificates, which also updates the Secrets of databases that use it."""
     database, clients, copies = parse_database(cluster, ETCD), connect_unmarked(module), list_copies(cluster)
     of_all = list_all(module.client(), module.params["operator_namespace"])
     copies += [each for each in of_all if each.source == database.key != each.database.key]
@@ -79,7 +99,10 @@ def _make_renewal(
 
 
 def _await_peer_addresses(module: Module, database: Database) -> None:
-    """The members need them in their certificate. What is still missing in the end is reported with the members."""
+    """Wait until the load balancers of the members have addresses, which the certificate must contain.
+
+    A timeout is no error here, because the later check of the members reports what is still missing.
+    """
     clients = [client for context, client in connect_unmarked(module).items() if database.members_in(context)]
 
     def find_missing() -> list[str]:
@@ -94,7 +117,12 @@ def _await_peer_addresses(module: Module, database: Database) -> None:
 
 
 def restart_members(etcd: RunningEtcd, _files: Files, is_down: bool) -> None:
-    """One after the other: first those that do not work, and the leader last. Raises ModuleError."""
+    """Restart all members one after the other, so that they load the trusted CAs again.
+
+    The members that do not work come first, and the leader comes last. It waits for a healthy etcd before it restarts a
+    working member, and at the end, unless ``is_down`` says that the etcd cannot work until its members have restarted.
+    Raises ApiError and ModuleError.
+    """
     timeout = etcd.module.params["wait_timeout"]
     working = etcd.list_working_members()
     pods = etcd.sort_for_restart([pod for pod in etcd.database.pods if etcd.database.get_context(pod) in etcd.clients])

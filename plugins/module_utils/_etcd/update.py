@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Updates an etcd to another version, one member at a time.
+"""Update an etcd to another version, one member at a time.
 
-The operator would restart the next member as soon as the process of the previous one runs. With a large database, most
-members could be loading their data at the same time.
+This is not left to the operator, which would restart the next member as soon as the process of the previous one runs.
+With a large database, most members could be loading their data at the same time.
 """
 
 from __future__ import annotations
@@ -33,37 +33,42 @@ from .rules.settings import EACH_WRITE, SNAPSHOTS, read_settings, repair_snapsho
 from .rules.versions import find_update_problem, needs_saved_lists
 from .running import find_etcd
 
-# On the Cluster while it is updated: the update strategy that it had before, as JSON.
+# The Cluster has this annotation while it is updated. The value is its earlier update strategy, as JSON.
 UPDATE_ANNOTATION = "kubeblocks.multicluster/strategy-before-update"
 _ANNOTATION_POINTER = f"/metadata/annotations/{UPDATE_ANNOTATION.replace('/', '~1')}"
 _ON_DELETE = {"type": "OnDelete"}  # the operator changes no Pod, and uses the new version when it creates one
-_GENERATION_ANNOTATION = "kubeblocks.io/generation"  # of the operator: which version of the Cluster it has processed
+_GENERATION_ANNOTATION = "kubeblocks.io/generation"  # the generation of the Cluster that the operator has processed
 _OPERATOR_SECONDS = 60.0
 _LIST_SECONDS = 4.0
 
 
 def get_component(cluster: Mapping[str, Any]) -> tuple[int, Mapping[str, Any]]:
-    """The etcd of a Cluster, and its place in the list of components."""
+    """Return the index of the component ``etcd`` in a Cluster's ``componentSpecs``, and that component."""
     components = cluster["spec"]["componentSpecs"]
     return next((index, each) for index, each in enumerate(components) if each["name"] == "etcd")
 
 
 def is_unfinished(cluster: Mapping[str, Any]) -> bool:
-    """Whether an update was interrupted."""
+    """Check whether a Cluster's annotation shows that an update of etcd has begun and not finished."""
     return UPDATE_ANNOTATION in cluster["metadata"].get("annotations", {})
 
 
 @dataclass(frozen=True)
 class EtcdUpdate(ConfiguredEtcd):
-    """An etcd that gets another version."""
+    """Carry out the steps that update a running etcd to another version."""
 
     def read_versions(self) -> tuple[list[str], list[str]]:
-        """The versions of the members that respond, and the versions of their data."""
+        """Return two lists for the members that respond: their versions of etcd, and the versions of their data."""
         samples = [sample for sample in self.read_samples()[0] if sample["version"]]
         return [sample["version"] for sample in samples], [sample.get("cluster_version", "") for sample in samples]
 
     def save_member_lists(self, timeout: float) -> None:
-        """Let each member save a snapshot, by restarting it with a setting that demands one after each write."""
+        """Make each member save a snapshot with the member list, which etcd 3.6 needs from older versions of 3.5.
+
+        The members are restarted with a setting that demands a snapshot after each write. That setting is then removed
+        from the ConfigMaps again. ``timeout`` is the seconds for each wait. Nothing is done with fewer than three
+        members. Raises ApiError and ModuleError.
+        """
         if self.would_stop_writes():  # so small an etcd has too few members for the problem
             return
         source = self.read_source()
@@ -76,7 +81,11 @@ class EtcdUpdate(ConfiguredEtcd):
             self.write(settings, copies_only=not source)
 
     def start(self, version: str) -> None:
-        """Request the version, but let the operator restart no member. Raises ModuleError if it does not react."""
+        """Write the new version into the Cluster, with the strategy ``OnDelete`` so that no member restarts yet.
+
+        The earlier strategy is saved in an annotation. Waits until the operator has processed the change, and raises
+        ModuleError if that takes more than a minute.
+        """
         cluster = self.control.get(self._cluster_path, missing_ok=False)
         index, component = get_component(cluster)
         changes = [
@@ -98,14 +107,18 @@ class EtcdUpdate(ConfiguredEtcd):
             )
 
     def _find_unprocessed(self, generation: int) -> list[str]:
+        """Return a line if the operator has not yet processed this generation of the Cluster in its Component."""
         component = self.control.get(get_owner_path(self.database, "Component"), missing_ok=False)
         metadata, observed = component["metadata"], component.get("status", {}).get("observedGeneration")
         is_processed = int(metadata.get("annotations", {}).get(_GENERATION_ANNOTATION, 0)) >= generation
         return [] if is_processed and observed == metadata["generation"] else ["the operator has not processed it"]
 
     def replace_members(self, timeout: float) -> list[str]:
-        """Let the operator create all Pods with other images again, one after the other, the leader last. Returns them.
-        Raises ApiError, and ModuleError if a member does not work again."""
+        """Delete the Pods that have other images than the InstanceSet, one after the other, with the leader last.
+
+        The operator creates each Pod again. Returns the names of the replaced Pods. Raises ApiError, and ModuleError if
+        a member does not work again within ``timeout`` seconds.
+        """
         if self.would_stop_writes():
             self.module.display(f"{self.database.key}: no writes are possible while a member restarts")
         workload = self.control.get(get_owner_path(self.database, "InstanceSet"), missing_ok=False)
@@ -115,19 +128,23 @@ class EtcdUpdate(ConfiguredEtcd):
         return roll.replaced
 
     def find_former_members(self, name: str) -> list[str]:
-        """etcd 3.5 may have kept former members in a list that only 3.6 uses."""
+        """Return a line if the member list of the Pod ``name`` has IDs that the leader's list does not have.
+
+        etcd 3.5 may have kept removed members in a list that only 3.6 uses.
+        """
         leaders = [sample["members"] for sample in self.read_samples()[0] if sample["members"]]
         known = {member["id"] for members in leaders for member in members}
         former = [member["id"] for member in self._read_list(name) if known and member["id"] not in known]
         return [f"it lists former members: {', '.join(f'{int(each):x}' for each in former)}"] if former else []
 
     def _read_list(self, name: str) -> Sequence[ListedMember]:
-        """The member list as this member has it."""
+        """Return the member list as the Pod ``name`` has it, or an empty list if that member does not respond."""
         return read_member_list(
             self.clients[self.database.get_context(name)], self.database.namespace, name, _LIST_SECONDS
         )
 
     def _await_list(self, name: str, timeout: float) -> Sequence[ListedMember]:
+        """Wait until the Pod ``name`` shows its member list and return it, or raise ModuleError at the timeout."""
         listed = list[ListedMember]()
 
         def find_missing() -> list[str]:
@@ -138,9 +155,11 @@ class EtcdUpdate(ConfiguredEtcd):
         return listed
 
     def publish_names(self, timeout: float) -> None:
-        """Restart members whose names and addresses others do not know.
+        """Restart the members whose client URLs are missing from the member list of any member.
 
-        Members publish them when they start. Those that still had etcd 3.5 at that time do not know them any more."""
+        A member publishes its name and addresses when it starts. Members that still had etcd 3.5 at that time do not
+        know them after their own update. ``timeout`` is the seconds for each wait. Raises ModuleError.
+        """
         members = [member for name in self.database.pods for member in self._await_list(name, timeout)]
         unknown = {member["id"] for member in members if not member["client_urls"]}
         samples, _problems = self.read_samples()
@@ -151,7 +170,7 @@ class EtcdUpdate(ConfiguredEtcd):
             self.await_member(name, self.find_problems, timeout)
 
     def finish(self) -> None:
-        """Let the operator update Pods as before."""
+        """Give the Cluster its earlier update strategy back, and remove the annotation of the update."""
         cluster = self.control.get(self._cluster_path, missing_ok=False)
         index, component = get_component(cluster)
         strategy = f"/spec/componentSpecs/{index}/instanceUpdateStrategy"
@@ -165,18 +184,26 @@ class EtcdUpdate(ConfiguredEtcd):
 
     @property
     def _cluster_path(self) -> str:
+        """Return the API path of the etcd's Cluster."""
         return cluster_path(self.database.namespace, self.database.name)
 
 
 class _ImageRoll(Roll):
-    """``images``: by container, of the Pods that the operator creates now."""
+    """Replace the Pods of an etcd that have old images, one after the other.
+
+    ``images`` has the image of each container in the Pods that the operator creates now.
+    """
 
     def __init__(self, module: Module, etcd: EtcdUpdate, images: Mapping[str, str]) -> None:
         super().__init__(module, etcd.database, etcd.clients)
         self._etcd, self._images, self._asked = etcd, images, set[str]()
 
     def observe(self) -> RollView:
-        try:  # first, so that no answer is of an older Pod than these
+        """Read the Pods and the members, and return which need a new Pod and what is wrong with the etcd.
+
+        It also counts as a problem if the member that was replaced last lists members that were removed.
+        """
+        try:  # the Pods are read first, so that no sample comes from a Pod that is older than these
             bodies = {pod: self.get_client(pod).get(get_pod_path(self.database, pod)) for pod in self.database.pods}
             samples, unreachable = self._etcd.read_samples()
             problems = find_member_problems(samples, self.database.replicas)
@@ -189,6 +216,7 @@ class _ImageRoll(Roll):
         return RollView(members, problems, unreachable=unreachable)
 
     def _describe(self, pod: str, body: Mapping[str, Any] | None, sample: MemberSample | None) -> RollMember:
+        """Describe one member for the roll: whether it has old images, is healthy, is down, and leads."""
         if body is None or sample is None or body["metadata"].get("deletionTimestamp"):
             return RollMember(pod)
         # A service mesh may have added a container.
@@ -199,7 +227,11 @@ class _ImageRoll(Roll):
         )
 
     def move_leader(self, member: RollMember) -> None:
-        """That fails if etcd requires a user. A leader that is stopped then hands over by itself."""
+        """Try once to move the leadership away from a member, and replace its Pod if that was tried before.
+
+        The move fails if etcd requires a user. A leader that is stopped then hands over by itself. The only member of
+        an etcd is replaced at once.
+        """
         others = [pod for pod in self.database.pods if pod != member.pod]
         if member.pod in self._asked or not others:
             self.replace(member)
@@ -211,16 +243,22 @@ class _ImageRoll(Roll):
 
 
 def _make_test(index: int, component: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Lets a patch fail if the list of components has changed."""
+    """Return the JSON Patch operation that makes a patch fail if this component is no longer at ``index``."""
     return [{"op": "test", "path": f"/spec/componentSpecs/{index}/name", "value": component["name"]}]
 
 
 def _get_images(pod_spec: Mapping[str, Any]) -> dict[str, str]:
+    """Return the image of each container in a Pod spec, by the container's name."""
     return {container["name"]: container["image"] for container in pod_spec["containers"]}
 
 
 def update_version(module: Module) -> dict[str, Any]:
-    """Raises ModuleError if the update is not possible, or a member does not work again."""
+    """Update the etcd of the module's options to the requested version, or continue an interrupted update.
+
+    The members get new Pods one at a time, under the Lease. Returns ``changed``, ``version`` ("" if the etcd does not
+    exist yet), the ``updated`` Pods and, after a change, ``diff``. Raises ApiError, and ModuleError if the update is
+    not possible or a member does not work again.
+    """
     params, client = module.params, module.client()
     cluster = client.get(cluster_path(params["namespace"], params["name"]))
     if cluster is None or not any(each["name"] == "etcd" for each in cluster["spec"].get("componentSpecs") or []):
@@ -260,6 +298,7 @@ def update_version(module: Module) -> dict[str, Any]:
 
 
 def _require_etcd(module: Module, component: Mapping[str, Any], version: str) -> EtcdUpdate:
+    """Return the etcd to update, or raise ModuleError if it is stopped or one of its clusters cannot be used."""
     etcd, obstacle = find_etcd(module, EtcdUpdate)
     if component.get("stop"):
         etcd, obstacle = None, "it is stopped"
@@ -270,6 +309,7 @@ def _require_etcd(module: Module, component: Mapping[str, Any], version: str) ->
 
 
 def _update(etcd: EtcdUpdate, version: str, timeout: float) -> list[str]:
+    """Set the version in the Cluster, replace the Pods, end the update, and return the replaced Pods."""
     etcd.start(version)
     updated = etcd.replace_members(timeout)
     etcd.publish_names(timeout)

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads how much room a member has."""
+"""Read how much room the volume of an etcd member has."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import json
 
 from .etcdctl import MemberPod
 
-# In the folder of the addon.
+# These paths are relative to the folder of the addon.
 _DATABASE_FILE, _LOG_FOLDER = "default.etcd/member/snap/db", "default.etcd/member/wal"
 _SIZE_SCRIPT = r"""
 set -- $(df -Pk "$FOLDER" | tail -n 1) $(du -sk "$FOLDER/$LOG" 2>/dev/null)
@@ -16,7 +16,10 @@ echo "{\"free\": $(($4 * 1024)), \"database\": $(stat -c %s "$FOLDER/$DATABASE")
 
 
 def read_sizes(pod: MemberPod) -> dict[str, int]:
-    """``free``: bytes in the member's volume. ``database``: size of its database, and so of a snapshot. ``log``:
-    size of its log."""
+    """Measure a member's volume, and return ``free``, ``database`` and ``log``, all in bytes.
+
+    ``free`` is the free space. ``database`` is the size of etcd's database file, and so of a snapshot. ``log`` is the
+    size of the write-ahead log. Raises ApiError.
+    """
     sizes: dict[str, int] = json.loads(pod.run_script("df", _SIZE_SCRIPT, DATABASE=_DATABASE_FILE, LOG=_LOG_FOLDER))
     return sizes

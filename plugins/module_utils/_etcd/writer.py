@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Writes numbered test keys and reads them back."""
+"""Write numbered test keys to an etcd, and read them back."""
 
 from __future__ import annotations
 
@@ -24,19 +24,25 @@ StopReason = Callable[[], str]  # returns why to stop, empty to continue
 
 @dataclass
 class NumberedWriter:
-    """Writes and reads keys under its own ``prefix``. Times of attempts are in seconds since the first write."""
+    """Write numbered test keys under one prefix of an etcd, note each attempt, and read the keys back.
+
+    All times are in seconds since the first write began.
+    """
 
     gateway: Gateway
-    prefix: str
+    prefix: str  # ends with a slash, and belongs to this writer alone
     attempts: list[Attempt] = field(default_factory=list)
-    acknowledged: int = 0
-    ended: float = 0.0
+    acknowledged: int = 0  # how many writes etcd has acknowledged
+    ended: float = 0.0  # when the writing ended
 
     def write(
         self, stop_reason: StopReason, pause: float, on_progress: Callable[[int], None] = lambda _count: None
     ) -> str:
-        """Write numbers until ``stop_reason`` returns a reason, and return it. ``on_progress`` gets the number of
-        acknowledged writes."""
+        """Write one numbered key after the other until ``stop_reason`` returns a reason, and return that reason.
+
+        ``pause`` is the seconds between two writes. ``on_progress`` gets the number of acknowledged writes after each
+        of them. A write that fails is noted in ``attempts``, and raises no error.
+        """
         began = time.monotonic()
         for number in itertools.count():
             reason = stop_reason()
@@ -52,7 +58,7 @@ class NumberedWriter:
         return reason
 
     def _write(self, number: int, since: float, stop_reason: StopReason) -> bool:
-        """Try to write a number through the endpoints, one after the other, until one acknowledges it."""
+        """Try to write a number through one endpoint after the other, and return whether one has acknowledged it."""
         for position, endpoint in enumerate(self.gateway.ordered_endpoints()):
             if position and stop_reason():
                 break
@@ -64,6 +70,7 @@ class NumberedWriter:
         return False
 
     def _put(self, endpoint: Endpoint, number: int) -> tuple[str, str]:
+        """Write a number through one endpoint, and return the outcome and the reason of a failure, or ""."""
         body = {"key": _encode(self._key(number)), "value": _encode(rules.make_value(number).encode())}
         try:
             self.gateway.request(endpoint, "/v3/kv/put", body)
@@ -72,7 +79,10 @@ class NumberedWriter:
         return rules.ACKNOWLEDGED, ""
 
     def read(self, timeout: float) -> dict[int, StoredValue]:
-        """All stored numbers, by linearizable reads. Retries for ``timeout`` seconds. Raises RequestError."""
+        """Read all numbered keys back with linearizable reads, and return each value and version by its number.
+
+        Raises RequestError if the reads still fail after ``timeout`` seconds.
+        """
         end, start, stored = time.monotonic() + timeout, self.prefix.encode(), dict[int, StoredValue]()
         while True:
             body = {"key": _encode(start), "range_end": _encode(self._range_end), "limit": _PAGE}
@@ -88,28 +98,37 @@ class NumberedWriter:
             start = max(entries) + b"\0"
 
     def delete_keys(self, timeout: float) -> None:
-        """Delete all keys under the prefix. Raises RequestError."""
+        """Delete all keys under the prefix, or raise RequestError if that still fails after ``timeout`` seconds."""
         body = {"key": _encode(self.prefix.encode()), "range_end": _encode(self._range_end)}
         self.gateway.request_until("/v3/kv/deleterange", body, time.monotonic() + timeout)
 
     def history(self, stored: Mapping[int, StoredValue] | None) -> WriteHistory:
+        """Compare the attempts with what etcd has stored, and return the lost writes and the gaps between writes.
+
+        ``stored`` is the result of ``read``, or None if the keys could not be read.
+        """
         return rules.evaluate_writes(self.attempts, self.ended, stored)
 
     def _key(self, number: int) -> bytes:
+        """Return the key for a number: the prefix, and then the number with at least six digits."""
         return f"{self.prefix}{number:06}".encode()
 
     @property
     def _range_end(self) -> bytes:
-        """The first key after the prefix, which ends with a slash."""
+        """Return the first key that sorts after all keys with the prefix, which ends with a slash."""
         return (self.prefix.removesuffix("/") + chr(ord("/") + 1)).encode()
 
 
 def make_unique_prefix(prefix: str) -> str:
-    """A prefix of its own for each run, so that runs do not interfere and deleting removes nothing else."""
+    """Append a random part and a slash to a key prefix.
+
+    With a prefix for each run, runs do not interfere, and deleting the keys removes nothing else.
+    """
     return f"{prefix}{uuid.uuid4().hex}/"
 
 
 def _pause_between_writes(seconds: float, stop_reason: StopReason) -> None:
+    """Sleep for this many seconds, but return early if ``stop_reason`` gives a reason."""
     end = time.monotonic() + seconds
     while (remaining := end - time.monotonic()) > 0:
         time.sleep(min(remaining, _STEP))
@@ -118,12 +137,16 @@ def _pause_between_writes(seconds: float, stop_reason: StopReason) -> None:
 
 
 def _encode(key: bytes) -> str:
+    """Encode a key or a value in Base64, as etcd's JSON gateway expects it."""
     return base64.b64encode(key).decode()
 
 
 def make_progress_callback(file: str | None, warn: Callable[[str], None]) -> Callable[[int], None]:
-    """A function that writes a number to the progress file. The file is replaced atomically, so readers never see half
-    of it. Raises ModuleError if it cannot be written at the start."""
+    """Write 0 to a progress file, and return a function that writes the number of acknowledged writes there.
+
+    The file is replaced atomically, so readers never see half of it. Raises ModuleError if the first write fails. Later
+    failures are passed to ``warn``. Without a ``file``, the function does nothing.
+    """
     if not file:
         return lambda _count: None
     path = Path(file)

@@ -1,7 +1,7 @@
 # Private to this collection.
-"""The manifest of a backup: a file next to the snapshot that says what it contains. Pure functions.
+"""Name backups, and write and parse their manifests: the files that say what each snapshot contains.
 
-A snapshot without a manifest, or whose manifest is not complete, is not a backup.
+A snapshot without a manifest, or whose manifest is not in the state COMPLETE, is not a backup. The functions are pure.
 """
 
 from __future__ import annotations
@@ -21,39 +21,41 @@ MANIFEST, SNAPSHOT = ".json", ".db"
 
 @dataclass(frozen=True)
 class Backup:
-    """``name``: of its files, without their endings. ``database``: namespace, name and component. ``time``: when it
-    began, in TIME_FORMAT. ``hash``, ``revision`` and ``total_keys``: from etcdutl. ``size`` and ``sha256``: of the
-    snapshot as the member's Pod has calculated them. ``restored``: whether it was restored as a test."""
+    """Describe one backup of an etcd, as its manifest does."""
 
-    name: str
-    database: str
-    time: str
+    name: str  # the name of its files, without their endings
+    database: str  # namespace_name_component
+    time: str  # when the backup began, in TIME_FORMAT
     state: str = SAVING
     context: str = ""
     member: str = ""
     member_id: str = ""
     cluster_id: str = ""
     version: str = ""
-    size: int = 0
-    sha256: str = ""
-    hash: int = 0
+    size: int = 0  # the bytes of the snapshot, as the member's Pod has counted them
+    sha256: str = ""  # the checksum of the snapshot, as the member's Pod has calculated it
+    hash: int = 0  # etcdutl has read this and the next two fields from the snapshot
     revision: int = 0
     total_keys: int = 0
-    restored: bool = False
+    restored: bool = False  # whether the snapshot was restored as a test
 
     @property
     def began(self) -> datetime.datetime:
+        """Return the time at which the backup began, in UTC."""
         return datetime.datetime.strptime(self.time, TIME_FORMAT).replace(tzinfo=datetime.UTC)
 
     @property
     def snapshot(self) -> str:
+        """Return the name of the file with the backup's snapshot, which ends with ``.db``."""
         return self.name + SNAPSHOT
 
     @property
     def manifest(self) -> str:
+        """Return the name of the file with the backup's manifest, which ends with ``.json``."""
         return self.name + MANIFEST
 
     def to_json(self) -> str:
+        """Return the text of the backup's manifest: its fields, its creator and the version of the format."""
         return json.dumps({**_CREATOR, **asdict(self)}, indent=1) + "\n"
 
 
@@ -61,17 +63,27 @@ _EXAMPLE = Backup("", "", "")
 
 
 def make_database_key(namespace: str, name: str, component: str) -> str:
-    """The beginning of the names of all backups of a database. These names cannot contain underscores."""
+    """Return ``namespace_name_component``, with which the names of all backups of a database begin.
+
+    The key is unambiguous, because names in Kubernetes cannot contain underscores.
+    """
     return f"{namespace}_{name}_{component}"
 
 
 def make_backup_name(database: str, time: str, random: str) -> str:
-    """``random``: 8 hexadecimal digits, because two runs may begin in the same second."""
+    """Return the name of a backup, as ``database_time_random``.
+
+    ``random`` is 8 hexadecimal digits, because two runs may begin in the same second.
+    """
     return f"{database}_{time}_{random}"
 
 
 def parse_manifest(file: str, text: str | bytes) -> Backup | None:
-    """The backup that a manifest describes. None if this collection did not write it, or not under this name."""
+    """Return the backup that the text of a manifest describes.
+
+    Returns None if the text is invalid, if this collection did not write it, or if it was not written under the name
+    ``file``.
+    """
     try:
         body = json.loads(text)
         backup = Backup(**{field.name: body[field.name] for field in fields(Backup) if field.name in body})
@@ -84,11 +96,14 @@ def parse_manifest(file: str, text: str | bytes) -> Backup | None:
 
 
 def select_manifests(files: Iterable[str], database: str) -> list[str]:
-    """The files that may be manifests of this database's backups, the oldest first."""
+    """Return the file names that have the form of a manifest of this database's backups, the oldest first."""
     pattern = re.compile(rf"{re.escape(database)}_[0-9TZ]+_[0-9a-f]+{re.escape(MANIFEST)}")
     return sorted(file for file in files if pattern.fullmatch(file))
 
 
 def is_usable(backup: Backup, sizes: Mapping[str, int]) -> bool:
-    """Whether a backup can be restored, as far as the list of files shows. ``sizes``: file → its size."""
+    """Check that a backup is complete, and that its snapshot exists with the size that the manifest gives.
+
+    ``sizes`` has the size of each file in bytes, by its name. The content of the snapshot is not checked.
+    """
     return backup.state == COMPLETE and sizes.get(backup.snapshot) == backup.size

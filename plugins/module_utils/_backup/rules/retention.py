@@ -1,5 +1,9 @@
 # Private to this collection.
-"""Decides which backups of a database are deleted. Pure functions."""
+"""Decide which backups of a database are deleted, and whether the latest backup is in doubt.
+
+An etcd is identified by its cluster ID here, so a database that was created again is another etcd. The functions are
+pure.
+"""
 
 from __future__ import annotations
 
@@ -16,10 +20,11 @@ _ABANDONED = datetime.timedelta(days=1)
 def select_expired(
     backups: Iterable[Backup], sizes: Mapping[str, int], keep: int, keep_days: float, now: datetime.datetime
 ) -> list[Backup]:
-    """The backups to delete, the oldest first.
+    """Return the backups to delete because they are too many, too old or interrupted, the oldest first.
 
-    ``sizes``: file → its size. ``keep``: how many of each etcd are kept, 0 for all. ``keep_days``: for how long, 0 for
-    ever. Backups that are damaged are neither counted nor deleted, because something may still be read from them.
+    ``keep`` is how many backups of each etcd are kept, or 0 for all. ``keep_days`` is for how long, or 0 for ever. The
+    backups of ``select_protected`` always stay. ``sizes`` has the size of each file by its name. Damaged backups are
+    neither counted nor deleted, because something may still be read from them.
     """
     ordered = sorted(backups, key=lambda backup: (backup.time, backup.name))
     usable = [backup for backup in ordered if is_usable(backup, sizes)]
@@ -33,8 +38,11 @@ def select_expired(
 
 
 def _select_surplus(usable: Sequence[Backup], keep: int) -> list[Backup]:
-    """An etcd that exists at the same time has its own limit, or another database with the same name would displace the
-    backups of this one."""
+    """Return the backups for which at least ``keep`` newer backups exist.
+
+    For an etcd that has existed at the same time as the latest one, only its own backups count. Otherwise another
+    database with the same name would displace them. For an earlier etcd, all newer backups count.
+    """
     present = _select_since_creation(usable)
     newer: Counter[str] = Counter()
     surplus = []
@@ -47,13 +55,13 @@ def _select_surplus(usable: Sequence[Backup], keep: int) -> list[Backup]:
 
 
 def _select_since_creation(usable: Sequence[Backup]) -> Sequence[Backup]:
-    """The backups since the first one of the latest etcd."""
+    """Return all backups from the first backup of the latest etcd on. ``usable`` has the oldest first."""
     first = next((index for index, backup in enumerate(usable) if backup.cluster_id == usable[-1].cluster_id), 0)
     return usable[first:]
 
 
 def select_interrupted(backups: Iterable[Backup], now: datetime.datetime) -> list[Backup]:
-    """Backups that will never be complete, or were not deleted completely."""
+    """Return the backups whose deletion was interrupted, or that are still not complete after a day."""
     return [
         backup
         for backup in backups
@@ -62,9 +70,10 @@ def select_interrupted(backups: Iterable[Backup], now: datetime.datetime) -> lis
 
 
 def select_protected(usable: Sequence[Backup]) -> list[Backup]:
-    """The backups that are always kept: the newest of each etcd, and the one with most revisions.
+    """Return the backups that are always kept: of each etcd, the newest and the one with the highest revision.
 
-    If a database is lost and created again under its name, these are the last ones with the old data.
+    If a database is lost and created again under its name, these are the last backups with the old data. ``usable`` has
+    the oldest first. A backup can be in the result twice.
     """
     newest = {backup.cluster_id: backup for backup in usable}
     highest: dict[str, Backup] = {}
@@ -76,7 +85,11 @@ def select_protected(usable: Sequence[Backup]) -> list[Backup]:
 
 
 def find_doubt(usable: Sequence[Backup]) -> str:
-    """Why the latest backup may not be the one that a person expects. Empty if it is. ``usable``: the oldest first."""
+    """Return why the latest backup may not be the one that a person expects, or "" if there is no doubt.
+
+    There is doubt if an older backup has a higher revision, or if two etcds have saved backups here at the same time.
+    ``usable`` has at least one backup, and the oldest first.
+    """
     latest = usable[-1]
     highest = max(usable, key=lambda backup: backup.revision)
     if highest.revision > latest.revision:

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Repairs an etcd: its missing objects, its members and its space."""
+"""Repair an etcd: its missing Kubernetes objects, its volumes, its members and its space."""
 
 from __future__ import annotations
 
@@ -42,7 +42,15 @@ _MAKE_ROOM = "compact the history, defragment each member, and clear the alarm"
 
 
 def repair_database(module: Module, database: Database) -> dict[str, Any]:
-    """Repair all members that can be repaired. Raises ModuleError with the others."""
+    """Show a plan for the repair of an etcd, and carry it out under the Lease, except in check mode.
+
+    The repair sets aside the old data of given-up members, creates missing objects, replaces the requested volumes,
+    lets broken members join again, and frees space if etcd is full or the option ``compact`` is set.
+
+    Returns ``changed``, the ``steps`` in words, the lines of the ``table`` that was shown, ``diff``, and the Pods that
+    were ``left_out`` because their clusters are marked. Raises ApiError, and ModuleError if there is no quorum or some
+    members cannot be repaired.
+    """
     params, client = module.params, module.client()
     observer = _make_observer(client, params, database)
     aside = _set_old_data_aside(module, client, observer)
@@ -62,7 +70,7 @@ def repair_database(module: Module, database: Database) -> dict[str, Any]:
             with hold_lock(module, client, params["operator_namespace"], [params["operator_release"]]):
                 done, facts = _repair(module, client, observer, observation)
         finally:
-            _set_old_data_aside(module, client, observer)  # again, to forget those that were repaired
+            _set_old_data_aside(module, client, observer)  # again, to drop repaired members from the restore's entry
     if params["cluster_id"] and not module.check_mode:
         with hold_lock(module, client, params["operator_namespace"], []):
             _settle_restore(client, params, observer, facts)
@@ -76,6 +84,10 @@ def repair_database(module: Module, database: Database) -> dict[str, Any]:
 
 
 def _make_observer(client: Client, params: Mapping[str, Any], database: Database) -> Observer:
+    """Return an Observer for the module's options, the marks and the database's last restore.
+
+    Raises ModuleError if that restore was interrupted and no cluster ID is chosen.
+    """
     clients = Contexts(params).clients()
     cluster = client.get(cluster_path(database.namespace, database.name), missing_ok=False)
     restore = read_restore(client, params["operator_namespace"], database.key, cluster["metadata"]["uid"])
@@ -96,7 +108,7 @@ def _make_observer(client: Client, params: Mapping[str, Any], database: Database
 
 
 def _read_chosen_id(params: Mapping[str, Any]) -> str:
-    """The cluster ID that a person has chosen, as etcd returns it. Empty if there is none."""
+    """Convert the hexadecimal option ``cluster_id`` to the decimal form that etcd returns, or "" if it is unset."""
     try:
         return str(int(params["cluster_id"], 16)) if params["cluster_id"] else ""
     except ValueError as problem:
@@ -104,8 +116,11 @@ def _read_chosen_id(params: Mapping[str, Any]) -> str:
 
 
 def _set_old_data_aside(module: Module, client: Client, observer: Observer) -> list[str]:
-    """Members that were given up in a restore, and returned, must not go on with their old data. Returns what was
-    done."""
+    """Set aside the old data of members that a restore has given up, and return a line for each of them.
+
+    Such members must not go on with their old data when they return. Nothing is done if a person has chosen a cluster
+    ID.
+    """
     params = module.params
     if not observer.keeps_data or params["cluster_id"]:
         return []
@@ -114,8 +129,11 @@ def _set_old_data_aside(module: Module, client: Client, observer: Observer) -> l
 
 
 def _settle_restore(client: Client, params: Mapping[str, Any], observer: Observer, facts: EtcdFacts) -> None:
-    """A person has chosen an etcd, perhaps another one than the last restore. Members that are not there yet may return
-    with other data."""
+    """Write the etcd that a person has chosen into the record of restores, with the unhealthy members as given up.
+
+    That may be another etcd than the last restore has made, and members that are not there yet may return with other
+    data. If all members are healthy, the restore is dropped from the record.
+    """
     namespace, key = params["operator_namespace"], observer.database.key
     restore = read_restores(client, namespace).get(key)
     if restore:
@@ -125,8 +143,10 @@ def _settle_restore(client: Client, params: Mapping[str, Any], observer: Observe
 
 
 def _require_recorded(client: Client, clients: Mapping[str, Client], params: Mapping[str, Any]) -> None:
-    """Raises ModuleError if a marked context that is to be repaired is not the recorded cluster. The function
-    verify_identity does not check marked contexts, because usually nothing is written to them."""
+    """Raise ModuleError if a marked context that is to be repaired does not lead to the recorded cluster.
+
+    The function ``verify_identity`` does not check marked contexts, because usually nothing is written to them.
+    """
     record = read_record(client, params["operator_namespace"]) or {}
     for context in params["marked"]:
         recorded = record.get(context, {}).get("uid")
@@ -138,7 +158,11 @@ def _require_recorded(client: Client, clients: Mapping[str, Client], params: Map
 
 
 def _repair(module: Module, control: Client, observer: Observer, planned: Observation) -> tuple[list[str], EtcdFacts]:
-    """What was done, and the state after it. Everything is observed again, because another run may have ended since."""
+    """Create missing objects, replace volumes, repair members and free space.
+
+    Returns a line for each thing that was done, and the state after it. The members are observed again, because another
+    run may have ended since the plan was made.
+    """
     created = create_missing_objects(module, control, observer.available_clients, observer.database)
     volumes = plan_volumes(module, control, observer, planned)
     for pod, size in volumes.items():
@@ -161,6 +185,10 @@ def _repair(module: Module, control: Client, observer: Observer, planned: Observ
 def _show_plan(
     module: Module, observation: Observation, steps: Sequence[Step], copies: Sequence[str]
 ) -> dict[str, Any]:
+    """Display the members and the plan of a repair, and return ``left_out``, ``table`` and ``diff``.
+
+    ``copies`` has the lines about missing objects and new volumes.
+    """
     members, plan = format_members(observation.facts), [*copies, *format_steps(steps)]
     if observation.is_full:
         members.append("The database has reached its quota, and refuses writes")

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads and empties the disks of members, and starts members by hand, with scripts in their Pods."""
+"""Read and empty the disks of etcd members, and start members by hand, with scripts in their Pods."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ if [ ${#files[@]} -gt 0 ]; then
 fi
 echo "end: yes"
 """
-# The addon's start script keeps only this line of etcd.conf. It may be running right now and write an older copy, so
-# the line is checked again after a second.
+# Sets initial-cluster-state, the only line of etcd.conf that the addon's start script keeps. That script may be running
+# right now and write an older version of the file, so the line is checked again after a second.
 SET_STATE = r"""
 set -e
 has_state() { grep -q "^initial-cluster-state: $STATE\$" "$FOLDER/etcd.conf"; }
@@ -121,7 +121,10 @@ exit 1
 
 
 def read_disks(pods: Mapping[str, MemberPod]) -> tuple[dict[str, Disk], dict[str, str]]:
-    """Pod → its disk, and Pod → why it cannot be read."""
+    """Read the configuration and the IDs of the data on the disks of these members, all at once.
+
+    Returns two dictionaries by Pod: the disks, and why the other disks cannot be read.
+    """
 
     def read(name: str) -> Disk:
         for _try in range(_TRIES):  # the configuration is incomplete for a moment whenever the container starts
@@ -136,24 +139,29 @@ def read_disks(pods: Mapping[str, MemberPod]) -> tuple[dict[str, Disk], dict[str
 
 
 def prevent_start(pod: MemberPod, disk: Disk) -> None:
-    """Keep etcd from starting with an empty disk until it is a learner (D4.6). Raises ApiError.
+    """Keep etcd from starting with an empty disk, by putting a file in place of its data folder.
 
-    While the others list it, it could start with its old ID, but without the entries that it has acknowledged. When
-    they do not list it any more, it would found an etcd of its own with the same IDs.
+    ``start_member`` removes the file when the member is a learner. While the others list the member, it could otherwise
+    start with its old ID, but without the entries that it has acknowledged. When they do not list it any more, it would
+    found an etcd of its own with the same IDs. Raises ApiError, also if the member has data by now.
     """
     pod.run_script("a script that keeps etcd from starting", _BLOCK_SCRIPT, DATA=disk.data_dir)
 
 
 def prevent_empty_start(pod: MemberPod) -> None:
-    """Let a member that votes refuse to start if it loses its disk again, as it did before it was repaired. Raises
-    ApiError."""
+    """Make a voter refuse to start if it loses its data again, as it did before it was repaired.
+
+    This sets ``initial-cluster-state`` back to ``new`` in its etcd.conf. Raises ApiError.
+    """
     pod.run_script("a script that protects etcd", SET_STATE, STATE=_NEW)
 
 
 def empty_disk(pod: MemberPod, disk: Disk, listed: Sequence[ListedMember], *, is_kept: bool = False) -> str:
-    """Delete the data of a member that the quorum does not list, or rename it if it ``is_kept``. etcd must be restarted
-    then. Returns its new name, if it has one. Raises ApiError, and ModuleError if the data belongs to a listed
-    member."""
+    """Delete the data of a member that the member list no longer has, or only rename the data if ``is_kept``.
+
+    The caller must then restart etcd. Returns the new path of the data, or "" if it was deleted. Raises ApiError, and
+    ModuleError if the data belongs to a member in ``listed``.
+    """
     if disk.member_id in {entry["id"] for entry in listed}:
         raise ModuleError(
             f"{pod.client.context}: will not empty the disk of {pod.namespace}/{pod.name}: its data belongs to a "
@@ -166,23 +174,31 @@ def empty_disk(pod: MemberPod, disk: Disk, listed: Sequence[ListedMember], *, is
 
 
 def set_aside(pod: MemberPod, disk: Disk) -> str:
-    """Like empty_disk, but the data is kept in the volume under another name, which is returned. Raises ApiError."""
+    """Rename a member's data folder to ``FOLDER.before-TIME`` in its volume, and return the new path.
+
+    It also sets ``initial-cluster-state`` to ``existing``, so that etcd founds no new etcd. It neither checks whether
+    the data is needed, nor restarts etcd. Raises ApiError.
+    """
     output = pod.run_script("a script that renames the data", _KEEP_SCRIPT, DATA=disk.data_dir, STATE=EXISTING)
     return output.strip().rpartition("\n")[2]
 
 
 def describe_kept_data(pod: MemberPod, folder: str) -> str:
-    """``folder``: as the Pod has reported it. It is quoted, because a person pastes the command into a shell."""
+    """Return the line which says that a member's old data is kept, with the command that deletes that data.
+
+    ``folder`` is the path that the Pod has reported. It is quoted, because a person pastes the command into a shell.
+    """
     command = ["kubectl", "--context", pod.client.context, "-n", pod.namespace, "exec", pod.name, "--", "rm", "-r"]
     command.append("".join(filter(str.isprintable, folder)))
     return f"{pod.name}: its old data is kept. When you are sure that nobody needs it: {shlex.join(command)}"
 
 
 def skip_restart_pause(pod: MemberPod, *, is_restarted: bool = False) -> bool:
-    """Let the operator create the Pod again if Kubernetes pauses, for up to five minutes, before it starts etcd again.
-    Its volume is kept. Waits until programs can run in the new Pod. Returns False if there is no pause.
+    """Delete a member's Pod if Kubernetes would pause before it starts etcd again, and return whether it did so.
 
-    ``is_restarted``: whether etcd is to be ended now, if it runs. Raises ApiError.
+    That pause lasts up to five minutes. The operator creates the Pod again with the same volume, and this waits up to
+    two minutes until programs can run in it. ``is_restarted`` says that etcd is about to be ended, so that a pause is
+    also expected if etcd still runs. Raises ApiError.
     """
     path = f"/api/v1/namespaces/{pod.namespace}/pods/{pod.name}"
     body = pod.client.get(path)
@@ -200,7 +216,11 @@ def skip_restart_pause(pod: MemberPod, *, is_restarted: bool = False) -> bool:
 
 
 def _has_restart_pause(body: Mapping[str, Any], *, is_restarted: bool) -> bool:
-    """Kubernetes starts a container at once when it has ended for the first time."""
+    """Check whether Kubernetes pauses before the next start of etcd in a Pod.
+
+    Kubernetes starts a container at once only when it has ended for the first time. A running etcd only counts with
+    ``is_restarted``.
+    """
     statuses = body["status"].get("containerStatuses") or []
     return any(
         status["name"] == ETCD_CONTAINER
@@ -211,9 +231,12 @@ def _has_restart_pause(body: Mapping[str, Any], *, is_restarted: bool) -> bool:
 
 
 def start_member(pod: MemberPod, disk: Disk, listed: Sequence[ListedMember], index: int) -> None:
-    """Let a member with an empty disk join. ``index``: what the others have applied. Raises ApiError.
+    """Let a learner with an empty disk start and join the other members.
 
-    Usually the addon's own container starts it.
+    Usually this only unblocks the data folder, and the addon's own container starts etcd. If the member list ``listed``
+    has another length than the addon expects, etcd is run by hand until it has applied ``index``, the last entry of the
+    log that the others have applied. Raises ApiError, and ModuleError if that start would need a listed URL that is
+    invalid.
     """
     if len(listed) == len(disk.peers):
         pod.run_script("a script that lets etcd join", _UNBLOCK_SCRIPT, STATE=EXISTING, DATA=disk.data_dir)

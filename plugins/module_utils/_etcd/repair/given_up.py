@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Members that were given up, and return with old data.
+"""Keep the members that a restore has given up from serving their old data when they return.
 
 They may still be a majority of their old etcd. Then they would elect a leader, and answer clients. So they are started
-without data, until the playbook repair adds them to the new etcd.
+without data, until the playbook ``repair`` adds them to the new etcd.
 """
 
 from __future__ import annotations
@@ -47,9 +47,9 @@ _SECONDS, _DISK_SECONDS, _END_SECONDS = 90.0, 15.0, 10.0
 
 @dataclass(frozen=True)
 class _Member:
-    """A member of a restored database. ``database``: its key in the record."""
+    """Name one member of a restored database."""
 
-    database: str
+    database: str  # the database's key in the record of restores
     namespace: str
     pod: str
     context: str
@@ -60,11 +60,11 @@ class _Member:
 
 @dataclass(frozen=True)
 class _Found:
-    """What exists of a member. ``pod`` and ``disk``: None if they do not exist, or cannot be read."""
+    """Hold what exists of a member of a restored database, and the means to change its disk."""
 
     traces: Traces
-    pod: MemberPod | None = None
-    disk: Disk | None = None
+    pod: MemberPod | None = None  # None if the Pod does not exist, or cannot be read
+    disk: Disk | None = None  # None if the disk does not exist, or cannot be read
 
 
 def set_old_data_aside(
@@ -74,11 +74,14 @@ def set_old_data_aside(
     *,
     returning: Collection[str] = (),
 ) -> list[str]:
-    """Returns "context namespace/pod" of each member whose data was set aside, or would be in check mode. Their data is
-    kept. Holds the Lease if a database was restored.
+    """Rename the old data of all members that a restore has given up, and keep their etcd from starting.
 
-    ``returning``: contexts whose marks are about to be removed. Raises ModuleError if a member there may still start
-    with old data. Clusters that do not respond are skipped.
+    The data stays in their volumes. Returns ``context namespace/pod`` of each member whose data was set aside, or would
+    be in check mode. If any database was restored, it holds the Lease, and updates the keepers and the record of
+    restores. Clusters that do not respond are skipped.
+
+    ``returning`` has the contexts whose marks are about to be removed. Raises ModuleError if a member there may still
+    start with old data. For other such members it only warns.
     """
     namespace = module.params["operator_namespace"]
     if not read_restores(control_plane, namespace):
@@ -90,6 +93,10 @@ def set_old_data_aside(
 def _set_aside_all(
     module: Module, control_plane: Client, clients: Mapping[str, Client], returning: Collection[str]
 ) -> list[str]:
+    """Find the given-up members with old data, set that data aside, and update the record of restores.
+
+    Returns these members as text. Entries of deleted Clusters are dropped from the record of restores.
+    """
     namespace = module.params["operator_namespace"]
     databases, records, former = _read_present(control_plane, namespace)
     for key in [] if module.check_mode else former:
@@ -99,7 +106,7 @@ def _set_aside_all(
         return []
     recorded = {context: entry["uid"] for context, entry in (read_record(control_plane, namespace) or {}).items()}
     restored = [database for database in databases if database.key in restores]
-    # First, or a keeper could start a member with its old data after it was found without a Pod.
+    # The keepers are paused first, or one could start a member with its old data after it was found without a Pod.
     responding = follow_restores(module, control_plane, restored, clients)
     found = _find_members(restored, responding, recorded)
     states = _find_states(found, restores, read_unavailable_contexts(control_plane, namespace))
@@ -114,8 +121,11 @@ def _set_aside_all(
 
 
 def _read_present(control_plane: Client, namespace: str) -> tuple[Sequence[Database], Restores, list[str]]:
-    """All etcds, the records of those that were restored, and the keys of former records: if a Cluster was deleted, or
-    created again, its old Pods are orphans."""
+    """Return all etcds, the recorded restores whose Clusters still exist, and the keys of the other restores.
+
+    If a Cluster was deleted, or created again, its old Pods are orphans. All three parts are empty if no restore is
+    recorded.
+    """
     restores = read_restores(control_plane, namespace)
     if not restores:
         return (), {}, []
@@ -128,7 +138,11 @@ def _read_present(control_plane: Client, namespace: str) -> tuple[Sequence[Datab
 def _find_members(
     databases: Sequence[Database], clients: Mapping[str, Client], recorded: Mapping[str, str]
 ) -> dict[_Member, _Found]:
-    """All members of these databases in the clusters that respond. ``recorded``: context → UID of its cluster."""
+    """Return what exists of each member of these databases in the clusters that respond.
+
+    ``recorded`` has the identity of each context. In a cluster with another identity, a member has neither Pod nor
+    volume.
+    """
     members = [
         _Member(database.key, database.namespace, pod, database.get_context(pod))
         for database in databases
@@ -149,7 +163,10 @@ def _find_members(
 
 
 def _find_member(client: Client, member: _Member) -> _Found:
-    """etcd writes the ID of its cluster into its log, so it is known even if etcd does not run. Raises ApiError."""
+    """Find out whether a member has a Pod and a volume, and which etcd its data belongs to. Raises ApiError.
+
+    etcd writes its cluster ID into its WAL, so the ID is known even if etcd does not run.
+    """
     body = client.get(f"/api/v1/namespaces/{member.namespace}/pods/{member.pod}")
     if body is None or has_ended(body):
         return _Found(Traces(has_pod=False, has_volume=_has_volume(client, member)))
@@ -168,13 +185,16 @@ def _find_member(client: Client, member: _Member) -> _Found:
 
 
 def _has_volume(client: Client, member: _Member) -> bool:
-    """Whether there is a volume for this Pod."""
+    """Check whether a PersistentVolumeClaim exists for the Pod of a member."""
     claims = client.list(f"/api/v1/namespaces/{member.namespace}/persistentvolumeclaims", metadata_only=True)
     return any(get_pod_of_claim(claim["metadata"]) == member.pod for claim in claims)
 
 
 def _read_running_id(pod: MemberPod) -> str:
-    """The cluster ID of the data that a running etcd uses. Empty if none runs. Raises ApiError if that is not clear."""
+    """Return the cluster ID of the data that the etcd in a Pod has open, or "" if it does not run or has none.
+
+    Raises ApiError if that is still not clear after ten seconds.
+    """
     path = f"/api/v1/namespaces/{pod.namespace}/pods/{pod.name}"
     end = time.monotonic() + _END_SECONDS
     while True:
@@ -195,7 +215,7 @@ def _read_running_id(pod: MemberPod) -> str:
 def _find_states(
     found: Mapping[_Member, _Found], restores: Mapping[str, Restore], marked: Collection[str]
 ) -> dict[_Member, str]:
-    """The states of the members that were given up."""
+    """Return the state of each member that was given up, such as OLD or REPAIRED."""
     new_ids = {key: restore["new_id"] for key, restore in restores.items()}
     going_on = {member.database for member, each in found.items() if each.traces.data == new_ids[member.database]}
     return {
@@ -211,7 +231,10 @@ def _find_states(
 
 
 def _start_without_data(found: _Found) -> None:
-    """The member then waits until it is added to an etcd. Raises ApiError."""
+    """Rename a member's data, block its data folder, and end its etcd. Raises ApiError.
+
+    The member then waits until it is added to an etcd.
+    """
     if found.pod and found.disk:
         set_aside(found.pod, found.disk)
         prevent_start(found.pod, found.disk)  # or it could join other members with old data
@@ -219,7 +242,7 @@ def _start_without_data(found: _Found) -> None:
 
 
 def _update_record(control_plane: Client, namespace: str, states: Mapping[_Member, str]) -> None:
-    """Record which members cannot use their old data any more, and forget those that belong to the new etcd."""
+    """Note in the record of restores which members cannot use their old data, and drop the repaired members."""
     for database in {member.database for member in states}:
         restore = read_restores(control_plane, namespace)[database]
         finished = get_finished(restore)
@@ -238,7 +261,10 @@ def _update_record(control_plane: Client, namespace: str, states: Mapping[_Membe
 def _report(
     module: Module, found: Mapping[_Member, _Found], states: Mapping[_Member, str], returning: Collection[str]
 ) -> None:
-    """Raises ModuleError if a member in a returning context may have old data."""
+    """Show which members had old data, and warn about the members whose data is unclear.
+
+    Raises ModuleError instead of the warning if such a member is in a ``returning`` context.
+    """
     verb = "would start" if module.check_mode else "started"
     for member, state in states.items():
         if state == OLD:
@@ -265,10 +291,13 @@ def _report(
 def require_finished_restores(
     module: Module, control_plane: Client, clients: Mapping[str, Client], *, have_returned: bool = False
 ) -> None:
-    """Raises ModuleError if a restore was interrupted, and its source already uses the restored data: with lost members
-    that are connected again, both etcds would accept writes. Otherwise they may still end the restore.
+    """Raise ModuleError if a restore was interrupted, and its source member already uses the restored data.
 
-    ``have_returned``: the lost members vote again. Then the next run of restore removes what is left of it.
+    If the lost members were connected again then, both etcds would accept writes. As long as the source has its old
+    data, the lost members may return, and so end the restore.
+
+    ``have_returned`` says that the lost members vote again. Then any interrupted restore raises the error, because the
+    next run of ``restore`` has to remove what is left of it.
     """
     databases, restores, _former = _read_present(control_plane, module.params["operator_namespace"])
     for database in databases:
@@ -281,6 +310,7 @@ def require_finished_restores(
 
 
 def _uses_new_data(client: Client, database: Database, restore: Restore) -> bool:
+    """Check whether the source member of a restore has data of another etcd than before, or False if unknown."""
     source = _Member(database.key, database.namespace, restore["source"], client.context)
     try:
         running_id = _read_running_id(MemberPod(client, source.namespace, source.pod))

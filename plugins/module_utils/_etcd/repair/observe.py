@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Observes an etcd that may need a repair: the member list of its quorum, and the data on each disk."""
+"""Observe an etcd that may need a repair: the member list of its quorum, and the data on each disk."""
 
 from __future__ import annotations
 
@@ -42,28 +42,30 @@ _DAMAGE = ("crc mismatch", "is out of range [lastIndex")
 
 @dataclass(frozen=True)
 class Observation:
-    """``facts``: for the rules. ``pods``: where programs can run. ``statuses``: of members that respond. ``disks``: of
-    members whose disk can be read. ``is_full``: whether the database has reached its quota. ``began``: on the monotonic
-    clock."""
+    """Hold what the members of an etcd and their disks have shown at one moment."""
 
-    facts: EtcdFacts
-    pods: MemberPods
-    statuses: Mapping[str, MemberStatus]
-    disks: Mapping[str, Disk]
-    is_full: bool = False
-    began: float = 0.0
+    facts: EtcdFacts  # what the rules need to choose a step
+    pods: MemberPods  # the members' Pods, and in which of them programs can run
+    statuses: Mapping[str, MemberStatus]  # by Pod, for the members that respond
+    disks: Mapping[str, Disk]  # by Pod, for the members whose disk can be read
+    is_full: bool = False  # whether the database has reached its quota
+    began: float = 0.0  # when the observation began, on the monotonic clock
 
     @property
     def survivor(self) -> str:
-        """A healthy voter through which the others can be changed. Empty without a quorum."""
+        """Return the Pod name of a healthy voter through which others can be changed, or "" without a quorum."""
         return self.choose_survivor() if self.facts.listed else ""
 
     @property
     def survivor_pod(self) -> MemberPod:
+        """Return the MemberPod of a healthy voter through which others can be changed. There must be a quorum."""
         return self.pods.reachable[self.survivor]
 
     def choose_survivor(self, changed: str = "") -> str:
-        """One that is not the member that is changed. The leader if possible, because it is up to date at once."""
+        """Return the Pod name of a healthy, undamaged member other than ``changed``, or "" if there is none.
+
+        The leader is preferred, because it is up to date at once.
+        """
         names = [
             member.pod
             for member in self.facts.members
@@ -74,28 +76,30 @@ class Observation:
 
 @dataclass(frozen=True)
 class Observer:
-    """``marked``: contexts that are left out. ``cluster_id``: which etcd to keep if the members belong to several that
-    work, or empty. ``unmanaged``: contexts where the operator creates no Pods. ``keeps_data``: whether other data may
-    have writes that a restore has given up. ``unreachable``: members that did not respond last time."""
+    """Ask the members of an etcd for their status and read their disks, for a repair."""
 
     clients: Mapping[str, Client]
     database: Database
-    marked: Sequence[str]
+    marked: Sequence[str]  # the marked contexts whose members are left out
     credentials: Credentials | None = None
-    cluster_id: str = ""
-    unmanaged: Sequence[str] = ()
-    keeps_data: bool = False
-    unreachable: set[str] = field(default_factory=set)
+    cluster_id: str = ""  # which etcd to keep if the members belong to several, or empty
+    unmanaged: Sequence[str] = ()  # all marked contexts, in which the operator creates no Pods
+    keeps_data: bool = False  # whether old data must be kept, because it may have writes that a restore has given up
+    unreachable: set[str] = field(default_factory=set)  # the Pods that did not respond last time
 
     @property
     def available_clients(self) -> dict[str, Client]:
-        """Clients of the clusters with members that are not left out."""
+        """Return the clients of the clusters that have members and are not left out as marked, by context."""
         contexts = [context for context in self.clients if context in self.database.placement]
         return {context: self.clients[context] for context in contexts if context not in self.marked}
 
     def observe(self) -> Observation:
-        """Ask all members at once. Raises ApiError if etcd requires a user, and ModuleError if it is unknown which etcd
-        to keep."""
+        """Ask all members for their status and read their disks, all at once, and return what they show.
+
+        If the alarm CORRUPT is set, the members' data is compared too. Without a quorum, the member list in the result
+        is empty. Raises ApiError if etcd requires a user, and ModuleError if the members belong to several etcds and it
+        is unknown which to keep.
+        """
         began = time.monotonic()
         pods = find_member_pods(self.clients, self.database, self.marked, self.credentials)
         statuses, disks, disk_errors = self._read_members(get_agent_pods(pods))
@@ -123,8 +127,11 @@ class Observer:
     def _read_members(
         self, pods: Mapping[str, MemberPod]
     ) -> tuple[dict[str, MemberStatus], dict[str, Disk], dict[str, str]]:
-        """The status of each member that responds, its disk, and why a disk cannot be read. Raises ApiError if etcd
-        requires a user."""
+        """Return the statuses of the members that respond, their disks, and why the other disks cannot be read.
+
+        All three are by Pod. The members without a status are noted in ``unreachable``. Raises ApiError if etcd
+        requires a user.
+        """
 
         def read(name: str) -> tuple[MemberStatus | None, Disk | None]:
             limit = _UNREACHABLE_SECONDS if name in self.unreachable else STATUS_SECONDS
@@ -147,8 +154,11 @@ class Observer:
         return statuses, disks | others, errors
 
     def _choose_etcd(self, statuses: Mapping[str, MemberStatus], disks: Mapping[str, Disk]) -> str:
-        """The cluster ID of the database. Empty without a quorum. Raises ModuleError if there are several etcds: one
-        that does not respond now can have newer data."""
+        """Return the cluster ID of the etcd to keep: the chosen ID, or that of the quorum, or "" without a quorum.
+
+        Raises ModuleError if none was chosen and the members have data of several etcds. An etcd that does not respond
+        now can have newer data.
+        """
         if self.cluster_id:
             return self.cluster_id
         members: dict[str, list[str]] = {}
@@ -171,15 +181,21 @@ class Observer:
 
 
 def _is_stray(status: MemberStatus, disk: Disk | None) -> bool:
-    """Whether etcd runs with an empty configuration file, as on a full volume. It then listens only on localhost, and
-    does not use its volume."""
+    """Check whether a member's etcd runs with an empty configuration file, as it does on a full volume.
+
+    It then listens only on localhost, and does not use its volume.
+    """
     return status.cluster_id == _UNCONFIGURED_ID and not (disk and disk.cluster_id == _UNCONFIGURED_ID)
 
 
 def _describe_member(
     member: MemberFacts, status: MemberStatus | None, disk: Disk | None, cluster: str, obstacle: str
 ) -> MemberFacts:
-    """``cluster``: ID of the database. ``obstacle``: why nothing is known, if that is so."""
+    """Complete the facts of a member from its status and its disk.
+
+    ``cluster`` is the cluster ID of the etcd to keep, and data of any other etcd counts as damaged. The member gets the
+    ``obstacle`` if too little is known about it.
+    """
     if status and (disk or status.has_caught_up):
         # What a running etcd says counts more than its disk, which somebody may have emptied.
         return replace(
@@ -199,7 +215,7 @@ def _describe_member(
 def _find_crashed(
     members: Sequence[MemberFacts], pods: MemberPods, statuses: Mapping[str, MemberStatus]
 ) -> list[MemberFacts]:
-    """The members, with those as damaged whose etcd ends because of its data."""
+    """Return the members, with ``is_damaged`` set for those whose log shows that etcd ends because of its data."""
 
     def is_damaged(member: MemberFacts) -> bool:
         if member.is_damaged or not member.data_id or member.pod in statuses:
@@ -211,7 +227,11 @@ def _find_crashed(
 
 
 def has_lost_data(observation: Observation, name: str, member_id: str) -> bool:
-    """Whether it is certain that a member does not have the data of this entry in the member list any more."""
+    """Check whether it is certain that the Pod ``name`` no longer has the data of the member with this ID.
+
+    That is so if its disk has data with another ID, or if the disk is empty and etcd's log says that the member has run
+    before.
+    """
     disk = observation.disks.get(name)
     if disk is None or disk.member_id:
         return disk is not None and disk.member_id != member_id
@@ -219,7 +239,7 @@ def has_lost_data(observation: Observation, name: str, member_id: str) -> bool:
 
 
 def _compare_data(observation: Observation) -> EtcdFacts:
-    """Find out which members have the wrong data."""
+    """Compare the hashes of the healthy members' keys, and return the facts with the differing members as damaged."""
     facts, pods = observation.facts, observation.pods.reachable
     healthy = [member.pod for member in facts.members if member.is_healthy]
     revision = min(observation.statuses[name].revision for name in healthy)
@@ -236,7 +256,10 @@ def _compare_data(observation: Observation) -> EtcdFacts:
 
 
 def get_agent_pods(pods: MemberPods) -> dict[str, MemberPod]:
-    """The same Pods, but with the container that goes on when etcd ends."""
+    """Return the reachable Pods by name, each with the container of KubeBlocks' agent if that runs.
+
+    That container goes on when etcd ends.
+    """
     return {
         name: replace(pod, container=choose_container(pods.bodies[name], AGENT_CONTAINER))
         for name, pod in pods.reachable.items()

@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Finds out whose data a running etcd uses.
+"""Find out whose data a running etcd uses, from the WAL file that it has open.
 
-That can be other data than on its disk: when the files are renamed, etcd goes on with them until it is restarted. It is
-known without a user, and also if etcd answers no clients, because it was started without a quorum.
+That can be other data than on its disk: when the files are renamed, etcd goes on with them until it is restarted. The
+check needs no user, and also works if etcd answers no clients because it was started without a quorum.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from ..etcdctl import ETCD_CONTAINER, MemberPod
 from .rules.disk import read_wal_identity
 
 _SECONDS = 10.0
-# For MemberPod.run_commands in the container of etcd, where etcd is the first process. It keeps files of its log open.
+# For MemberPod.run_commands in the container of etcd, where etcd is process 1, and keeps files of its WAL open.
 OPEN_LOG_COMMAND = r"""
 while read -r key value; do [ "$key" != data-dir: ] || data=${value//[\"\']/}; done <"$FOLDER/etcd.conf"
 for file in /proc/1/fd/*; do
@@ -30,15 +30,18 @@ done
 
 @dataclass(frozen=True)
 class OpenLog:
-    """``member_id`` and ``cluster_id``: of the data that is used. ``is_current``: whether it is still in its place."""
+    """Describe the data that a running etcd uses, according to the WAL file that it has open."""
 
     member_id: str
     cluster_id: str
-    is_current: bool
+    is_current: bool  # whether that data is still in the data folder, and has not been renamed
 
 
 def parse_open_log(pod: MemberPod, output: str) -> OpenLog | None:
-    """None if etcd does not run, or has no data yet. Raises ApiError if it is just creating its log."""
+    """Parse the IDs of the data that etcd has open from the output of OPEN_LOG_COMMAND.
+
+    Returns None if etcd does not run, or has no data yet. Raises ApiError if etcd is just creating its WAL.
+    """
     lines = output.splitlines()
     if len(lines) < 2:
         return None
@@ -49,7 +52,10 @@ def parse_open_log(pod: MemberPod, output: str) -> OpenLog | None:
 
 
 def read_open_log(pod: MemberPod) -> OpenLog | None:
-    """None if etcd does not run, or has no data yet. Raises ApiError."""
+    """Read the member ID and the cluster ID from the WAL file that the etcd in a Pod has open.
+
+    Returns None if etcd does not run, or has no data yet. Raises ApiError, also if its container does not run.
+    """
     etcd = replace(pod, container=ETCD_CONTAINER)
     ((_code, output),) = etcd.run_commands("a check of etcd", OPEN_LOG_COMMAND, timeout=_SECONDS)
     return parse_open_log(pod, output)

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Repairs the members of an etcd one step at a time. After each step everything is observed again."""
+"""Repair the members of an etcd one step at a time, and observe all members again after each step."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ _FORBIDDEN = (401, 403)
 
 
 def await_quorum(module: Module, observer: Observer) -> Observation:
-    """Observe until there is a quorum. Raises ModuleError if there is none, because nothing can be repaired then."""
+    """Observe an etcd until it has a quorum, for up to a minute, and return the last observation.
+
+    Raises ModuleError with the state of each member if there is no quorum, because nothing can be repaired then.
+    """
     observations = [observer.observe()]
 
     def find_missing() -> list[str]:
@@ -54,16 +57,21 @@ def await_quorum(module: Module, observer: Observer) -> Observation:
 
 @dataclass
 class Repair:
-    """``planned``: an earlier observation. ``timeout``: seconds for each step."""
+    """Carry out the steps that make the broken members of an etcd voters again."""
 
     module: Module
     observer: Observer
-    planned: Observation
-    observation: Observation
-    timeout: float
+    planned: Observation  # an earlier observation, with which the removal of a member is confirmed
+    observation: Observation  # the latest observation
+    timeout: float  # seconds for each step
 
     def run(self) -> list[str]:
-        """Do what can be done, and return it in words. Raises ModuleError if a step is not completed in time."""
+        """Carry out repair steps until no safe step is left, and return a line for each step that was done.
+
+        The steps change etcd's member list and the members' disks, and can restart members. ``observation`` then has
+        the final state, in which members may still be broken. Raises ApiError, and ModuleError if a step is not
+        completed in time.
+        """
         done = {}  # a step can be repeated, for example after an election
         while step := self._await_step():
             if step.action == REMOVE and not self._is_confirmed(step):
@@ -73,7 +81,7 @@ class Repair:
         return list(done)
 
     def _await_step(self) -> Step | None:
-        """The next step. None if all members vote, or if nothing can be done for a while."""
+        """Wait for the next safe step and return it, or None if all members vote or no step appears in a minute."""
 
         def find_missing() -> list[str]:
             facts = self.observation.facts
@@ -88,8 +96,12 @@ class Repair:
         return find_next_step(self.observation.facts)
 
     def _is_confirmed(self, step: Step) -> bool:
-        """Whether a member has lost its data. One that is just being created has an empty disk too. So if it is not
-        certain, the step must have been necessary some seconds ago as well, or still be some seconds later."""
+        """Check that a step which removes a member from the member list is really necessary.
+
+        A member that is just being created has an empty disk too. So unless the loss of its data is certain, the step
+        must also have been necessary ten seconds ago, or still be necessary ten seconds later. This may sleep and
+        observe again.
+        """
         if has_lost_data(self.observation, step.pod, step.member_id):
             return True
         if step not in plan_steps(self.planned.facts)[0]:
@@ -102,6 +114,8 @@ class Repair:
         return find_next_step(self.observation.facts) == step
 
     def _complete(self, step: Step) -> None:
+        """Repeat a step until the observed state no longer needs it, or raise ModuleError after the timeout."""
+
         def find_missing() -> list[str]:
             reason = self._apply(step) if self.observation.survivor else self._explain_missing_quorum()
             self.observation = self.observer.observe()
@@ -117,11 +131,15 @@ class Repair:
             raise ModuleError(f"{subject}: not completed within {timeout:g} s: {missing[0]}. {advice}")
 
     def _explain_missing_quorum(self) -> str:
+        """Return why no quorum is seen: the members elect a leader, or none of them can be reached."""
         return _ELECTION if self.observation.pods.reachable else "no cluster with members responds to this host"
 
     def _give_up(self, step: Step, reason: str) -> str:
-        """What to do about a step that was not completed. D6.4: a learner that does not catch up is removed, because it
-        can have data with which it never will."""
+        """Return advice about a step that was not completed, and remove the learner if the step was its promotion.
+
+        A learner that does not catch up is removed from the member list, because it can have data with which it never
+        will.
+        """
         if step.action != PROMOTE or not self.observation.survivor:
             return suggest_cure(reason) or "Check the log of its Pod, then run again. The run continues from here."
         self._change(REMOVE, step)
@@ -131,7 +149,10 @@ class Repair:
         )
 
     def _apply(self, step: Step) -> str:
-        """Do one step. Returns why it is not possible yet, empty if it was done. Raises ApiError without permission."""
+        """Try a step once, and return why it is not possible yet, or "" if it was done.
+
+        Raises ApiError if Kubernetes or etcd denies the permission.
+        """
         if step.action == PROMOTE and self.observation.pods.reachable[step.pod].container != ETCD_CONTAINER:
             # etcd would accept this. But it accepts no other new member while a voter does not run.
             return "Kubernetes has not started it yet, which can take five minutes"
@@ -144,7 +165,10 @@ class Repair:
         return ""
 
     def _change(self, action: str, step: Step) -> None:
-        """Everything but the disks is changed through a healthy member. Raises ApiError."""
+        """Carry out one action for the member of a step, on its disk or in etcd's member list.
+
+        Everything but the disks is changed through another, healthy member. Raises ApiError.
+        """
         observation, member_id = self.observation, f"{int(step.member_id or 0):x}"
         survivor, listed = observation.pods.reachable[observation.choose_survivor(step.pod)], observation.facts.listed
         disk = observation.disks.get(step.pod)
@@ -177,9 +201,12 @@ class Repair:
 
     @property
     def _replaces_pods(self) -> bool:
-        """Whether the operator creates a deleted Pod again. While a context is marked, it may wait for the Pods there
-        first."""
+        """Check whether the operator would create a deleted Pod again, which is so if no cluster is marked.
+
+        While a cluster is marked, the operator may wait for the Pods there first.
+        """
         return not self.observer.unmanaged
 
     def _get_pod(self, step: Step) -> MemberPod:
+        """Return the Pod of a step's member, with the container that goes on when etcd ends, if that runs."""
         return get_agent_pods(self.observation.pods)[step.pod]

@@ -1,6 +1,5 @@
 # Private to this collection.
-"""Makes room in an etcd that has reached its quota: compacts the history, defragments the members, and clears the
-alarm."""
+"""Make room in an etcd that has reached its quota."""
 
 from __future__ import annotations
 
@@ -23,9 +22,12 @@ _QUOTA_SCRIPT = f'{MEMBER_FUNCTIONS}space "$LIMIT"; cat "$FOLDER/etcd.conf"'
 
 
 def free_space(module: Module, observation: Observation) -> list[str]:
-    """A line for each member with its size before and after. If a run was killed, the next one repeats everything.
+    """Compact the history of an etcd, defragment its healthy members one at a time, and clear its alarms.
 
-    Raises ApiError, and ModuleError if the database is still full.
+    Returns a line for each of these members with its size before and after. A member whose volume has no room for a
+    second copy of its database is not defragmented. The observation must show a quorum. If a run was killed, the next
+    run repeats everything. Raises ApiError, and ModuleError if the database is still full or a member does not come
+    back.
     """
     healthy = {member.pod for member in observation.facts.members if member.is_healthy}
     statuses = {name: status for name, status in observation.statuses.items() if name in healthy}
@@ -55,8 +57,10 @@ def free_space(module: Module, observation: Observation) -> list[str]:
 
 
 def _has_room(pod: MemberPod) -> bool:
-    """Whether the volume of a member can hold a second copy of its database. After the history was compacted, it may
-    still be deleting old revisions."""
+    """Wait up to a minute for room for a second copy of a member's database, and return whether there is room.
+
+    After the history was compacted, the member may still be deleting old revisions.
+    """
 
     def find_missing() -> list[str]:
         return [] if has_room_to_defragment(read_sizes(pod)["free"], read_status(pod).used) else ["room"]
@@ -65,12 +69,13 @@ def _has_room(pod: MemberPod) -> bool:
 
 
 def _read_quota(pod: MemberPod) -> int:
-    """In bytes."""
+    """Read a member's quota in bytes from its metrics, or else from its etcd.conf."""
     output = pod.run_script("a script that reads the quota", _QUOTA_SCRIPT, LIMIT="5")
     return parse_space(output)[1] or get_quota(read_settings(output))
 
 
 def _compact(pod: MemberPod, revision: int) -> None:
+    """Delete etcd's history before a revision, unless that history is already compacted."""
     try:
         # Without --physical, the old revisions could still be there when the members are defragmented.
         pod.etcdctl("compact", str(revision), "--physical", timeout=_LONG_SECONDS)
@@ -80,7 +85,10 @@ def _compact(pod: MemberPod, revision: int) -> None:
 
 
 def _await_member(pod: MemberPod) -> None:
-    """Wait until a member has caught up, because the next one stops responding meanwhile. Raises ModuleError."""
+    """Wait until a defragmented member has caught up, or raise ModuleError after a minute.
+
+    The wait is needed because the next member stops responding while it is defragmented.
+    """
 
     def find_missing() -> list[str]:
         try:

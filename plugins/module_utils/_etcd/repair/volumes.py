@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Gives a member a new volume in place of one that is full, broken, lost or too small."""
+"""Give an etcd member a new volume in place of one that is full, broken, lost or too small."""
 
 from __future__ import annotations
 
@@ -21,8 +21,11 @@ from .rules.volume import find_volume_obstacle
 
 
 def plan_volumes(module: Module, control: Client, observer: Observer, observation: Observation) -> dict[str, str]:
-    """Pod → the size of its new volume, broken members first. One that works only gets a larger one, so a second run
-    changes nothing. Raises ModuleError."""
+    """Return the size of the new volume for each Pod in the option ``new_volumes``, with broken members first.
+
+    A member that works only gets a new volume if that is larger, so a second run changes nothing. Raises ModuleError if
+    a Pod is no member or is in a marked cluster, or if the volumes would grow and not all members are named.
+    """
     database, sizes = observer.database, {}
     members = {each.pod: each for each in observation.facts.members}
     for pod in module.params["new_volumes"]:
@@ -54,10 +57,15 @@ def plan_volumes(module: Module, control: Client, observer: Observer, observatio
 
 
 def describe_volume(pod: str, size: str) -> str:
+    """Return the line of a repair's plan which says that a Pod gets a new volume of this size."""
     return f"{pod}: delete its volume, and give it a new one of {size}"
 
 
 def require_unneeded_volume(observer: Observer, facts: EtcdFacts, pod: str) -> None:
+    """Raise ModuleError if a member's volume may have data that the others lack, or the quorum needs the member.
+
+    That includes writes that a restore has given up. A working member is also refused while another is broken.
+    """
     obstacle = (
         "it may have writes that a restore has given up" if observer.keeps_data else find_volume_obstacle(facts, pod)
     )
@@ -68,7 +76,11 @@ def require_unneeded_volume(observer: Observer, facts: EtcdFacts, pod: str) -> N
 
 
 def replace_volume(module: Module, control: Client, observer: Observer, pod: str, size: str) -> None:
-    """Afterwards the member has an empty disk, and is still in the member list. Raises ApiError and ModuleError."""
+    """Delete the volume and the Pod of a member, and wait until a new Pod runs with a volume of this size.
+
+    It first checks that the volume is not needed, and moves the leadership away from the member. Afterwards the member
+    has an empty disk, and is still in the member list. Raises ApiError and ModuleError.
+    """
     database, observation = observer.database, await_quorum(module, observer)
     require_unneeded_volume(observer, observation.facts, pod)
     module.display(describe_volume(pod, size))
@@ -83,5 +95,5 @@ def replace_volume(module: Module, control: Client, observer: Observer, pod: str
         )
     client, path = observer.clients[database.get_context(pod)], get_pod_path(database, pod)
     volumes = Volumes(module, control, observer.available_clients, database, size)
-    volumes.replace(pod, force=True)  # if its node returns, it is no member
+    volumes.replace(pod, force=True)  # if its node returns, the old Pod is no longer a member
     await_volume(module, pod, lambda: [] if choose_container(client.get(path) or {}) else ["its new Pod does not run"])

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Continues an etcd that has lost its quorum from the one member that has the latest data."""
+"""Continue an etcd that has lost its quorum from the one member that has the latest data."""
 
 from __future__ import annotations
 
@@ -25,7 +25,15 @@ _CLEAR_SECONDS = 60.0  # for an API server that does not respond for a moment
 
 
 def continue_alone(target: RestoredDatabase) -> dict[str, Any]:
-    """Raises ModuleError if it is refused. Nothing is changed then."""
+    """Make the member with the latest data a new etcd of its own, and give up the other members.
+
+    The option ``give_up`` must name exactly the lost members. Without it, this first waits for them to return. If the
+    etcd has a quorum, at most an interrupted run is completed. It holds the Lease, and writes the record of restores.
+
+    Returns ``changed``, the ``source`` member as ``pod (context)``, its ``revision``, the lost Pods as ``given_up``,
+    and a ``summary``. Raises ModuleError if the restore is refused, and then gives nothing up. Later failures raise
+    ApiError or ModuleError.
+    """
     if not target.module.params["give_up"]:
         _wait_for_members(target)
     with target.locked():
@@ -49,7 +57,11 @@ def continue_alone(target: RestoredDatabase) -> dict[str, Any]:
 
 
 def _await_source(target: RestoredDatabase, interrupted: Restore) -> MembersView:
-    """Wait for the source of an interrupted run, which may have restarted it. Kubernetes may pause before the start."""
+    """Wait until the source member of an interrupted restore runs, and return the last view of the members.
+
+    That run may have restarted the member, and Kubernetes may pause before the start. If the run has left the member
+    without data, its own data is put back. A timeout is no error.
+    """
     source = interrupted["source"]
     if target.module.check_mode or source in target.module.params["give_up"]:
         return target.read_view()
@@ -72,14 +84,20 @@ def _await_source(target: RestoredDatabase, interrupted: Restore) -> MembersView
 
 
 def _is_known(restore: Restore | None, working: Voter, give_up: Collection[str]) -> bool:
-    """Whether a working database is what this run was asked for: nobody was given up, or an earlier run has done it."""
+    """Check whether an etcd with a quorum is already what this run was asked to make.
+
+    That is so if the last restore has made this etcd, or if ``give_up`` names no member that was not given up before.
+    """
     if restore and restore.get("new_id") == working.cluster_id:
         return True
     return {*give_up} <= {*(restore.get("given_up", {}) if restore else ())}
 
 
 def _wait_for_members(target: RestoredDatabase) -> None:
-    """Lost members often return by themselves, with all data. Naming them ends the wait."""
+    """Wait until any member has a quorum again, or ``wait_timeout`` is over, which is no error.
+
+    Lost members often return by themselves, with all data. A person who names them in ``give_up`` skips this wait.
+    """
 
     def missing() -> list[str]:
         voters = target.read_view().voters
@@ -93,7 +111,7 @@ def _wait_for_members(target: RestoredDatabase) -> None:
 def _finish(
     target: RestoredDatabase, view: MembersView, working: Sequence[Voter], restore: Restore | None
 ) -> dict[str, Any]:
-    """Nothing has to be restored. Only complete what an interrupted run has left."""
+    """Complete what an interrupted run has left in an etcd that has a quorum, and return the module's result."""
     was_interrupted = is_interrupted(restore)
     if restore and was_interrupted and not target.module.check_mode:
         _settle(target, view, working, restore)
@@ -101,14 +119,17 @@ def _finish(
     aside = set_old_data_aside(target.module, target.control_plane, target.clients)
     summary = f"{target.key} has a quorum, so nothing has to be restored"
     target.module.display(summary)
-    # The members that are not repaired yet, so that the rest of an interrupted playbook is done, too.
+    # The result names the members that are not repaired yet, so that the rest of an interrupted playbook is done, too.
     finished = get_finished(read_restore(target.control_plane, target.namespace, target.key, target.uid))
     given_up = finished["given_up"] if finished else ()
     return _make_result(summary, working[0], sorted(given_up), changed=bool(was_interrupted or aside))
 
 
 def _settle(target: RestoredDatabase, view: MembersView, working: Sequence[Voter], restore: Restore) -> None:
-    """Find out which etcd goes on after an interrupted run. Raises ModuleError if there are two."""
+    """Find out which etcd goes on after an interrupted run, and write that into the record of restores.
+
+    Raises ModuleError if both the old and the restored etcd run.
+    """
     source = restore["source"]
     # The source may still be loading its data.
     running = [voter for voter in view.voters if voter in working or (voter.pod == source and voter.cluster_id)]
@@ -121,7 +142,7 @@ def _settle(target: RestoredDatabase, view: MembersView, working: Sequence[Voter
     if any(voter.pod == source and voter.state != LOST for voter in view.voters):
         _complete(target, restore, view.pods[source])
     elif working[0].cluster_id == restore.get("cluster_id"):
-        # The lost members have returned, and this one is lost now. It may have restored data that nobody needs.
+        # The lost members have returned, and the source is lost now. It may have restored data that nobody needs.
         before = restore.pop("before", None)
         given_up = {**(before["given_up"] if before else {}), source: target.database.get_context(source)}
         settled: Restore = {**restore, "finished": True, "given_up": given_up, "new_id": working[0].cluster_id}
@@ -129,8 +150,12 @@ def _settle(target: RestoredDatabase, view: MembersView, working: Sequence[Voter
 
 
 def _restore(target: RestoredDatabase, survivor: Voter, view: MembersView, before: Restore | None) -> None:
-    """Each step is derived from the volume, so that an interrupted run is continued. ``before``: the last restore, if
-    some of its members are not repaired yet."""
+    """Write the record of restores, and restart the survivor as a new etcd with a copy of its own data.
+
+    Each step is derived from the survivor's volume, so that an interrupted run is continued. ``before`` is the last
+    restore, if some of its members are not repaired yet. Raises ModuleError if the lost members return in time, and the
+    old etcd goes on.
+    """
     pod, timeout = view.pods[survivor.pod], target.module.params["timeout"]
     target.require_identity([pod])
     others = [name for name in target.database.pods if name != survivor.pod]
@@ -171,7 +196,10 @@ def _restore(target: RestoredDatabase, survivor: Voter, view: MembersView, befor
 
 
 def _has_quorum(target: RestoredDatabase, pod: MemberPod) -> bool:
-    """Raises ModuleError if that is not clear, because data may only be replaced without a quorum."""
+    """Check whether a member has a quorum, and raise ModuleError if that is still not clear after a minute.
+
+    An unclear answer is not enough, because data may only be replaced without a quorum.
+    """
     states = list[str]()
 
     def find_missing() -> list[str]:
@@ -192,8 +220,11 @@ def _has_quorum(target: RestoredDatabase, pod: MemberPod) -> bool:
 
 
 def _complete(target: RestoredDatabase, restore: Restore, pod: MemberPod) -> bool:
-    """Whether the etcd that works is the new one. If it is the old one, because lost members have returned in time,
-    nobody was given up, except in an earlier restore."""
+    """Clean the source member's volume, close the restore's entry, and return whether the new etcd is in use.
+
+    If the old etcd works, because lost members have returned in time, the member keeps its own data, and the record of
+    restores gets its earlier content back. Then nobody was given up, except in an earlier restore.
+    """
     cluster_id = read_state(pod).cluster_id
     is_new = cluster_id != restore.get("cluster_id")
     if not is_new:
@@ -206,12 +237,14 @@ def _complete(target: RestoredDatabase, restore: Restore, pod: MemberPod) -> boo
 
 
 def _format_refusal(key: str, survivor: Voter | None, findings: Collection[Finding]) -> str:
+    """Return the error message that says why an etcd is not restored, and which member has the latest data."""
     latest = f" {survivor} has all writes up to revision {survivor.revision}." if survivor else ""
     lines = "\n".join(f"  {finding}" for finding in findings)
     return f"{key}: not restored, and nothing was changed.{latest}\n{lines}"
 
 
 def _describe(target: RestoredDatabase, survivor: Voter) -> str:
+    """Return the message that says from which member and revision the etcd continues."""
     verb = "would continue" if target.module.check_mode else "continues"
     return (
         f"{target.key} {verb} from {survivor}, with all writes up to revision {survivor.revision}. Later ones are lost"
@@ -219,6 +252,7 @@ def _describe(target: RestoredDatabase, survivor: Voter) -> str:
 
 
 def _make_result(summary: str, source: Voter, given_up: Collection[str], *, changed: bool) -> dict[str, Any]:
+    """Return the module's result for an etcd that is continued from the member ``source``."""
     return {
         "changed": changed,
         "source": str(source),

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""A database that is restored, and its clusters."""
+"""Give both kinds of restore the same access to an etcd and its clusters."""
 
 from __future__ import annotations
 
@@ -32,19 +32,22 @@ START_SECONDS = 300  # until restarted members have a quorum; Kubernetes may wai
 
 @dataclass(frozen=True)
 class RestoredDatabase:
-    """``uid``: of its Cluster. ``clients``: of all contexts. ``namespace``: of the operator, which has the records.
-    ``prefixes``: of the keys of the databases that use it."""
+    """Hold the etcd that is being restored and the clients of its clusters, with the checks that restores share."""
 
     module: Module
     control_plane: Client
-    clients: Mapping[str, Client]
+    clients: Mapping[str, Client]  # the clients of all contexts
     database: Database
-    namespace: str
-    uid: str
-    prefixes: Sequence[str]
+    namespace: str  # the operator's namespace, which has the records of restores, marks and contexts
+    uid: str  # the UID of the database's Cluster
+    prefixes: Sequence[str]  # the key prefixes of the databases that use this etcd as their coordinator
 
     @classmethod
     def from_module(cls, module: Module, database: Database, prefixes: Sequence[str]) -> RestoredDatabase:
+        """Return the target of a restore, with the module's clients and the UID of the database's Cluster.
+
+        Raises ApiError if the Cluster cannot be read.
+        """
         params, client = module.params, module.client()
         clients = Contexts(params).clients()
         cluster = client.get(cluster_path(database.namespace, database.name), missing_ok=False)
@@ -54,20 +57,25 @@ class RestoredDatabase:
 
     @property
     def key(self) -> str:
+        """Return the database's key, such as ``etcd/db``, which names it in messages and in the record of restores."""
         return self.database.key
 
     def read_view(self) -> MembersView:
+        """Ask all members, also those in marked clusters, whether they respond and have a quorum."""
         return read_view(self.clients, self.database, read_unavailable_contexts(self.control_plane, self.namespace))
 
     @contextmanager
     def locked(self) -> Iterator[None]:
-        """Only one run at a time may restore, mark or unmark. Check mode does not need that."""
+        """Hold the Lease during a ``with`` block, except in check mode.
+
+        Only one run at a time may restore a database, or set or remove a mark.
+        """
         lock = hold_lock(self.module, self.control_plane, self.namespace, [])
         with nullcontext() if self.module.check_mode else lock:
             yield
 
     def require_identity(self, pods: Iterable[MemberPod]) -> None:
-        """Raises ModuleError if a context leads to another cluster than recorded."""
+        """Raise ModuleError if the context of any of these Pods does not lead to the recorded cluster."""
         record = read_record(self.control_plane, self.namespace) or {}
         for client in {pod.client.context: pod.client for pod in pods}.values():
             require_cluster_uid(client, record.get(client.context, {}).get("uid", ""), "restore a database")
@@ -78,11 +86,14 @@ class RestoredDatabase:
         follow_restores(self.module, self.control_plane, [self.database], clients)
 
     def add_credentials(self, pod: MemberPod) -> MemberPod:
+        """Return the same Pod with the user of etcd from the Secret in the option ``credentials_secret``, if any."""
         return replace(pod, credentials=read_credentials(self.module.params["credentials_secret"]))
 
     def require_space(self, pod: MemberPod, size: int = 0) -> None:
-        """Room for a snapshot and the restored data. ``size``: of the snapshot, 0 if it is that of the member's own
-        data."""
+        """Raise ModuleError unless a member's volume has room for a snapshot and for the data restored from it.
+
+        ``size`` is the bytes of the snapshot, or 0 if it is as large as the member's own database.
+        """
         sizes = read_sizes(pod)
         problem = find_space_problem({**sizes, "database": size or sizes["database"]}, copies=2)
         if problem:
@@ -92,9 +103,11 @@ class RestoredDatabase:
             )
 
     def await_quorum(self, pods: Iterable[MemberPod], *, is_alone: bool = False) -> None:
-        """Wait until restarted members work with the restored data. Until then, the processes with the earlier data may
-        still respond. ``is_alone``: an earlier process may go on if lost members have returned, and it has a quorum
-        again. Raises ModuleError if it takes too long."""
+        """Wait until the restarted members in these Pods have a quorum with the restored data.
+
+        A process that still uses the earlier data is ended again. With ``is_alone``, such a process may go on if it has
+        a quorum again, because lost members have returned. Raises ModuleError after five minutes.
+        """
         members = list(pods)
         missing = wait_until(
             lambda: [problem for pod in members if (problem := _find_problem(pod, is_alone=is_alone))],
@@ -110,7 +123,10 @@ class RestoredDatabase:
 
 
 def _find_problem(pod: MemberPod, *, is_alone: bool) -> str:
-    """Why a member does not work yet with the restored data. Empty if it does."""
+    """Return why a member does not work with the restored data yet, or "" if it does.
+
+    If etcd still has the earlier data open, it is restarted, unless ``is_alone`` is set and it has a quorum.
+    """
     try:
         member = read_state(pod)
     except ApiError as problem:

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Restores a backup into all members of a new database. Its clusters may be others than those of the backup."""
+"""Restore a backup into all members of a new etcd, whose clusters may be others than those of the backup."""
 
 from __future__ import annotations
 
@@ -26,7 +26,15 @@ _COUNT = ("--prefix", "--keys-only", "--limit=1")
 
 
 def restore_backup(target: RestoredDatabase) -> dict[str, Any]:
-    """Raises ModuleError if it is refused. Nothing is changed then."""
+    """Replace the data of all members of a new, empty etcd by the backup that the option ``backup`` names.
+
+    It holds the Lease, and notes its progress in the record of restores. So an interrupted run is continued, and a
+    finished restore is not repeated. Returns ``changed``, the backup's name as ``source``, its ``revision``, an empty
+    list ``given_up``, and a ``summary``.
+
+    Raises ModuleError before any change if the backup cannot be used, the etcd has keys, or a member does not work.
+    Later failures raise ApiError or ModuleError.
+    """
     module = target.module
     database = target.database
     store = open_store(module.params)
@@ -57,8 +65,10 @@ def restore_backup(target: RestoredDatabase) -> dict[str, Any]:
 
 
 def _count_keys(target: RestoredDatabase, view: MembersView) -> int:
-    """How many keys the database has, besides those of the databases that use it. 0 without a quorum, which is
-    refused anyway."""
+    """Count the keys of the etcd, without those of the databases that use it as their coordinator.
+
+    Returns 0 without a quorum, in which case the restore is refused anyway.
+    """
     working = [view.pods[voter.pod] for voter in view.voters if voter.state == QUORUM]
     if not working:
         return 0
@@ -79,7 +89,11 @@ def _count_keys(target: RestoredDatabase, view: MembersView) -> int:
 def _restore(
     target: RestoredDatabase, view: MembersView, store: Store, backup: Backup, earlier: Restore | None
 ) -> None:
-    """All members get the same data and token, so that they form one etcd when they start."""
+    """Restore the snapshot in all members, restart them with it, and note each stage in the record of restores.
+
+    All members get the same data and token, so that they form one etcd when they start. ``earlier`` is the entry of an
+    interrupted restore of the same backup, if there is one.
+    """
     missing = [pod for pod in target.database.pods if pod not in view.pods]
     if missing:
         raise ModuleError(
@@ -100,7 +114,10 @@ def _restore(
     timeout = target.module.params["timeout"]
 
     def replace(name: str) -> None:
-        """If an interrupted run has done this, clients may have written since."""
+        """Put the restored data in place in one member, unless its etcd has already used that data.
+
+        If an interrupted run has done this, clients may have written since.
+        """
         if member_data.read_progress(pods[name], restore["token"]) != USED:
             member_data.replace_data(pods[name])
 
@@ -111,7 +128,7 @@ def _restore(
     write_restore(target.control_plane, target.namespace, target.key, {**restore, "is_replacing": True})
     _do_for_all(target, pods, replace, timeout)
     target.await_quorum(pods.values())
-    # First, because a member without traces of the restore looks like one that was not restored yet.
+    # This precedes the cleanup, because a member without traces of the restore looks as if it was not restored yet.
     write_restore(target.control_plane, target.namespace, target.key, {**restore, "finished": True})
     _clean_volumes(target, pods)
 
@@ -119,7 +136,7 @@ def _restore(
 def _prepare(
     target: RestoredDatabase, pods: Mapping[str, MemberPod], path: Path, backup: Backup, restore: Restore
 ) -> None:
-    """Restore the snapshot next to the data of each member, unless an earlier run has done that."""
+    """Send the snapshot to each member and restore it next to the member's data, unless an earlier run has."""
     timeout, token = target.module.params["timeout"], restore["token"]
     lacking = {name: pod for name, pod in pods.items() if member_data.read_progress(pod, token) in (NONE, OUTDATED)}
 
@@ -132,6 +149,8 @@ def _prepare(
 
 
 def _clean_volumes(target: RestoredDatabase, pods: Mapping[str, MemberPod]) -> None:
+    """Delete the working files of a restore from the volumes of all these members that have any."""
+
     def clean(name: str) -> None:
         if member_data.read_progress(pods[name]) != NONE:
             member_data.clean_volume(pods[name])
@@ -142,7 +161,7 @@ def _clean_volumes(target: RestoredDatabase, pods: Mapping[str, MemberPod]) -> N
 def _do_for_all(
     target: RestoredDatabase, pods: Mapping[str, MemberPod], work: Callable[[str], None], timeout: float
 ) -> None:
-    """Raises ModuleError with every member that failed."""
+    """Call ``work`` with the name of each Pod, all at once, and raise ModuleError that names every failure."""
     _answers, problems = query_all(pods, work, 2 * timeout)
     if problems:
         lines = "\n".join(f"  {name}: {problem}" for name, problem in problems.items())
@@ -150,6 +169,7 @@ def _do_for_all(
 
 
 def _make_result(backup: Backup, summary: str, *, changed: bool) -> dict[str, Any]:
+    """Return the module's result for the restore of a backup."""
     return {
         "changed": changed,
         "source": backup.name,

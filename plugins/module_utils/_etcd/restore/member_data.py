@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Replaces the data of a member by restored data. Its own data is kept in another folder of its volume."""
+"""Replace the data of an etcd member by restored data, and keep its own data in another folder of its volume."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from .rules.progress import NONE, OUTDATED, PREPARED, REPLACED, USED
 
 # Added to the revision, so that it never goes back. Clients that watch keys then notice that they have to read again.
 _REVISION_BUMP = 1_000_000_000
-_PART_BYTES = 64 * 1024  # of a snapshot, in one message
+_PART_BYTES = 64 * 1024  # how much of a snapshot is sent in one message
 _QUIET_SECONDS = 120.0
 _FUNCTIONS = r"""
 # setting KEY: its value in the configuration that the addon has written.
@@ -41,7 +41,8 @@ put() {
   return 1
 }
 """
-# Load balancers close connections on which nothing is sent, while etcdutl works for minutes.
+# Prints an empty line every ten seconds. Load balancers close connections on which nothing is sent, and etcdutl can
+# work for minutes.
 _SEND_LINES = r"""
 exec 9<> <(:) # open, and never with anything to read
 { while :; do read -r -t 10 -u 9; echo; done >&2; } &
@@ -64,7 +65,8 @@ elif [ -d "$work/data" ]; then echo {PREPARED}
 else echo {REPLACED}; fi
 """
 )
-# The state is noted before the copy, because lost members can return at any moment, and then etcd writes.
+# The state of the database file is noted before the file is copied, because lost members can return at any moment, and
+# then etcd writes.
 _COPY_SCRIPT = (
     _FUNCTIONS
     + _SEND_LINES
@@ -110,7 +112,7 @@ fi
 keep && put "$work/data" && mark >"$work/mark" && sync -f "$data"
 """
 )
-# Each folder with earlier data, and the beginning of its log, which has the ID of its etcd.
+# Prints a line for each folder with earlier data: the beginning of its WAL, which has the ID of its etcd, and its path.
 _LIST_SCRIPT = (
     _FUNCTIONS
     + r"""
@@ -133,20 +135,28 @@ _CLEAN_SCRIPT = _FUNCTIONS + 'rm -rf "$work"'
 
 
 def read_progress(pod: MemberPod, token: str = "") -> str:
-    """What an earlier restore has left in the volume of a member. ``token``: of the new etcd, if it is known."""
+    """Return what a restore has left in a member's volume: NONE, OUTDATED, PREPARED, REPLACED or USED.
+
+    ``token`` is the cluster token of the new etcd, if it is known. Data that was restored with another token is
+    OUTDATED. Raises ApiError.
+    """
     return pod.run_script("a check of its volume", _PROGRESS_SCRIPT, TOKEN=token).strip()
 
 
 def copy_own_data(pod: MemberPod, timeout: float) -> None:
-    """Make a snapshot of a member's own data next to it.
+    """Copy a member's database file into the working folder in its volume, as the snapshot to restore.
 
-    Without a quorum nothing is written to the file of its database, so that it can be copied. etcd would need a quorum
-    to check the user who asks for a snapshot.
+    Without a quorum nothing is written to that file, so it can be copied. etcdctl is not used, because etcd would need
+    a quorum to check the user who asks for a snapshot. ``timeout`` is in seconds. Raises ApiError.
     """
     pod.run_script("a copy of its data", _COPY_SCRIPT, timeout)
 
 
 def send_snapshot(pod: MemberPod, path: Path, sha256: str) -> None:
+    """Copy a snapshot from this host into the working folder in a member's volume, and check its SHA-256 there.
+
+    Whatever an earlier restore has left in that folder is deleted. Raises ApiError.
+    """
     size = path.stat().st_size
     with closing(
         pod.open_script(_RECEIVE_SCRIPT, _QUIET_SECONDS, has_input=True, SIZE=str(size), SHA256=sha256)
@@ -162,8 +172,12 @@ def send_snapshot(pod: MemberPod, path: Path, sha256: str) -> None:
 
 
 def prepare(pod: MemberPod, token: str, timeout: float, *, is_alone: bool) -> None:
-    """Restore the snapshot next to the member's data. All members of the etcd need the same token. ``is_alone``: it is
-    a copy of the member's own file, which has no checksum at its end."""
+    """Restore the snapshot in a member's working folder into a new data folder, next to the data in use.
+
+    All members of the new etcd need the same cluster ``token``. The revision is raised by a billion, so that it never
+    goes back for clients. With ``is_alone``, the new etcd has only this member, and the snapshot is a copy of the
+    member's own database file, which has no checksum at its end. ``timeout`` is in seconds. Raises ApiError.
+    """
     options = {"IS_ALONE": "yes" if is_alone else ""}
     pod.run_script(
         "etcdutl snapshot restore", _PREPARE_SCRIPT, timeout, TOKEN=token, BUMP=str(_REVISION_BUMP), **options
@@ -171,16 +185,23 @@ def prepare(pod: MemberPod, token: str, timeout: float, *, is_alone: bool) -> No
 
 
 def replace_data(pod: MemberPod, *, is_alone: bool = False) -> None:
-    """Use the restored data. The member's own data is kept. ``is_alone``: the restored data is a copy of it. Raises
-    ApiError if etcd has written since."""
+    """Put the restored data in place of a member's own data, which is kept under another name, and restart etcd.
+
+    ``is_alone`` says that the restored data is a copy of the member's own data. Raises ApiError, and in that case also
+    if etcd has written something since the data was copied.
+    """
     environment = {"STATE": EXISTING, "IS_ALONE": "yes" if is_alone else ""}
     _choose_lasting_container(pod).run_script("a replacement of its data", _REPLACE_SCRIPT, 60, **environment)
     pod.restart_etcd(SHORT_GRACE)
 
 
 def undo_unused_replacement(pod: MemberPod, cluster_id: str) -> None:
-    """If etcd still works with the member's own data, but restored data is in its place, put the own data back.
-    Otherwise the next start would found another etcd. ``cluster_id``: of the etcd that works. Raises ApiError."""
+    """Put a member's own data back if its data folder does not hold the etcd with this cluster ID.
+
+    That happens if restored data was put in place, but etcd still works with the member's own data. The next start
+    would then found another etcd. ``cluster_id`` is that of the etcd that works. Raises ApiError, also unless exactly
+    one kept folder has the data of that etcd.
+    """
     disks, errors = read_disks({pod.name: pod})
     if errors:
         raise pod.make_error("a check of its data", errors[pod.name])
@@ -197,10 +218,10 @@ def undo_unused_replacement(pod: MemberPod, cluster_id: str) -> None:
 
 
 def undo_half_replacement(pod: MemberPod, cluster_id: str) -> None:
-    """Put the member's own data back if a run was killed after it had renamed it. Raises ApiError.
+    """Put a member's own data back if a run was killed after renaming it, before the restored data was in place.
 
     etcd cannot start without data. The restored data is not used instead, because the lost members may have returned.
-    ``cluster_id``: of the former etcd.
+    ``cluster_id`` is that of the etcd before the restore. Raises ApiError.
     """
     lasting = _choose_lasting_container(pod)
     disk = read_disks({pod.name: lasting})[0].get(pod.name)
@@ -209,7 +230,10 @@ def undo_half_replacement(pod: MemberPod, cluster_id: str) -> None:
 
 
 def clean_volume(pod: MemberPod) -> None:
-    """When a member votes, delete what is no longer needed, but not its earlier data."""
+    """Delete the working folder of a restore in a voter's volume, and forbid a start with an empty disk again.
+
+    The member's earlier data is kept. Raises ApiError.
+    """
     prevent_empty_start(pod)
     pod.run_script("a cleanup of its volume", _CLEAN_SCRIPT, 60)
 

@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Finds out what one running member has, and whether it has a quorum.
+"""Find out which data one running member uses, and whether it has a quorum.
 
-No user is needed: with authentication enabled, a user could only log in while there is a quorum. And an etcd that has
-started without a quorum answers no client at all, although it has all its data.
+No user is needed: with authentication enabled, a user could only log in while there is a quorum. Nor is an answer to
+clients needed: an etcd that has started without a quorum answers no client at all, although it has all its data.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _COPY_SECONDS = 600.0
 _WITHOUT_QUORUM = ("context deadline exceeded", "no leader", "request timed out")
 _NOT_FOR_LEARNERS = "not supported for learner"
 _READ_COMMAND = "ask_etcd 5 get kubeblocks.multicluster/nothing"  # long enough for an election
-# The member list as this member has it. Other members get it also without a quorum.
+# Prints the member list as this member has it. The peer port gives that list also without a quorum.
 _LIST_COMMAND = MEMBER_FUNCTIONS + "member_list 2"
 # The file that etcd has open is locked, so a copy is read. The next run deletes what a killed one has left.
 _REVISION_SCRIPT = r"""
@@ -42,20 +42,21 @@ etcdutl snapshot status "$copy/db" --write-out=json
 
 @dataclass(frozen=True)
 class MemberState:
-    """``state``: one of those in quorum_loss.py, and ``reason``: why it has no quorum. ``cluster_id``: of the etcd
-    whose data it uses. ``is_current``: whether this data is still in its place, and not replaced. ``status``: None if
-    the member does not tell it. ``voters``: names of the members of its etcd. Empty if they are unknown."""
+    """Describe one running member for a restore: whether it has a quorum, and which data it uses."""
 
-    state: str
-    reason: str
-    cluster_id: str
-    is_current: bool
-    status: MemberStatus | None
-    voters: Collection[str] = ()
+    state: str  # QUORUM, ALONE, UNCLEAR or LEARNER
+    reason: str  # why the member has no quorum
+    cluster_id: str  # the ID of the etcd whose data the member uses
+    is_current: bool  # whether that data is still in its place, and has not been replaced
+    status: MemberStatus | None  # None if the member does not tell its status
+    voters: Collection[str] = ()  # the names of the voters of its etcd, or empty if they are unknown
 
 
 def read_state(pod: MemberPod) -> MemberState:
-    """Raises ApiError if etcd does not run."""
+    """Find out whether the member in a Pod has a quorum, which etcd its data belongs to, and who votes there.
+
+    Raises ApiError if etcd does not run.
+    """
     commands = (OPEN_LOG_COMMAND, "ask_etcd 2 endpoint status", _READ_COMMAND, _LIST_COMMAND)
     results = pod.run_commands("a check of etcd", *commands, timeout=_SECONDS)
     opened, answer, _read, listed = (output for _code, output in results)
@@ -76,7 +77,10 @@ def read_state(pod: MemberPod) -> MemberState:
 
 
 def _find_state(code: int, output: str) -> tuple[str, str]:
-    """The result of a linearizable read. etcd checks its user only after it has reached the quorum."""
+    """Return a member's state and the reason for it, from the exit code and output of a linearizable read.
+
+    A refusal for lack of a user counts as QUORUM, because etcd checks the user only after it has reached the quorum.
+    """
     reason = find_reason(output)
     if not code or is_user_missing(reason):
         return QUORUM, ""
@@ -86,7 +90,10 @@ def _find_state(code: int, output: str) -> tuple[str, str]:
 
 
 def read_revision(pod: MemberPod) -> int:
-    """The revision of a member that does not tell it, from a copy of its data. Raises ApiError."""
+    """Read the revision of a member that does not answer clients, from a temporary copy of its database file.
+
+    Raises ApiError, also if the member's volume has no room for that file.
+    """
     problem = find_space_problem(read_sizes(pod), copies=1)
     if problem:
         raise pod.make_error("a copy of its data", problem)

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Finds out which members of an etcd respond, and whether they have a quorum."""
+"""Find out which members of an etcd respond, and whether they have a quorum."""
 
 from __future__ import annotations
 
@@ -22,32 +22,34 @@ _DEADLINE = 660.0  # requests have shorter timeouts, except for copies of large 
 
 @dataclass(frozen=True)
 class MembersView:
-    """Describes the members of an etcd at one moment.
+    """Describe the members of an etcd at one moment, for a restore."""
 
-    ``pods`` has those in which programs can run, and ``responding`` the contexts whose API servers have answered.
-    """
-
-    voters: list[Voter]
-    pods: Mapping[str, MemberPod]
-    responding: Collection[str]
+    voters: list[Voter]  # all members, also learners and lost members
+    pods: Mapping[str, MemberPod]  # the Pods in which programs can run
+    responding: Collection[str]  # the contexts whose API servers have answered
 
 
 @dataclass(frozen=True)
 class _ContextView:
-    """``answers``: of the members that run. ``stoppable``: others whose data can be set aside now."""
+    """Hold what the members in one cluster have answered."""
 
     found: MemberPods
-    answers: Mapping[str, tuple[MemberState, int]]
+    answers: Mapping[str, tuple[MemberState, int]]  # the state and the revision of each member whose etcd runs
     errors: Mapping[str, Exception]
-    stoppable: Collection[str]
+    stoppable: Collection[str]  # the other members whose data can be set aside now
 
 
 def read_view(clients: Mapping[str, Client], database: Database, marked: Collection[str]) -> MembersView:
-    """Members in marked contexts are queried too, because they may have returned."""
+    """Ask all members of an etcd whether they have a quorum, and up to which revision they have the writes.
+
+    Members in ``marked`` contexts are asked too, because they may have returned. A member that does not answer gets the
+    state LOST, and so does a member with the data of another etcd than the survivor. If a member does not tell its
+    revision, that is read from a temporary copy of its database file in its volume, which can take minutes.
+    """
     contexts = dict.fromkeys(database.placement)
 
     def read(context: str) -> _ContextView:
-        """One context alone, so that those that do not respond delay no others."""
+        """Ask the members in one context alone, so that a context that does not respond delays no others."""
         found = find_member_pods(clients, database, contexts.keys() - {context})
         answers, errors = query_all(found.reachable, lambda name: _read_member(found.reachable[name]), _DEADLINE)
         agents = get_agent_pods(found)
@@ -73,7 +75,10 @@ def read_view(clients: Mapping[str, Client], database: Database, marked: Collect
 
 
 def _read_member(pod: MemberPod) -> tuple[MemberState, int]:
-    """The state of a member, and the revision up to which it has all writes. Raises ApiError if etcd does not run."""
+    """Return the state of a member, and the revision up to which it has all writes, or 0 if that is unknown.
+
+    Raises ApiError if etcd does not run.
+    """
     state = read_state(pod)
     if state.status or state.state != ALONE:
         return state, state.status.revision if state.status else 0

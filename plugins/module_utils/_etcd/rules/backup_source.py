@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Chooses the member that saves the snapshot. Pure functions."""
+"""Choose the member of an etcd that saves the snapshot for a backup.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -13,9 +16,10 @@ _RESERVE = 160 * _MIB
 
 
 def find_source_problem(statuses: Mapping[str, MemberStatus], problems: Mapping[str, str]) -> str:
-    """Why no snapshot can be saved. Empty if one can. ``problems``: of the members without a status.
+    """Return why no member can save a snapshot, or "" if one can.
 
-    Without a quorum, a member does not know whether it has the latest writes.
+    A member needs a quorum, because otherwise it does not know whether it has the latest writes. All members with a
+    quorum must belong to the same etcd. ``problems`` says for each member without a status why it has none.
     """
     healthy = [status for status in statuses.values() if status.has_caught_up]
     clusters = sorted({status.cluster_id for status in healthy})
@@ -29,8 +33,11 @@ def find_source_problem(statuses: Mapping[str, MemberStatus], problems: Mapping[
 
 
 def choose_source(statuses: Mapping[str, MemberStatus]) -> str:
-    """A member that has the latest writes, and that most of the others list. Not the leader if there is another: it has
-    the most work."""
+    """Return the Pod of the member that should save the snapshot, among those that have the latest writes.
+
+    A member that most of these list is preferred, and then a follower, because the leader has the most work. Call
+    ``find_source_problem`` first: at least one member must have caught up.
+    """
     healthy = {name: status for name, status in statuses.items() if status.has_caught_up}
     lists = [{entry["id"] for entry in status.listed} for status in healthy.values()]
 
@@ -41,8 +48,10 @@ def choose_source(statuses: Mapping[str, MemberStatus]) -> str:
 
 
 def find_space_problem(sizes: Mapping[str, int], copies: int) -> str:
-    """Why there is no room for ``copies`` snapshots in the volume of a member. Empty if there is. A full volume would
-    stop the member. ``sizes``: ``free`` and ``database`` in bytes."""
+    """Return why a member's volume has no room for ``copies`` snapshots and a reserve, or "" if it has.
+
+    A full volume would stop the member. ``sizes`` has ``free`` and ``database``, in bytes.
+    """
     needed = copies * sizes["database"] + _RESERVE
     if sizes["free"] >= needed:
         return ""

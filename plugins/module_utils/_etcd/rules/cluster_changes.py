@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Refuses changes of an existing Cluster that would damage its etcd. Pure functions."""
+"""Refuse the changes of an existing Cluster that would damage its etcd.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,12 @@ from .cluster_object import has_tls
 
 
 def require_safe_change(context: str, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> None:
-    """Raises ModuleError if editing the Cluster would move or duplicate a living member."""
+    """Raise ModuleError if changing a Cluster would move, duplicate or disconnect the members of its etcd.
+
+    The placement, the number of replicas, the type of the peer Services and the annotations of their load balancers
+    must stay. A Cluster without a component ``etcd`` is refused too. ``observed`` is None for a new Cluster, which
+    always passes.
+    """
     if observed is None:
         return
     metadata = observed["metadata"]
@@ -53,7 +61,10 @@ def require_safe_change(context: str, observed: Mapping[str, Any] | None, desire
 
 
 def require_same_tls(observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> None:
-    """Raises ModuleError. The members know each other by their URLs, which have the scheme."""
+    """Raise ModuleError if an existing etcd would gain or lose TLS, or get its certificates from elsewhere.
+
+    The members know each other by their URLs, which contain the scheme.
+    """
     if observed is None or _get_issuer(observed) == _get_issuer(desired):
         return
     if not has_tls(observed):
@@ -69,12 +80,16 @@ def require_same_tls(observed: Mapping[str, Any] | None, desired: Mapping[str, A
 
 
 def _get_issuer(cluster: Mapping[str, Any]) -> Any:
+    """Return the ``issuer`` of the certificates in an etcd's Cluster, or None if the etcd has no TLS."""
     issuers = [each.get("issuer") for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == "etcd"]
     return issuers[0] if has_tls(cluster) else None
 
 
 def _require_same_annotations(prefix: str, observed: Mapping[str, Any], desired: Mapping[str, Any]) -> None:
-    """With other annotations a cloud may recreate the load balancers with new addresses, for all members at once."""
+    """Raise ModuleError if the annotations of the members' load balancers would change.
+
+    With other annotations, a cloud may recreate the load balancers with new addresses, for all members at once.
+    """
     old, new = (_get_peer_service(body).get("annotations") or {} for body in (observed, desired))
     differing = sorted(key for key in {*old, *new} if old.get(key) != new.get(key))
     if differing:
@@ -86,9 +101,11 @@ def _require_same_annotations(prefix: str, observed: Mapping[str, Any], desired:
 
 
 def _get_peer_service(cluster: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the entry ``peer`` of the etcd's ``services`` in a Cluster, or an empty dictionary."""
     component = next(entry for entry in cluster["spec"]["componentSpecs"] if entry["name"] == "etcd")
     return next((entry for entry in component.get("services", []) if entry["name"] == "peer"), {})
 
 
 def _get_peer_service_type(cluster: Mapping[str, Any]) -> str:
+    """Return the type of the peer Services in an etcd's Cluster, which is ``ClusterIP`` by default."""
     return _get_peer_service(cluster).get("serviceType") or "ClusterIP"

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The Cluster object of an etcd. Pure functions."""
+"""Make and read the Cluster object of an etcd.
+
+The functions are pure, except that some change the Cluster that they are given.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +19,8 @@ from ..._kubeblocks.rules.database import UNIQUE, UNIQUE_KEY
 from ..._kubeblocks.rules.tls import CERTIFICATE, KEY, SIGNERS, get_files_name
 
 ETCD = "etcd"  # name of the engine, and prefix of its ComponentDefinitions
-# The Service only exists in the cluster of its member. KubeBlocks would copy it, and take the address from any of the
-# clusters.
+# With this annotation, a Service only exists in the cluster of its member. Otherwise KubeBlocks would copy the Service
+# to all clusters, and take the address from any of them.
 _UNIQUE_SERVICE = {UNIQUE_KEY: UNIQUE}
 PRIORITY = "priorityClassName"
 _SCHEDULING, _SETTINGS = ("nodeSelector", "tolerations"), "kubeblocks.multicluster/pod-settings"
@@ -28,7 +31,10 @@ _SERVICE_TYPES = {MESH: "ClusterIP", LOAD_BALANCER: "LoadBalancer"}
 
 
 def make_cluster(params: Mapping[str, Any]) -> dict[str, Any]:
-    """The Cluster object, with the placement in the given order and a peer Service for each member."""
+    """Return the Cluster of an etcd for a module's options.
+
+    It has the placement in the given order, and a peer Service for each member.
+    """
     component = {
         "name": "etcd",
         "componentDef": params["definition"],
@@ -49,8 +55,12 @@ def make_cluster(params: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def add_pod_settings(cluster: dict[str, Any], settings: Mapping[str, Any]) -> None:
-    """Its pull Secrets come from the operator. An annotation says which settings are ours, and lets the operator notice
-    another priority class."""
+    """Write the node selector, tolerations, labels and annotations for an etcd's Pods into its Cluster.
+
+    ``cluster`` is changed in place. An annotation of the component says which settings come from this collection, and
+    lets the operator notice another priority class. Pull Secrets are left out, because the members get them from the
+    operator.
+    """
     component = next(each for each in cluster["spec"]["componentSpecs"] if each["name"] == ETCD)
     own = {field: settings[field] for field in (*_SCHEDULING, PRIORITY, METADATA) if field in settings}
     before = get_pod_settings(cluster)
@@ -63,6 +73,7 @@ def add_pod_settings(cluster: dict[str, Any], settings: Mapping[str, Any]) -> No
 
 
 def _replace_metadata(component: dict[str, Any], before: Mapping[str, Any], own: Mapping[str, Any]) -> None:
+    """Replace our labels and annotations in a component, and set the variable that gives it new Pods."""
     for kind in ("labels", "annotations"):
         entries = own.get(kind, {})
         component[kind] = _replace_own(component.get(kind, {}), before.get(kind, {}), entries, entries)
@@ -79,13 +90,13 @@ def _replace_own(
 
 
 def list_removed_annotations(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> set[str]:
-    """Return the keys that this collection has given to the members, and that they shall not have any more."""
+    """Return the keys of the annotations that this collection has given the members and no longer desires."""
     before, now = (get_pod_settings(each).get(METADATA, {}).get("annotations", {}) for each in (observed, desired))
     return {*before} - {*now}
 
 
 def get_pod_settings(cluster: Mapping[str, Any]) -> dict[str, Any]:
-    """Those that this collection has given it."""
+    """Return the Pod settings that this collection has noted in an etcd's Cluster, or an empty dictionary."""
     components = [each for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == ETCD]
     try:
         return dict(json.loads(components[0]["annotations"][_SETTINGS]))
@@ -94,17 +105,21 @@ def get_pod_settings(cluster: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def select_clouds(observed: Mapping[str, Any] | None, clouds: Sequence[str]) -> list[str]:
-    """One that was named after the Cluster was made has no member, because these cannot move."""
+    """Return those of the clouds whose annotations the peer Services already have, or all for a new Cluster.
+
+    A cloud that was named after the Cluster was created has no member, because members cannot move.
+    """
     present = get_member_service(observed, ETCD).get("annotations") or {} if observed else {}
     return [each for each in clouds if not observed or any(present.keys() & preset for preset in CLOUDS[each].values())]
 
 
 def has_tls(cluster: Mapping[str, Any]) -> bool:
+    """Check whether the component ``etcd`` of a Cluster has TLS enabled."""
     return any(each.get("tls") for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == ETCD)
 
 
 def _make_peer_service(params: Mapping[str, Any]) -> dict[str, Any]:
-    """A Service for each member, through which the other members reach it."""
+    """Return the entry of a Cluster that gives each member a Service through which the others reach it."""
     exposure, annotations_option = params["peer_exposure"], params["peer_annotations"]
     if exposure == MESH:
         annotations = GLOBAL_SERVICE if annotations_option is None else annotations_option
@@ -121,8 +136,11 @@ def _make_peer_service(params: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def keep_other_settings(observed: Mapping[str, Any] | None, desired: dict[str, Any]) -> None:
-    """Add what the existing Cluster has and this collection does not set, such as other components, or the version
-    that the operator has chosen. The API server replaces the whole list of components."""
+    """Copy into ``desired`` what the existing Cluster has and this collection does not set.
+
+    Examples are other components, and the version that the operator has chosen. The API server replaces the whole list
+    of components, so they would be lost. Volumes that are larger than requested keep their size.
+    """
     if observed is None:
         return
     (own,) = desired["spec"]["componentSpecs"]
@@ -140,7 +158,7 @@ def keep_other_settings(observed: Mapping[str, Any] | None, desired: dict[str, A
 
 
 def _replace(entries: Sequence[Mapping[str, Any]], new: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """The same list with a new entry in the place of the one with its name."""
+    """Return the entries with ``new`` in place of the entry with the same name, or at the end if there is none."""
     names = [entry["name"] for entry in entries]
     return [new if entry["name"] == new["name"] else entry for entry in entries] + (
         [] if new["name"] in names else [new]

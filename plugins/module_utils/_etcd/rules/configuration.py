@@ -1,9 +1,9 @@
 # Private to this collection.
-"""The etcd configuration of one database, which replaces the addon's. Pure functions.
+"""Make the etcd configuration of one database, which replaces the configuration of the addon.
 
 With the addon's configuration, Clusters of the same name have the same cluster token, and so the same cluster ID and
-member IDs. Members of a deleted Cluster that return would join the new one and destroy it. Here each database has its
-own token.
+member IDs. Members of a deleted Cluster that return would join the new etcd and destroy it. Here each database has its
+own token. The functions are pure.
 """
 
 from __future__ import annotations
@@ -15,10 +15,11 @@ from ..._kubeblocks.rules.tls import MEMBER_NAME
 from .services import CLIENT_PORT, PEER_PORT
 from .settings import choose_quota
 
-TLS_FOLDER = "/etc/pki/tls"  # of the addon
-# With TLS. Only programs in the Pod reach them. They need no certificate, so they also work when that has expired.
+TLS_FOLDER = "/etc/pki/tls"  # where the addon mounts the certificates
+# A member with TLS also has these ports, which only programs in its Pod reach. They need no certificate, so they also
+# work when the certificates have expired.
 LOCAL_CLIENT_PORT, LOCAL_PEER_PORT = 2381, 2382
-METRICS_PORT = 2383  # it has no keys, and so needs no certificate
+METRICS_PORT = 2383  # this port serves none of etcd's keys, and so needs no certificate
 
 # The addon's start script replaces lines that begin with an unquoted key. It ignores quoted keys, which etcd reads all
 # the same. The operator replaces the text in braces. The other values are the addon's, except strict-reconfig-check:
@@ -54,7 +55,8 @@ _FILES = f"""\
   key-file: {TLS_FOLDER}/key.pem
   trusted-ca-file: {TLS_FOLDER}/ca.pem
   client-cert-auth: true"""
-# The same CA signs for clients, so peers must have a name that these lack. For key.pem, see Authority.issue.
+# The same CA signs for clients, so peers must show a common name that clients lack. Authority.issue explains why
+# key.pem also contains a certificate.
 _WITH_TLS = f"""\
 "listen-peer-urls": https://0.0.0.0:{PEER_PORT},http://127.0.0.1:{LOCAL_PEER_PORT}
 "listen-client-urls": https://0.0.0.0:{CLIENT_PORT},http://127.0.0.1:{LOCAL_CLIENT_PORT}
@@ -68,16 +70,21 @@ _WITH_TLS = f"""\
 
 
 def get_config_map_name(cluster: str) -> str:
+    """Return the name of the ConfigMap in the control plane that has the etcd.conf of the Cluster with this name."""
     return f"{cluster}-etcd-configuration"
 
 
 def make_reference(cluster: str) -> dict[str, Any]:
-    """The part of a component's spec that makes the operator use this configuration."""
+    """Return the entry for a component's ``configs`` that makes the operator use the etcd's own configuration."""
     return {"name": "config", "externalManaged": False, "configMap": {"name": get_config_map_name(cluster)}}
 
 
 def make_config_map(namespace: str, cluster: str, token: str, volume: str = "", *, has_tls: bool) -> dict[str, Any]:
-    """``volume``: the size of each member's volume."""
+    """Return the ConfigMap with the etcd.conf of a new etcd, for the Cluster with the name ``cluster``.
+
+    ``token`` is its initial cluster token. ``volume`` is the size of each member's volume, such as ``2Gi``, from which
+    the quota is chosen.
+    """
     text = _TEMPLATE.replace("LISTENERS", _WITH_TLS if has_tls else _PLAIN).replace("METRICS", str(METRICS_PORT))
     return {
         "apiVersion": "v1",

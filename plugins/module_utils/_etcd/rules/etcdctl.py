@@ -1,5 +1,8 @@
 # Private to this collection.
-"""What the output of etcdctl and etcdutl means. Pure functions."""
+"""Interpret the output and the exit codes of etcdctl and etcdutl.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,10 @@ _PREFIX = "Error: "
 
 
 def parse_output(text: str) -> Any:
-    """The JSON value at the beginning of the output. None if it begins with something else. Log lines may follow."""
+    """Return the JSON value at the beginning of a command's output, or None if it begins with something else.
+
+    Log lines may follow the value.
+    """
     try:
         return json.JSONDecoder().raw_decode(text.lstrip())[0]
     except ValueError:
@@ -38,17 +44,21 @@ def explain_exit(code: int, output: str) -> str:
 
 
 def find_reason(text: str) -> str:
-    """Why a command failed, from its output. Log lines are JSON, and the error comes last."""
+    """Return the line of a command's output that says why the command failed.
+
+    That is the last line that begins with ``Error:``, without this word, or else the last line. Log lines, which are
+    JSON, are ignored. If no line is left, the result is "no reason given".
+    """
     lines = [line.strip() for line in text.splitlines() if line.strip() and not line.startswith("{")]
     errors = [line.removeprefix(_PREFIX) for line in lines if line.startswith(_PREFIX)]
     return next(iter([*errors[-1:], *lines[-1:]]), "no reason given")
 
 
 def suggest_cure(reason: str) -> str:
-    """What to do about an error of etcdctl. Empty if there is no advice."""
+    """Return a sentence that says what to do about an error of etcdctl, or "" if there is no advice."""
     return next((cure for part, cure in _CURES.items() if part in reason), "")
 
 
 def is_user_missing(reason: str) -> bool:
-    """Whether etcd refused a command because it needs another user, or any."""
+    """Check whether an error says that etcd needs a user for the command, or a user with more rights."""
     return suggest_cure(reason) == _USER_CURE

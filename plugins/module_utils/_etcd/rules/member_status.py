@@ -1,5 +1,8 @@
 # Private to this collection.
-"""What a member says of itself and of the others through etcdctl. Pure functions."""
+"""Parse what a member says through etcdctl about itself and about the other members.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -13,36 +16,42 @@ from .members import MemberList, parse_member
 
 @dataclass(frozen=True)
 class MemberStatus:
-    """The answers of one member. ``leader_id``: 0 if there is none. ``index``: the last entry of its log. ``applied``:
-    the last entry that it has applied. ``size``: of its database in bytes, and ``used`` without free pages; 0 if
-    unknown. ``listed``: the member list of the quorum. Empty if no linearizable read succeeded, and for learners, which
-    refuse it. ``refusal``: why there is no list. ``alarms``: types of those that are active."""
+    """Hold the answers of one member to ``endpoint status``, ``member list`` and ``alarm list``.
+
+    All IDs are decimal numbers.
+    """
 
     cluster_id: str
     member_id: str
-    leader_id: str
-    index: int = 0
-    applied: int = 0
+    leader_id: str  # "0" if there is no leader
+    index: int = 0  # the last entry of the member's Raft log
+    applied: int = 0  # the last entry that the member has applied
     revision: int = 0
-    size: int = 0
-    used: int = 0
+    size: int = 0  # the bytes of its database, or 0 if unknown
+    used: int = 0  # the bytes of its database without free pages, or 0 if unknown
+    # The member list of the quorum. It is empty if no linearizable read succeeded, and for learners, which refuse that.
     listed: Sequence[ListedMember] = ()
-    refusal: str = ""
-    alarms: Collection[int] = ()
+    refusal: str = ""  # why there is no member list
+    alarms: Collection[int] = ()  # the types of the active alarms
     version: str = ""
 
     @property
     def is_leader(self) -> bool:
+        """Check whether the member names itself as the leader."""
         return self.member_id == self.leader_id
 
     @property
     def has_caught_up(self) -> bool:
-        """A linearizable read only succeeds when the member has applied what was committed before."""
+        """Check whether the member has a quorum and all committed writes, which its member list shows.
+
+        The member list is a linearizable read, which only succeeds when the member has applied what was committed
+        before.
+        """
         return bool(self.listed)
 
 
 def parse_status(answer: Any) -> MemberStatus | None:
-    """The answer to ``endpoint status`` with one endpoint. None if it is invalid."""
+    """Convert the JSON of ``etcdctl endpoint status`` for one endpoint to a status, or None if it is invalid."""
     try:
         status = answer[0]["Status"]
         header = status["header"]
@@ -62,7 +71,7 @@ def parse_status(answer: Any) -> MemberStatus | None:
 
 
 def parse_members(answer: Any) -> MemberList:
-    """The answer to ``member list``. Empty if it is invalid."""
+    """Convert the JSON of ``etcdctl member list`` to a MemberList, which is empty if the JSON is invalid."""
     try:
         members = [_parse_entry(entry) for entry in answer["members"]]
         return MemberList(str(answer["header"]["cluster_id"]), members)
@@ -71,9 +80,10 @@ def parse_members(answer: Any) -> MemberList:
 
 
 def parse_alarms(answer: Any) -> set[int]:
-    """The types in the answer to ``alarm list``. Empty if there are none."""
+    """Return the types of the active alarms, as numbers, from the JSON of ``etcdctl alarm list``."""
     return {entry["alarm"] for entry in (answer or {}).get("alarms") or []}
 
 
 def _parse_entry(entry: Mapping[str, Any]) -> ListedMember:
+    """Convert one entry of ``etcdctl member list``, which spells its ID in capitals, to a ListedMember."""
     return parse_member({**entry, "id": entry["ID"]})

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Parses the answers of members, and checks whether they form one etcd cluster. Pure functions."""
+"""Parse the answers of members, and check whether the members form one working etcd.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -20,14 +23,17 @@ _READ = "read yes"
 
 
 class MemberList(NamedTuple):
-    """The members of an etcd and its cluster ID. Empty if they are unknown."""
+    """Hold the cluster ID of an etcd, as a decimal number, and its members. Both are empty if unknown."""
 
     cluster_id: str = ""
     members: Sequence[ListedMember] = ()
 
 
 def parse_member_list(text: str) -> MemberList:
-    """The member list in the output of a script that prints it."""
+    """Parse the cluster ID and the members from output that contains that of the Bash function ``member_list``.
+
+    The result is empty if the output has no valid member list.
+    """
     match = _MEMBER_LIST.search(text)
     if match is None:
         return MemberList()
@@ -38,7 +44,11 @@ def parse_member_list(text: str) -> MemberList:
 
 
 def parse_member(entry: Mapping[str, Any]) -> ListedMember:
-    """Clients can change the URLs, and a member its name. Those that could be anything else are left out."""
+    """Convert one JSON entry of etcd's member list to a ListedMember.
+
+    Clients can change the URLs, and a member can change its name. So a name that is not a host name becomes "", and
+    invalid URLs are left out, which ``has_other_urls`` then shows.
+    """
     peer_urls, client_urls = entry.get("peerURLs") or [], entry.get("clientURLs") or []
     member: ListedMember = {
         "id": str(int(entry["id"])),
@@ -53,7 +63,11 @@ def parse_member(entry: Mapping[str, Any]) -> ListedMember:
 
 
 def parse_member_state(text: str) -> MemberState | None:
-    """None if etcd does not respond yet."""
+    """Parse a member's IDs, versions, alarm and quorum from the output of the script that asks for its state.
+
+    Returns None if etcd does not respond yet. ``members`` is only filled for a leader whose linearizable read has
+    succeeded.
+    """
     status, version, (cluster_id, members) = _RAFT_STATUS.search(text), _VERSION.search(text), parse_member_list(text)
     if not (status and version and members):
         return None
@@ -72,8 +86,11 @@ def parse_member_state(text: str) -> MemberState | None:
 
 
 def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavailable: int = 0) -> list[str]:
-    """What is wrong with an etcd of ``replicas`` members. Empty if all is well. ``unavailable``: how many members are
-    in marked contexts and are not expected to answer."""
+    """Return a line for each reason why these members are not one healthy etcd with ``replicas`` voters.
+
+    The reasons are missing members, failed linearizable reads, disagreement about IDs or the leader, and a wrong member
+    list. ``unavailable`` is the number of members in marked clusters, which are not expected to answer.
+    """
     problems = find_missing_members(samples, replicas - unavailable)
     answering = [sample for sample in samples if not sample["error"]]
     problems += [
@@ -91,13 +108,19 @@ def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavail
 
 
 def find_alarms(samples: Iterable[MemberSample]) -> list[str]:
-    """Active alarms, a line each. They do not end by themselves, even if there is room again."""
+    """Return a line for each type of alarm that any member reports.
+
+    Alarms do not end by themselves, even if there is room again.
+    """
     alarms = sorted({alarm for sample in samples if (alarm := sample.get("alarm"))})
     return [f"alarm {alarm} is active, so etcd refuses all writes. Run repair, which ends it" for alarm in alarms]
 
 
 def find_changed_urls(samples: Iterable[MemberSample]) -> list[str]:
-    """Members with something in the member list that is no URL, a line each. Every client of etcd can change it."""
+    """Return a line for each member whose entry in the member list has something invalid in place of a URL.
+
+    Every client of etcd can change the member list.
+    """
     listed = [member for sample in samples for member in sample["members"]]
     return [
         f"{name}: the member list has something else than URLs for it, which is ignored. Correct it with etcdctl "
@@ -107,6 +130,7 @@ def find_changed_urls(samples: Iterable[MemberSample]) -> list[str]:
 
 
 def _find_disagreements(answering: Sequence[MemberSample]) -> list[str]:
+    """Return a line each if the members differ in cluster ID, share a member ID, or have no common leader."""
     problems = []
     clusters = sorted({str(sample["cluster_id"]) for sample in answering})
     if len(clusters) > 1:
@@ -126,7 +150,7 @@ def _find_disagreements(answering: Sequence[MemberSample]) -> list[str]:
 def _compare_with_member_list(
     members: Sequence[ListedMember], answering: Sequence[MemberSample], replicas: int
 ) -> list[str]:
-    """Differences between the member list and the members that answered."""
+    """Return a line each if the member list has the wrong number of voters, or lacks members that answered."""
     problems = []
     voters = [member for member in members if not member["learner"]]
     if len(voters) != replicas:

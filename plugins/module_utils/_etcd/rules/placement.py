@@ -1,6 +1,9 @@
 # Private to this collection.
-"""Calculates where KubeBlocks places the members of a database, and which failures that placement survives. Pure
-functions."""
+"""Calculate where KubeBlocks places the members of an etcd, and which failures that placement survives.
+
+``domains`` always has the failure domain of each context. A context that it lacks is a failure domain of its own. The
+functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -17,36 +20,47 @@ MAX_REPLICAS = 9  # more voters slow down every write without a useful gain in f
 
 
 def assign_contexts(replicas: int, placement: Sequence[str]) -> list[str]:
-    """The context of each ordinal. KubeBlocks uses ``placement[ordinal % len(placement)]``."""
+    """Return the context of each member, in the order of the members' ordinals.
+
+    KubeBlocks uses ``placement[ordinal % len(placement)]``.
+    """
     return [placement[ordinal % len(placement)] for ordinal in range(replicas)]
 
 
 def get_failure_tolerance(voters: int) -> int:
-    """How many voters may fail while the others still have a quorum."""
+    """Return how many of this number of voters may fail while the others still have a quorum."""
     return voters - quorum(voters)
 
 
 def count_voters_by_domain(replicas: int, placement: Sequence[str], domains: Mapping[str, str]) -> Counter[str]:
-    """Number of voters per failure domain."""
+    """Count how many members a placement puts into each failure domain."""
     return Counter(get_failure_domain(context, domains) for context in assign_contexts(replicas, placement))
 
 
 def survives_any_domain_loss(replicas: int, placement: Sequence[str], domains: Mapping[str, str]) -> bool:
-    """Whether the quorum survives the loss of any single failure domain."""
+    """Check whether an etcd with this placement keeps its quorum after the loss of any one failure domain."""
     return max(count_voters_by_domain(replicas, placement, domains).values(), default=0) <= get_failure_tolerance(
         replicas
     )
 
 
 def get_spare_after_worst_loss(replicas: int, placement: Sequence[str], domains: Mapping[str, str]) -> int:
-    """Voters above the quorum after the loss of the largest domain. Negative if the quorum is lost."""
+    """Return how many more members an etcd can lose after the loss of its largest failure domain.
+
+    The number is negative if that loss already costs the quorum.
+    """
     largest = max(count_voters_by_domain(replicas, placement, domains).values(), default=0)
     return replicas - largest - quorum(replicas)
 
 
 def analyze_placement(replicas: int, placement: Sequence[str], domains: Mapping[str, str]) -> dict[str, Any]:
-    """``members`` (ordinal, context, domain) and ``losses``: for each domain how many members its loss would cost
-    (``lost``, ``left``, ``spare``, ``survives``), the worst first."""
+    """Calculate where the members of an etcd run, and what the loss of each failure domain would cost.
+
+    The result has ``replicas``, ``quorum``, ``tolerated`` (how many members may fail), ``safe`` (whether any one domain
+    may fail) and ``spare`` (after the worst loss). ``members`` lists each member's ``ordinal``, ``context`` and
+    ``domain``. ``losses`` lists each ``domain``, the worst first, with its ``contexts``, the numbers of members that
+    are ``lost``, ``left`` and ``spare``, and whether the quorum ``survives``.
+    """
     contexts = assign_contexts(replicas, placement)
     voters = count_voters_by_domain(replicas, placement, domains)
     losses = [
@@ -77,11 +91,11 @@ def analyze_placement(replicas: int, placement: Sequence[str], domains: Mapping[
 def suggest_changes(
     replicas: int, placement: Sequence[str], data_planes: Sequence[str], domains: Mapping[str, str]
 ) -> list[dict[str, Any]]:
-    """The smallest changes that make a placement safe, each with ``replicas`` and additional ``contexts`` from
-    ``data_planes``.
+    """Return the smallest changes with which an etcd would survive the loss of any one failure domain.
 
-    One member more or less costs as much as one more context. Empty if no change helps, as with fewer than three
-    failure domains.
+    Each change has the new number of ``replicas``, and the ``contexts`` to add from ``data_planes``. One member more or
+    less costs as much as one more context. The list is empty if no change helps, as with fewer than three failure
+    domains.
     """
     if len({get_failure_domain(context, domains) for context in data_planes}) < 3:
         return []
@@ -104,8 +118,10 @@ def suggest_changes(
 def describe_placement(
     replicas: int, placement: Sequence[str], data_planes: Sequence[str], domains: Mapping[str, str]
 ) -> str:
-    """One sentence about how the members are spread, what the worst loss causes, and what would make the placement
-    safe."""
+    """Return a text that says how the members are spread over failure domains, and what the worst loss causes.
+
+    If that loss stops writes, the text also says what would make the placement safe.
+    """
     analysis = analyze_placement(replicas, placement, domains)
     spread = "/".join(str(loss["lost"]) for loss in analysis["losses"])
     domains_text = f"{len(analysis['losses'])} failure domain{'s' if len(analysis['losses']) != 1 else ''}"
@@ -125,13 +141,14 @@ def describe_placement(
 
 
 def _describe_change(change: Mapping[str, Any], replicas: int) -> str:
+    """Describe a suggested change of a placement in words, such as "5 members with k8s-3 as well"."""
     members = [f"{change['replicas']} members"] if change["replicas"] != replicas else []
     contexts = [f"{', '.join(change['contexts'])} as well"] if change["contexts"] else []
     return " with ".join(members + contexts)
 
 
 def check_replicas(replicas: int) -> list[Finding]:
-    """A number of members that etcd does not support."""
+    """Return a fatal finding unless an etcd would have from one to nine members."""
     if 1 <= replicas <= MAX_REPLICAS:
         return []
     return [
@@ -148,7 +165,12 @@ def check_replicas(replicas: int) -> list[Finding]:
 def check_failure_domains(
     replicas: int, placement: Sequence[str], data_planes: Sequence[str], domains: Mapping[str, str]
 ) -> list[Finding]:
-    """What the loss of a failure domain causes. ``placement`` has at least one context, and only valid ones."""
+    """Return one finding that says whether an etcd survives the loss of any one failure domain.
+
+    If it does, the finding is the information ``placement.summary``. Otherwise it is ``placement.domains`` with fewer
+    than three failure domains, or else ``placement.fragile``. ``placement`` must have at least one context, and only
+    valid ones.
+    """
     message = describe_placement(replicas, placement, data_planes, domains)
     if survives_any_domain_loss(replicas, placement, domains):
         return [

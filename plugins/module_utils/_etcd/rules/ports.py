@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Which ports of a member are closed, and how that is known. Pure functions.
+"""Make the NetworkPolicy that closes the unneeded ports of etcd's members, and decide whether it works.
 
-KubeBlocks' agent in each Pod runs programs for anybody who reaches it. The operator only calls it for what this
-collection does itself, and goes on if it cannot move the leader before a restart.
+KubeBlocks' agent in each Pod runs programs for anybody who reaches it. The operator only calls the agent for what this
+collection does itself, and goes on if it cannot move the leader before a restart. The functions are pure.
 """
 
 from __future__ import annotations
@@ -20,47 +20,57 @@ from ..._kubeblocks.rules.services import DATABASE_LABEL
 from ..._report import Finding, make_line, shorten_list
 from .services import CLIENT_PORT, PEER_PORT
 
-AGENT_PORT = 3501  # one of those in Line.agent_ports, which is the same in each line
-# What another Pod has found. It reaches the agent; it only reaches etcd; it reaches neither, or did not run.
+AGENT_PORT = 3501  # the one of Line.agent_ports that is the same in each release series
+# What a test from another Pod has found. OPEN: it reaches the agent. CLOSED: it only reaches etcd. UNKNOWN: it reaches
+# neither, or did not run.
 OPEN, CLOSED, UNKNOWN = RESULTS = ("open", "closed", "unknown")
 _IMPACT = "a Pod that reaches it can run programs in the members"
 
 
 def get_name(database: Database) -> str:
-    """Of the NetworkPolicy, and of the ConfigMap with the result of its last check."""
+    """Return the name of an etcd's NetworkPolicy, and of the ConfigMap with the result of its last check."""
     return f"{database.workload}-ports"
 
 
 def _make_metadata(database: Database) -> dict[str, Any]:
+    """Return the metadata that the NetworkPolicy and the ConfigMap with the result of its check share."""
     labels = {**OWN_LABELS, DATABASE_LABEL: database.workload}
     return {"namespace": database.namespace, "name": get_name(database), "labels": labels}
 
 
 def make_policy(database: Database) -> dict[str, Any]:
-    """It names no sources: selectors do not match Pods of other clusters, and load balancers hide their addresses."""
+    """Return the NetworkPolicy that allows connections only to the client port and the peer port of the members.
+
+    It names no sources, because selectors do not match Pods of other clusters, and load balancers hide their addresses.
+    """
     ports = [{"protocol": "TCP", "port": port} for port in (CLIENT_PORT, PEER_PORT)]
     spec = {"podSelector": {"matchLabels": database.labels}, "policyTypes": ["Ingress"], "ingress": [{"ports": ports}]}
     return {"apiVersion": API_VERSION, "kind": KIND, "metadata": _make_metadata(database), "spec": spec}
 
 
 def make_record(database: Database, result: str) -> dict[str, Any]:
+    """Return the ConfigMap that saves the result of a check of the agent's ports: one of RESULTS, or ""."""
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": _make_metadata(database), "data": {"agent": result}}
 
 
 def parse_record(body: Mapping[str, Any] | None) -> str:
-    """One of RESULTS, or empty."""
+    """Return the result of the last check of the ports from its ConfigMap: one of RESULTS, or "" if it has none."""
     result = ((body or {}).get("data") or {}).get("agent")
     return str(result) if result in RESULTS else ""
 
 
 def _are_isolated(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> bool:
-    """``members``: the labels of each."""
+    """Check that some ingress policy selects each member. ``members`` has the labels of each member's Pod."""
     return all(select_isolating(policies, labels, "ingress") for labels in members)
 
 
 def is_replaced(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> bool:
-    """Whether others say who may reach etcd itself. Policies only add to each other, so ours would let in those whom
-    they keep out. That is seen from the port of the peers, which one for an exporter or for clients does not name."""
+    """Check whether other NetworkPolicies already say who may reach each member, so that ours must be left out.
+
+    Policies only add to each other, so ours would let in those whom the others keep out. Only policies that name the
+    peer port count, which a policy for an exporter or for clients does not. ``members`` has the labels of each member's
+    Pod.
+    """
 
     def names_peer_port(policy: Policy) -> bool:
         entries = [each for rule in policy["spec"].get("ingress") or [] for each in rule.get("ports") or []]
@@ -72,7 +82,7 @@ def is_replaced(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]
 def _list_opening(
     policies: Sequence[Policy], members: Sequence[Mapping[str, str]], ports: Mapping[str, int]
 ) -> list[str]:
-    """The names of those that let anybody reach the agent."""
+    """Return the sorted names of the NetworkPolicies that allow some source to reach these ports of a member."""
     names = set()
     for labels, port in product(members, ports.values()):
         for policy in select_isolating(policies, labels, "ingress"):
@@ -84,7 +94,11 @@ def _list_opening(
 def check_policies(
     context: str, policies: Sequence[Policy], members: Sequence[Mapping[str, str]], line: Line = CURRENT
 ) -> list[Finding]:
-    """Whether they would close the agent, if the network plugin obeys them."""
+    """Return a finding if the NetworkPolicies of a cluster would leave KubeBlocks' agent in the members open.
+
+    It assumes that the network plugin obeys the policies. ``members`` has the labels of each member's Pod. ``line`` is
+    the release series, which determines the agent's ports.
+    """
     if not _are_isolated(policies, members):
         message, cure = "no NetworkPolicy closes the agent of KubeBlocks", "Run site"
     elif names := _list_opening(policies, members, line.agent_ports):
@@ -96,7 +110,7 @@ def check_policies(
 
 
 def have_kept_running(before: Sequence[Mapping[str, Any]], after: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether these are the same Pods, and each of their containers has run all the time."""
+    """Check that two lists have the same Pods, and that all their containers have run without a restart."""
 
     def list_runs(pods: Sequence[Mapping[str, Any]]) -> dict[tuple[str, str], int | None]:
         return {
@@ -109,7 +123,10 @@ def have_kept_running(before: Sequence[Mapping[str, Any]], after: Sequence[Mappi
 
 
 def check_result(context: str, result: str) -> list[Finding]:
-    """``result``: as in the record, for policies that would close the agent."""
+    """Return a finding unless the test from another Pod has shown that KubeBlocks' agent is closed.
+
+    ``result`` is one of RESULTS, or "" if there was no test. Call this only if the policies would close the agent.
+    """
     if result == CLOSED:
         return []
     if result == OPEN:
@@ -121,7 +138,7 @@ def check_result(context: str, result: str) -> list[Finding]:
 
 
 def join_findings(findings: Sequence[Finding]) -> list[Finding]:
-    """One for all contexts that have the same."""
+    """Merge the findings that differ only in their context into one finding that names all these contexts."""
     contexts: dict[Finding, list[str]] = {}
     for finding in findings:
         contexts.setdefault(replace(finding, context=""), []).append(finding.context)

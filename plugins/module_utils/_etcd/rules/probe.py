@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Parses the output of the script that checks what a member reaches. Pure functions."""
+"""Parse the output of the script with which a member checks what it reaches.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -13,6 +16,11 @@ _ACTIVE = re.compile(r'^etcd_network_active_peers\{.*Remote="([0-9a-f]+)".*\} ([
 
 
 def parse_member_view(text: str) -> MemberView:
+    """Parse from the output of a member's probe which API servers and members it reaches, and its member list.
+
+    MemberView describes the keys. The member list is that of the quorum if there is one, and otherwise the member's
+    own. Member IDs are hexadecimal here. The output may be incomplete.
+    """
     api: dict[str, bool] = {}
     peers: dict[str, bool] = {}
     reads = False
@@ -48,7 +56,11 @@ def parse_member_view(text: str) -> MemberView:
 
 
 def _describe_member(member: ListedMember) -> dict[str, Any]:
-    """A member that was added but never started has no name, and still counts for the quorum."""
+    """Return the hexadecimal ``id``, the ``name``, ``learner`` and the first ``peer_url`` of a listed member.
+
+    A member that was added but never started has no name, and still counts for the quorum. It is called
+    ``unstarted-ID``.
+    """
     number = f"{int(member['id']):x}"
     return {
         "id": number,

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The Services through which clients reach the members in one context. Pure functions."""
+"""Make the Services through which clients reach the members of an etcd in one cluster.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -20,8 +23,11 @@ CLIENT_PORT_ENTRY = {"name": "client", "port": CLIENT_PORT, "protocol": "TCP", "
 
 
 def make_client_services(database: Database, context: str, exposure: Exposure) -> list[dict[str, Any]]:
-    """One Service for each member in this context, and one for any member. In a mesh, one for every member, because
-    clients can only use a global Service that exists in their own cluster."""
+    """Return the client Services for one cluster: one for each of its members, and one for any member.
+
+    In a mesh, the members of the other clusters get a Service too, because clients can only use a global Service that
+    exists in their own cluster. The list is empty if the etcd is not exposed, or if no member needs a Service here.
+    """
     if exposure.kind == NONE or not database.replicas:
         return []
     pods = database.pods if exposure.kind == MESH else database.members_in(context)
@@ -30,11 +36,13 @@ def make_client_services(database: Database, context: str, exposure: Exposure) -
 
 
 def _make_member_service(database: Database, pod: str, exposure: Exposure) -> dict[str, Any]:
+    """Return the Service ``POD-client``, which leads clients to one member and is exposed as requested."""
     body = _make_service(database, f"{pod}-client", {MEMBER_LABEL: pod}, {POD_NAME_LABEL: pod})
     return expose_service(body, exposure)
 
 
 def _make_shared_service(database: Database) -> dict[str, Any]:
+    """Return the global Service ``WORKLOAD-any``, which leads clients to any member."""
     body = _make_service(database, f"{database.workload}-any", {}, {})
     body["metadata"]["annotations"] = dict(GLOBAL_SERVICE)
     body["spec"]["type"] = "ClusterIP"
@@ -44,6 +52,7 @@ def _make_shared_service(database: Database) -> dict[str, Any]:
 def _make_service(
     database: Database, name: str, labels: Mapping[str, str], selector: Mapping[str, str]
 ) -> dict[str, Any]:
+    """Return a Service for etcd's client port that selects the database's Pods that match ``selector``."""
     return {
         "apiVersion": "v1",
         "kind": "Service",

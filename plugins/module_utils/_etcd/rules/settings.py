@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Chooses the settings of an etcd, and changes them in its etcd.conf. Pure functions."""
+"""Choose and check the settings of an etcd, and read and change them in the text of its etcd.conf.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from ..._kube.quantities import is_size, parse_size
 
 HEARTBEAT, ELECTION = "heartbeat-interval", "election-timeout"
 QUOTA, RETENTION = "quota-backend-bytes", "auto-compaction-retention"
-# Writes after which etcd saves a snapshot. An update sets it to one for a moment.
+# The number of writes after which etcd saves a snapshot. An update sets it to one for a moment.
 SNAPSHOTS, EACH_WRITE = "snapshot-count", "1"
 DEFAULTS = {HEARTBEAT: "100", ELECTION: "1000", QUOTA: "0", RETENTION: "0", SNAPSHOTS: "10000"}  # of etcd 3.6
 # The limits of etcd, in milliseconds. It does not start beyond them.
@@ -27,33 +30,37 @@ _RETENTION_FORM = re.compile(r"\d+([smh]|)")
 _DEFAULT_QUOTA, _SMALLEST_QUOTA = 2**31, 2**26
 _LOG_SIZE = 2**29  # etcd keeps five files of its log, and prepares the next ones: 64 MB each
 _ADDON_SIZE = 2**29  # the public addon copies 400 programs onto the volume, which take 467 MiB
-_USABLE = 0.93  # of a volume is left by its file system
+_USABLE = 0.93  # the share of a volume that its file system leaves for files
 _SMALLEST_VOLUME = "1.5Gi"
 
 
 @dataclass(frozen=True)
 class RequestedSettings:
-    """What a person has chosen. ``heartbeat`` and ``election`` in milliseconds, 0 to choose them by the distance.
-    ``quota`` as in Kubernetes, such as 4Gi, and ``retention`` as in etcd, such as 30m. Empty to keep them."""
+    """Hold the settings of an etcd that a person has chosen."""
 
-    heartbeat: int = 0
-    election: int = 0
-    quota: str = ""
-    retention: str = ""
+    heartbeat: int = 0  # in milliseconds, or 0 to choose it by the round trip between the members
+    election: int = 0  # in milliseconds, or 0 to choose it by the heartbeat
+    quota: str = ""  # a size as in Kubernetes, such as 4Gi, or empty to keep the quota
+    retention: str = ""  # a time as in etcd, such as 30m, or empty to keep the retention
 
 
 def get_round_trip(times: Mapping[str, Sequence[float]]) -> float:
-    """The typical round trip from one member to the farthest other one, in milliseconds. 0 if none is known.
+    """Return the typical round trip from one member to the farthest other member, in milliseconds.
 
-    ``times``: member → each measured time. The median counts, because a short disturbance must not restart members."""
+    ``times`` has all measured times for each other member. Their median counts, because a short disturbance must not
+    restart members. The result is 0 if nothing was measured.
+    """
     return max((median(tries) for tries in times.values() if tries), default=0.0)
 
 
 def choose_quota(volume: str) -> int:
-    """The quota of a new etcd, 0 for etcd's default. ``volume``: its size, as in Kubernetes.
+    """Return the quota in bytes that fits a new etcd's volume, or 0 for etcd's default of 2 GiB.
 
-    If the database reaches its quota, etcd refuses writes. If the volume is full first, all members end. It also has
-    the log, the addon's programs, and a second copy of the database while it is defragmented."""
+    ``volume`` is a size such as ``2Gi``. The default is used if it fits, or if the size is unknown.
+
+    If the database reaches its quota, etcd refuses writes. If the volume is full first, all members end. The volume
+    also holds the log, the addon's programs, and a second copy of the database while that is defragmented.
+    """
     size = parse_size(volume)
     quota = max((int(_USABLE * size) - _LOG_SIZE - _ADDON_SIZE) // 2, _SMALLEST_QUOTA)
     return 0 if not size or quota >= _DEFAULT_QUOTA else quota
@@ -70,8 +77,11 @@ def find_volume_problem(volume: str) -> str:
 
 
 def find_unusable_quota(quota: int, sizes: Mapping[str, Mapping[str, int]]) -> list[str]:
-    """Why members could not write with this quota, a line each. ``sizes``: member → size of its ``database`` and
-    ``log``, and what is ``free`` in its volume."""
+    """Return a line for each member whose database has already reached this quota, or whose volume is too small.
+
+    ``quota`` is in bytes, and 0 means etcd's default. ``sizes`` has, for each member, the bytes of its ``database`` and
+    its ``log``, and those that are ``free`` in its volume.
+    """
     quota = quota or _DEFAULT_QUOTA
     problems = []
     for name, size in sizes.items():
@@ -84,7 +94,10 @@ def find_unusable_quota(quota: int, sizes: Mapping[str, Mapping[str, int]]) -> l
 
 
 def find_tight_quota(quota: int, sizes: Mapping[str, Mapping[str, int]]) -> list[str]:
-    """Members without room for a second copy of a full database, a line each. See ``find_unusable_quota``."""
+    """Return a line for each member whose volume has no room for two copies of a database as large as the quota.
+
+    The arguments are those of ``find_unusable_quota``.
+    """
     quota = quota or _DEFAULT_QUOTA
     return [
         f"when the database of {name} reaches the quota ({quota} bytes), its volume has no room for a second copy. "
@@ -95,12 +108,17 @@ def find_tight_quota(quota: int, sizes: Mapping[str, Mapping[str, int]]) -> list
 
 
 def _find_room(size: Mapping[str, int]) -> int:
-    """What the database may use of the volume when the log has its full size."""
+    """Return the bytes of a member's volume that the database may use when the log has its full size."""
     return size["database"] + size["free"] - max(_LOG_SIZE - size["log"], 0)
 
 
 def choose_settings(current: Mapping[str, str], requested: RequestedSettings, round_trip: float) -> dict[str, str]:
-    """The settings that the etcd should have. ``round_trip``: the longest one between two members, in milliseconds."""
+    """Return the settings that an etcd should have, by their names in etcd.conf.
+
+    Requested values come first. Otherwise the heartbeat and the election timeout follow ``round_trip``, the longest
+    round trip between two members in milliseconds, and the quota and the retention stay. The temporary value of an
+    update is removed. ``find_invalid_settings`` checks the result.
+    """
     heartbeat = requested.heartbeat or _choose_heartbeat(int(current[HEARTBEAT]), round_trip)
     election = requested.election or _choose_election(int(current[ELECTION]), heartbeat)
     return {
@@ -113,13 +131,16 @@ def choose_settings(current: Mapping[str, str], requested: RequestedSettings, ro
 
 
 def repair_snapshots(settings: Mapping[str, str]) -> dict[str, str]:
-    """The settings without the temporary value that an interrupted update has left."""
+    """Return the settings with the default ``snapshot-count`` if an interrupted update has left it at 1."""
     is_temporary = settings[SNAPSHOTS] == EACH_WRITE
     return {**settings, SNAPSHOTS: DEFAULTS[SNAPSHOTS] if is_temporary else settings[SNAPSHOTS]}
 
 
 def _choose_heartbeat(current: int, round_trip: float) -> int:
-    """The current one stays as long as it is good enough, because a change restarts all members."""
+    """Return a heartbeat interval that fits the round trip, both in milliseconds.
+
+    The current interval stays as long as it is good enough, because a change restarts all members.
+    """
     default = int(DEFAULTS[HEARTBEAT])
     if not round_trip or round_trip <= current <= max(default, _TOO_LONG * round_trip):
         return current
@@ -128,12 +149,16 @@ def _choose_heartbeat(current: int, round_trip: float) -> int:
 
 
 def _choose_election(current: int, heartbeat: int) -> int:
+    """Return an election timeout of ten heartbeats, or the current one if it is one to two times that long.
+
+    All times are in milliseconds, and the ten heartbeats are cut to etcd's limit.
+    """
     best = min(_ELECTION_HEARTBEATS * heartbeat, _MAX_ELECTION)
     return current if best <= current <= 2 * best else best
 
 
 def find_invalid_settings(requested: RequestedSettings, chosen: Mapping[str, str]) -> list[str]:
-    """Why etcd would not start with these settings, a line each."""
+    """Return a line for each chosen timeout, and each requested quota or retention, that etcd would refuse."""
     heartbeat, election = int(chosen[HEARTBEAT]), int(chosen[ELECTION])
     problems = []
     if heartbeat < 1 or election < _MIN_HEARTBEATS * heartbeat:
@@ -151,18 +176,21 @@ def find_invalid_settings(requested: RequestedSettings, chosen: Mapping[str, str
 
 
 def read_settings(configuration: str) -> dict[str, str]:
-    """The settings in an etcd.conf. Those that it does not have are etcd's defaults."""
+    """Parse the settings that this collection manages from the text of an etcd.conf.
+
+    The keys are those of DEFAULTS, and a setting that the text lacks gets its value from there.
+    """
     found = {name: value.strip("\"'") for name, value in _LINE.findall(configuration)}
     return {name: found.get(name, default) for name, default in DEFAULTS.items()}
 
 
 def get_quota(settings: Mapping[str, str]) -> int:
-    """In bytes."""
+    """Return the quota in these settings in bytes, with etcd's default of 2 GiB in place of 0."""
     return int(settings[QUOTA]) or _DEFAULT_QUOTA
 
 
 def change_settings(configuration: str, settings: Mapping[str, str]) -> str:
-    """The same etcd.conf with other settings."""
+    """Return the text of an etcd.conf with these settings at its end, in place of their earlier lines."""
     lines = [line for line in configuration.splitlines() if not _is_setting(line, settings)]
     # etcd expects a text for the retention, and numbers for the others.
     lines += [f'{name}: "{value}"' if name == RETENTION else f"{name}: {value}" for name, value in settings.items()]
@@ -170,5 +198,6 @@ def change_settings(configuration: str, settings: Mapping[str, str]) -> str:
 
 
 def _is_setting(line: str, settings: Mapping[str, str]) -> bool:
+    """Check whether a line of etcd.conf sets one of these settings."""
     match = _LINE.match(line)
     return match is not None and match[1] in settings

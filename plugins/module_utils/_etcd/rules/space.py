@@ -1,5 +1,8 @@
 # Private to this collection.
-"""How much of its quota an etcd uses. At the end of the quota it accepts no more writes. Pure functions."""
+"""Check how much of its quota an etcd uses, and plan its defragmentation.
+
+An etcd that has reached its quota accepts no more writes. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -16,13 +19,13 @@ _LOG_FILE = 2**26  # etcd writes the next file of its log in advance
 
 
 def parse_space(text: str) -> tuple[int, int]:
-    """Size and quota in bytes, from lines of a member's metrics. 0 for what is unknown."""
+    """Return the size of the database and its quota in bytes from a member's metrics, with 0 if unknown."""
     values = {name: int(float(value)) for name, value in _METRIC.findall(text.replace("\r", ""))}
     return values.get("mvcc_db_total_size_in_bytes", 0), values.get("server_quota_backend_bytes", 0)
 
 
 def find_space_problems(samples: Sequence[MemberSample]) -> list[str]:
-    """Members whose database is almost full, a line each."""
+    """Return a line for each member whose database uses 80 % of its quota or more."""
     return [
         f"{sample['context']} {sample['pod']}: its database uses {100 * size // quota} % of its quota "
         f"({format_size(size)} of {format_size(quota)}). When it is full, etcd refuses writes. Delete old keys, then "
@@ -33,11 +36,14 @@ def find_space_problems(samples: Sequence[MemberSample]) -> list[str]:
 
 
 def has_room_to_defragment(free: int, used: int) -> bool:
-    """``free``: bytes in the volume. ``used``: by the database without free pages, which etcd copies. Some versions of
-    etcd end if the volume is full then."""
+    """Check whether ``free`` bytes in a volume are enough to defragment a member's database.
+
+    ``used`` is the bytes of the database without its free pages, which is what etcd copies. Some versions of etcd end
+    if the volume becomes full meanwhile.
+    """
     return free >= used + _LOG_FILE
 
 
 def order_for_defragmentation(statuses: Mapping[str, MemberStatus]) -> list[str]:
-    """The leader last, because a member does not respond while it is defragmented."""
+    """Return the Pods with the leader last, because a member does not respond while it is defragmented."""
     return sorted(statuses, key=lambda name: statuses[name].is_leader)

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Which versions of etcd can follow each other. Pure functions."""
+"""Decide which versions of etcd can follow each other, and which can have TLS.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -8,21 +11,23 @@ from collections.abc import Collection
 
 _VERSION = re.compile(r"v?(\d+)\.(\d+)(?:\.(\d+))?")
 # Up to 3.5.25, etcd may store the list of its members incompletely, for example after a learner became a voter. It does
-# not use this copy, but 3.6 does, and then members do not start. A snapshot of the member list prevents that.
+# not use the stored list, but 3.6 does, and then members do not start. A snapshot of the member list prevents that.
 _INCOMPLETE_LISTS, _USES_LISTS = ((3, 5, 0), (3, 5, 26)), (3, 6, 0)
 
 
 def parse_version(text: str) -> tuple[int, int, int] | None:
-    """None if it is not known."""
+    """Parse a version such as ``v3.6.1`` or ``3.6`` into three numbers, or return None if it is no version."""
     match = _VERSION.match(text)
     return (int(match[1]), int(match[2]), int(match[3] or 0)) if match else None
 
 
 def find_update_problem(formats: Collection[str], requested: str) -> str:
-    """Why an etcd cannot get a version. Empty if it can.
+    """Return why an etcd cannot get the requested version, or "" if it can or a version is unknown.
 
-    ``formats``: the version of the data that each member reports. It only changes when all members have a new version,
-    so until then they can return to the old one."""
+    It can neither get an older minor version than its data has, nor skip a minor version. ``formats`` has the version
+    of the data that each member reports. That only changes when all members have a new version, so until then they can
+    return to the old version.
+    """
     new, old = parse_version(requested), sorted(_parse(formats))
     if new is None or not old:
         return ""
@@ -35,7 +40,7 @@ def find_update_problem(formats: Collection[str], requested: str) -> str:
 
 
 def find_tls_problem(requested: str) -> str:
-    """Why this version cannot have TLS. Empty if it can, or is the default."""
+    """Return why the requested version of etcd is too old for TLS, or "" if it is not or none is requested."""
     version = parse_version(requested)
     if version is None or version >= (3, 5, 15):
         return ""
@@ -43,10 +48,14 @@ def find_tls_problem(requested: str) -> str:
 
 
 def needs_saved_lists(running: Collection[str], requested: str) -> bool:
-    """Whether all members must save a snapshot of the member list before the update."""
+    """Check whether all members must save a snapshot of the member list before an update.
+
+    That is so if the requested version is 3.6 or newer, and any ``running`` version is from 3.5.0 to 3.5.25.
+    """
     new, (first, fixed) = parse_version(requested), _INCOMPLETE_LISTS
     return new is not None and new >= _USES_LISTS and any(first <= old < fixed for old in _parse(running))
 
 
 def _parse(versions: Collection[str]) -> list[tuple[int, int, int]]:
+    """Parse these versions into three numbers each, and leave out the texts that are no versions."""
     return [version for text in versions if (version := parse_version(text))]

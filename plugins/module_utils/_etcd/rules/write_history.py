@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Evaluates numbered test writes: which are stored, and how long no write was acknowledged. Pure functions.
+"""Evaluate numbered test writes: which are stored, and for how long no write was acknowledged.
 
 Attempts are in chronological order. A number may need several attempts through several endpoints, all with the same
-value. Times are in seconds from a common start.
+value. Times are in seconds from a common start. The functions are pure.
 """
 
 from __future__ import annotations
@@ -16,69 +16,74 @@ from typing import Any
 
 # Outcome of an attempt or of a number: certainly stored, certainly not stored, or unknown.
 ACKNOWLEDGED, REFUSED, UNKNOWN = "acknowledged", "refused", "unknown"
-MAX_SHOWN = 20  # maximum of numbers in a result or message
+MAX_SHOWN = 20  # a result or a message lists at most this many numbers
 _OUTCOME_ORDER = (REFUSED, UNKNOWN, ACKNOWLEDGED)
 
 
 @dataclass(frozen=True)
 class Attempt:
-    """One attempt to write one number. ``reason``: why it was not acknowledged."""
+    """Describe one attempt to write one number through one endpoint."""
 
     number: int
     endpoint: str
     began: float
     ended: float
-    outcome: str
-    reason: str = ""
+    outcome: str  # ACKNOWLEDGED, REFUSED or UNKNOWN
+    reason: str = ""  # why the write was not acknowledged
 
 
 @dataclass(frozen=True)
 class StoredValue:
-    """What etcd has stored for a number. ``version``: how often it was written."""
+    """Hold what etcd has stored under the key of one number."""
 
     value: str
-    version: int = 1
+    version: int = 1  # how often the key was written
 
 
 @dataclass(frozen=True)
 class Gaps:
-    """Seconds without an acknowledged write.
+    """Describe the times without an acknowledged write, in seconds.
 
-    The longest gap may also be before the first acknowledged write, or last ``to_the_end`` of the run. ``began``: its
-    start, in seconds after the first attempt. The percentiles are of the gaps between acknowledged writes.
+    The longest gap may also be before the first acknowledged write, or at the end of the run. The percentiles and
+    ``most`` only cover the gaps between acknowledged writes, and are None if there are none.
     """
 
     longest: float = 0.0
-    began: float = 0.0
-    to_the_end: bool = False
+    began: float = 0.0  # when the longest gap began, in seconds after the first attempt
+    to_the_end: bool = False  # whether the longest gap lasted to the end of the run
     p50: float | None = None
     p95: float | None = None
-    most: float | None = None
+    most: float | None = None  # the longest gap between two acknowledged writes
 
 
 @dataclass(frozen=True)
 class WriteHistory:
-    """The result of the test writes, by number. ``lost``: acknowledged but missing. ``altered``: stored with another
-    value. ``rewritten``: written more than once. ``unexpected``: refused but stored. All are empty unless the values
-    ``was_read``."""
+    """Hold the result of the test writes: their outcomes, their gaps, and the numbers that are stored wrongly."""
 
     attempts: int
-    retried: int
-    counts: Mapping[str, int]
+    retried: int  # how many numbers had more than one attempt
+    counts: Mapping[str, int]  # how many numbers have each outcome
     gaps: Gaps
-    was_read: bool
-    lost: Sequence[int] = ()
-    altered: Sequence[int] = ()
-    rewritten: Sequence[int] = ()
-    unexpected: Sequence[int] = ()
+    was_read: bool  # whether the keys were read back. If not, the following lists of numbers are empty
+    lost: Sequence[int] = ()  # acknowledged, but missing
+    altered: Sequence[int] = ()  # stored with another value
+    rewritten: Sequence[int] = ()  # written more than once
+    unexpected: Sequence[int] = ()  # refused, but stored
 
     @property
     def is_intact(self) -> bool:
-        """Whether all acknowledged writes are stored as written."""
+        """Check that the keys were read back, no acknowledged write is missing, and no value is altered."""
         return self.was_read and not self.lost and not self.altered
 
     @property
     def figures(self) -> dict[str, Any]:
+        """Return the counts and the gaps as one flat dictionary, for a module's result.
+
+        The counts are ``attempts``, ``retried``, ``acknowledged``, ``refused`` and ``unknown``, and also ``lost``,
+        ``altered``, ``rewritten`` and ``unexpected``, which are None if the keys were not read back. ``longest_gap``,
+        ``longest_gap_began``, ``gap_p50``, ``gap_p95`` and ``gap_max`` are seconds, and ``longest_gap_to_the_end`` is a
+        boolean.
+        """
         differences = {
             "lost": self.lost,
             "altered": self.altered,
@@ -100,6 +105,7 @@ class WriteHistory:
 
     @property
     def summary(self) -> str:
+        """Return the result in one line, such as "12 writes acknowledged, none lost, longest gap 0.2 s"."""
         if not self.attempts:
             return "nothing was written"
         count = self.counts[ACKNOWLEDGED]
@@ -110,6 +116,7 @@ class WriteHistory:
         return ", ".join([*words, f"longest gap {self.gaps.longest:.1f} s{end}"])
 
     def _describe_comparison(self) -> list[str]:
+        """Return the phrases for the summary that say how the stored keys differ from the writes, such as "2 lost"."""
         words = ["none lost"] if self.counts[ACKNOWLEDGED] and not self.lost else []
         differences = {
             "lost": self.lost,
@@ -121,15 +128,18 @@ class WriteHistory:
 
 
 def make_value(number: int) -> str:
-    """The value of a number, the same in each attempt."""
+    """Return the value that is written for a number, which is the same in each attempt."""
     return str(number)
 
 
 def evaluate_writes(
     attempts: Sequence[Attempt], ended: float, stored: Mapping[int, StoredValue] | None
 ) -> WriteHistory:
-    """Evaluate a run that ended at ``ended``. ``stored``: number → what etcd has stored, None if it could not be
-    read."""
+    """Count the outcomes of test writes, measure their gaps, and compare them with what etcd has stored.
+
+    ``ended`` is the time at which the run ended. ``stored`` has what etcd has stored for each number, or is None if
+    that could not be read.
+    """
     attempts_per_number = Counter(attempt.number for attempt in attempts)
     outcomes = get_outcomes(attempts)
     return WriteHistory(
@@ -143,7 +153,7 @@ def evaluate_writes(
 
 
 def get_outcomes(attempts: Iterable[Attempt]) -> dict[int, str]:
-    """Number → outcome.
+    """Return for each number whether its write was ACKNOWLEDGED, was REFUSED, or has an UNKNOWN outcome.
 
     A number is acknowledged if one attempt was. It is refused only if all attempts were: an attempt without a response
     may have written it, or may still do so.
@@ -156,6 +166,7 @@ def get_outcomes(attempts: Iterable[Attempt]) -> dict[int, str]:
 
 
 def _compare_with_stored(outcomes: Mapping[int, str], stored: Mapping[int, StoredValue]) -> dict[str, Sequence[int]]:
+    """Return the numbers that are ``lost``, ``altered``, ``rewritten`` or ``unexpected`` in what etcd has stored."""
     present = {number: stored[number] for number in sorted(outcomes) if number in stored}
     return {
         "lost": [
@@ -168,6 +179,10 @@ def _compare_with_stored(outcomes: Mapping[int, str], stored: Mapping[int, Store
 
 
 def measure_gaps(attempts: Sequence[Attempt], ended: float) -> Gaps:
+    """Measure the longest time without an acknowledged write, and the percentiles of the times between them.
+
+    ``ended`` is the time at which the run ended. The time until then only counts if the last attempt has failed.
+    """
     if not attempts:
         return Gaps()
     begin, last = attempts[0].began, attempts[-1]
@@ -189,7 +204,10 @@ def measure_gaps(attempts: Sequence[Attempt], ended: float) -> Gaps:
 
 
 def count_by_endpoint(attempts: Iterable[Attempt], endpoints: Collection[str]) -> dict[str, dict[str, Any]]:
-    """Endpoint → number of attempts by outcome, and why the last failed attempt failed."""
+    """Count the ``acknowledged``, ``refused`` and ``unknown`` attempts of each endpoint.
+
+    Each endpoint's entry also has the ``reason`` of its last failed attempt, or "".
+    """
     counts: dict[str, dict[str, Any]] = {
         endpoint: {ACKNOWLEDGED: 0, REFUSED: 0, UNKNOWN: 0, "reason": ""} for endpoint in endpoints
     }
@@ -201,16 +219,17 @@ def count_by_endpoint(attempts: Iterable[Attempt], endpoints: Collection[str]) -
 
 
 def _percentile(ascending: Sequence[float], percent: int) -> float | None:
-    """The smallest value that is not exceeded by this percentage of values."""
+    """Return the smallest value that this percentage of the sorted values does not exceed, or None without any."""
     return ascending[math.ceil(len(ascending) * percent / 100) - 1] if ascending else None
 
 
 def _round(seconds: float | None) -> float | None:
+    """Round seconds to three decimals, and leave None as it is."""
     return None if seconds is None else round(seconds, 3)
 
 
 def describe_lost_writes(endpoints: str, prefix: str, history: WriteHistory) -> str:
-    """The error if acknowledged writes are missing or changed."""
+    """Return the error message that names the lost and altered test writes, and says how to investigate them."""
     differences = {"lost": history.lost, "altered": history.altered}
     numbers_text = "; ".join(f"{word}: {_format_numbers(numbers)}" for word, numbers in differences.items() if numbers)
     return (
@@ -221,5 +240,6 @@ def describe_lost_writes(endpoints: str, prefix: str, history: WriteHistory) -> 
 
 
 def _format_numbers(numbers: Sequence[int]) -> str:
+    """Join the first twenty numbers with commas, and say how many more there are."""
     more = f" and {len(numbers) - MAX_SHOWN} more" if len(numbers) > MAX_SHOWN else ""
     return ", ".join(map(str, numbers[:MAX_SHOWN])) + more

@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Reads whose data is on a member's disk, from what a script in its Pod prints. Pure functions.
+"""Find out whose data is on a member's disk, from what a script in its Pod prints.
 
-etcd writes its member ID and cluster ID into the beginning of each file of its write-ahead log (WAL). That is known
-even if etcd cannot start, and decides whether the data may be deleted.
+etcd writes its member ID and cluster ID into the beginning of each file of its write-ahead log (WAL). So the IDs are
+known even if etcd cannot start, and they decide whether the data may be deleted. The functions are pure.
 """
 
 from __future__ import annotations
@@ -23,23 +23,24 @@ _VARINT, _BYTES = 0, 2  # types of fields in protocol buffers
 
 @dataclass(frozen=True)
 class Disk:
-    """``peer_url``: the member's address for the others. ``peers``: Pod → address, of all members that the addon starts
-    it with. ``data_dir``: folder of the data. ``may_join``: whether etcd would join the others with
-    an empty disk. ``member_id`` and ``cluster_id``: of the data, empty if there is none."""
+    """Describe the configuration and the data in the volume of one member."""
 
-    peer_url: str
-    peers: Mapping[str, str]
-    data_dir: str
-    may_join: bool = False
-    member_id: str = ""
-    cluster_id: str = ""
+    peer_url: str  # the address at which the other members reach this member
+    peers: Mapping[str, str]  # the peer URL, by Pod, of all members with which the addon starts etcd
+    data_dir: str  # the folder of the data
+    may_join: bool = False  # whether etcd would join the others with an empty disk
+    member_id: str = ""  # the member ID in the data, or empty if there is no data
+    cluster_id: str = ""  # the cluster ID in the data, or empty if there is no data
 
 
 def parse_disk(text: str, pod: str) -> Disk | None:
-    """The output of the script: lines of etcd's configuration, the beginning of the latest WAL file, and ``end``. None
-    if something is missing or unknown, so that the disk is never taken for an empty one.
+    """Parse a member's configuration and the IDs of its data from the output of the script that reads its disk.
 
-    While a Pod starts, its configuration is incomplete. When it is complete, both lines have the address of the Pod.
+    The output has lines of etcd's configuration, the beginning of the latest WAL file, and ``end``. Returns None if
+    something is missing or unknown, so that the disk is never taken for an empty one.
+
+    While a Pod starts, its configuration is incomplete. When it is complete, ``initial-advertise-peer-urls`` and
+    ``initial-cluster`` have the same address for the Pod.
     """
     lines = dict(line.partition(": ")[::2] for line in text.splitlines())
     if "end" not in lines or lines.get("wal-dir") or not lines.get("data-dir"):
@@ -59,8 +60,11 @@ def parse_disk(text: str, pod: str) -> Disk | None:
 
 
 def find_data(folders: Iterable[tuple[str, str]], cluster_id: str) -> list[str]:
-    """The folders whose data belongs to this etcd. ``folders``: the beginning of a WAL file in Base64, and the folder.
-    Their names and times say nothing: the clock of a node can be wrong."""
+    """Return the folders whose data belongs to the etcd with this cluster ID.
+
+    ``folders`` has pairs of the beginning of a WAL file in Base64, and its folder. The names and times of the folders
+    say nothing, because the clock of a node can be wrong.
+    """
     found = []
     for wal, folder in folders:
         with suppress(ValueError, LookupError):  # not the log of an etcd
@@ -70,8 +74,10 @@ def find_data(folders: Iterable[tuple[str, str]], cluster_id: str) -> list[str]:
 
 
 def read_wal_identity(data: bytes) -> tuple[str, str]:
-    """Member ID and cluster ID from the beginning of a WAL file. Raises ValueError or LookupError if they are
-    missing."""
+    """Return the member ID and the cluster ID, as decimal numbers, from the beginning of a WAL file.
+
+    Raises ValueError or LookupError if they are missing.
+    """
     for record in _split_records(data):
         fields = _read_fields(record)
         content = fields.get(3)
@@ -82,6 +88,7 @@ def read_wal_identity(data: bytes) -> tuple[str, str]:
 
 
 def _split_records(data: bytes) -> Iterator[bytes]:
+    """Yield the complete WAL records at the beginning of a WAL file, without their lengths and padding."""
     position = 0
     while position + _LENGTH_BYTES <= len(data):
         field = int.from_bytes(data[position : position + _LENGTH_BYTES], "little")
@@ -94,7 +101,10 @@ def _split_records(data: bytes) -> Iterator[bytes]:
 
 
 def _read_fields(data: bytes) -> dict[int, int | bytes]:
-    """Field number → value, of a message with numbers and bytes only. Raises ValueError or LookupError for others."""
+    """Decode a message of protocol buffers, and return its values by field number.
+
+    Raises ValueError or LookupError unless the message has only numbers and bytes.
+    """
     fields: dict[int, int | bytes] = {}
     position = 0
     while position < len(data):
@@ -111,7 +121,7 @@ def _read_fields(data: bytes) -> dict[int, int | bytes]:
 
 
 def _read_varint(data: bytes, position: int) -> tuple[int, int]:
-    """A number, and the position after it."""
+    """Decode the varint of protocol buffers at a position, and return its value and the position after it."""
     value = shift = 0
     while True:
         byte = data[position]

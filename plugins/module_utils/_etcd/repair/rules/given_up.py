@@ -1,28 +1,40 @@
 # Private to this collection.
-"""Decides whether a member that was given up in a restore may still start with old data. Pure functions."""
+"""Decide whether a member that was given up in a restore may still start with old data.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-# States of a member: it would start with old data; it has none; it has the data of the new etcd, so it was repaired;
-# that is unknown; it has a volume but no Pod, which the operator only creates after the mark is removed.
+# The states of a member that was given up:
+# - OLD: it would start with old data.
+# - EMPTY: it has no data.
+# - REPAIRED: it has the data of the new etcd.
+# - UNCLEAR: its data is unknown, or may be the only data that is left.
+# - WITHOUT_POD: it has a volume but no Pod, which the operator only creates after the mark is removed.
 OLD, EMPTY, REPAIRED, UNCLEAR, WITHOUT_POD = "old", "empty", "repaired", "unclear", "without a Pod"
 
 
 @dataclass(frozen=True)
 class Traces:
-    """What exists of a member. ``data``: cluster ID of the data that etcd uses, or would use when it starts. Empty if
-    there is none, and None if that is unknown."""
+    """Describe what exists of a member that may have been given up: its Pod, its volume and its data."""
 
     has_pod: bool
     has_volume: bool = True
+    # The cluster ID of the data that etcd uses, or would use when it starts. It is empty if there is no data, and None
+    # if that is unknown.
     data: str | None = None
 
 
 def find_state(traces: Traces, new_id: str, *, is_marked: bool, goes_on: bool) -> str:
-    """``new_id``: cluster ID of the new etcd. ``goes_on``: whether a member has its data. Otherwise the old data may be
-    the only one. ``is_marked``: whether the member's context is marked."""
+    """Return the state of a given-up member: OLD, EMPTY, REPAIRED, UNCLEAR or WITHOUT_POD.
+
+    ``new_id`` is the cluster ID of the new etcd, and ``goes_on`` says whether any member has the data of that etcd. If
+    none has, the old data may be the only data, and is UNCLEAR instead of OLD. ``is_marked`` says whether the member's
+    cluster is marked.
+    """
     if not traces.has_pod and traces.has_volume:
         return WITHOUT_POD if is_marked else UNCLEAR
     if not traces.has_pod or traces.data == "":

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Shows what is wrong with the members of an etcd, what a repair does, and what it cannot do. Pure functions."""
+"""Describe what is wrong with the members of an etcd, what a repair does, and what it cannot do.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ _ADVICE = {
 
 
 def format_members(facts: EtcdFacts) -> list[str]:
-    """A table with a row for each member."""
+    """Return the lines of a table with the Pod, the context and the state of each member."""
     rows = [("MEMBER", "CONTEXT", "STATE")]
     for member in facts.members:
         state = describe_member(facts, member)
@@ -28,11 +31,12 @@ def format_members(facts: EtcdFacts) -> list[str]:
 
 
 def describe_step(step: Step) -> str:
+    """Return a repair step in words, such as "db-etcd-1: add it as a learner"."""
     return f"{step.pod}: {DESCRIPTIONS[step.action]}" if step.pod else DESCRIPTIONS[step.action]
 
 
 def format_steps(steps: Sequence[Step]) -> list[str]:
-    """A table with a row for each step. Empty without steps."""
+    """Return the lines of a table with the number, member and action of each step, or no lines without steps."""
     if not steps:
         return []
     rows = [(str(number), step.pod or "all", DESCRIPTIONS[step.action]) for number, step in enumerate(steps, 1)]
@@ -40,13 +44,17 @@ def format_steps(steps: Sequence[Step]) -> list[str]:
 
 
 def list_states(facts: EtcdFacts) -> list[str]:
-    """What is wrong with each member, in a few words."""
+    """Return a line for each member that is not a healthy voter, with its Pod and what is wrong with it."""
     states = {member: describe_member(facts, member) for member in facts.members}
     return [f"{member.pod}: {member.obstacle or state}" for member, state in states.items() if state != FINE]
 
 
 def find_open_problems(facts: EtcdFacts) -> list[str]:
-    """Why members do not vote, when there is no next step. A line each. Without those in marked contexts."""
+    """Return a line with advice for each member that is not a healthy voter when no repair step is left.
+
+    Members in marked clusters are left out. One more line is added if the alarm CORRUPT is set, and it is unknown which
+    members have the right data.
+    """
     lines = [
         f"{member.pod} ({member.context}): {member.obstacle or state}. {_explain(facts, state)}."
         + (_NEW_VOLUME.format(pod=member.pod) if state in (UNAVAILABLE, UNRESPONSIVE) else "")
@@ -62,6 +70,7 @@ def find_open_problems(facts: EtcdFacts) -> list[str]:
 
 
 def _explain(facts: EtcdFacts, state: str) -> str:
+    """Return why a member in this state cannot be repaired now, or what a person can do about it."""
     if state in _ADVICE:
         return _ADVICE[state]
     healthy, voters = facts.count_healthy(), len(facts.voters)
@@ -76,5 +85,5 @@ def _explain(facts: EtcdFacts, state: str) -> str:
 
 
 def list_marked(facts: EtcdFacts) -> list[str]:
-    """The members in marked contexts, which are left out."""
+    """List the Pods of the members that a repair leaves out because their clusters are marked."""
     return [member.pod for member in facts.members if member.obstacle == MARKED]

@@ -1,9 +1,9 @@
 # Private to this collection.
-"""Decides what to do next to repair an etcd. Pure functions.
+"""Decide what to do next to repair an etcd.
 
-The next step depends only on the observed state, so a run that was killed is continued by the next one. The order is
-D6.1: remove members that cannot return, then add one learner, empty its disk, start it, and promote it. Numbers refer
-to the rules for safe changes that the tests check.
+The next step depends only on the observed state, so a run that was killed is continued by the next run. The order is:
+remove the members that cannot return, then add one learner, empty its disk, start it, and promote it. The functions are
+pure.
 """
 
 from __future__ import annotations
@@ -43,15 +43,19 @@ _MAX_STEPS = 200  # a plan for nine members needs less than fifty
 
 @dataclass(frozen=True)
 class Step:
-    """``member_id``: entry in the member list that the step changes, empty if it changes none."""
+    """Describe one action of a repair, and the member that it concerns."""
 
-    action: str
-    pod: str = ""
-    member_id: str = ""
+    action: str  # a key of DESCRIPTIONS
+    pod: str = ""  # empty if the step concerns the whole etcd
+    member_id: str = ""  # the entry of the member list that the step changes, or empty if it changes none
 
 
 def find_next_step(facts: EtcdFacts) -> Step | None:
-    """None if nothing has to be done, or if nothing can be done safely."""
+    """Return the next step of a repair, or None if nothing has to be done or nothing can be done safely.
+
+    Nothing is done without a quorum. Members that are unavailable, or have a copy of another member's data, are not
+    repaired.
+    """
     if not has_quorum(facts):
         return None
     available = [member for member in facts.members if describe_member(facts, member) not in (UNAVAILABLE, COPIED)]
@@ -72,14 +76,17 @@ def find_next_step(facts: EtcdFacts) -> Step | None:
 
 
 def _protect(facts: EtcdFacts, available: list[MemberFacts]) -> Iterator[Step]:
-    """A voter with an empty disk must never start by itself, because it has acknowledged entries."""
+    """Yield a PROTECT step for each healthy voter that would still join the others with an empty disk.
+
+    A voter with an empty disk must never start by itself, because it has acknowledged entries of the log.
+    """
     for member in available:
         if member.may_join and describe_member(facts, member) == FINE:
             yield Step(PROTECT, member.pod)
 
 
 def _remove(facts: EtcdFacts, available: list[MemberFacts]) -> Iterator[Step]:
-    """D5: entries whose data is gone or damaged."""
+    """Yield a REMOVE step for each entry of the member list whose data is gone or damaged, if that is safe."""
     for member in available:
         for entry in facts.list_entries(member):
             if _is_dead_entry(facts, member, entry) and is_removal_safe(facts, entry):
@@ -87,6 +94,10 @@ def _remove(facts: EtcdFacts, available: list[MemberFacts]) -> Iterator[Step]:
 
 
 def _is_dead_entry(facts: EtcdFacts, member: MemberFacts, entry: ListedMember) -> bool:
+    """Check whether a member can never serve one of its entries again, because that data is damaged or gone.
+
+    The entry of a learner that has not started yet is still usable, unless the member has another entry with its data.
+    """
     if entry["id"] == member.data_id:
         return member.is_damaged
     is_free = entry["learner"] and not entry["name"]  # its data is still to be written
@@ -94,7 +105,10 @@ def _is_dead_entry(facts: EtcdFacts, member: MemberFacts, entry: ListedMember) -
 
 
 def _join(facts: EtcdFacts, available: list[MemberFacts]) -> Iterator[Step]:
-    """Continue with the learner that exists, because etcd allows only one (D6.2)."""
+    """Yield the next step for the existing learner: empty its disk, start it, promote it, or remove it.
+
+    That learner is finished before another is added, because etcd allows only one.
+    """
     for entry in facts.learners:
         owner = facts.find_owner(entry)
         if owner is None:
@@ -108,11 +122,12 @@ def _join(facts: EtcdFacts, available: list[MemberFacts]) -> Iterator[Step]:
                 yield Step(PROMOTE, owner.pod, entry["id"])
         elif owner.data_id == NO_DATA:
             yield Step(START, owner.pod, entry["id"])
-        else:  # of a former member, because available members have no copies of others
+        else:  # the data is that of a removed member, because no available member has a copy of another's data
             yield Step(EMPTY, owner.pod, entry["id"])
 
 
 def _add(facts: EtcdFacts, available: list[MemberFacts]) -> Iterator[Step]:
+    """Yield an ADD step for each available member that the member list lacks, unless there is a learner."""
     if facts.learners:
         return
     for member in available:
@@ -121,15 +136,18 @@ def _add(facts: EtcdFacts, available: list[MemberFacts]) -> Iterator[Step]:
 
 
 def _disarm(facts: EtcdFacts) -> Iterator[Step]:
-    """The alarm of a member that was replaced remains. It is cleared last, when all data is known to be right. Only
-    members in marked contexts are left out."""
+    """Yield the step that clears the alarm CORRUPT, if all members are healthy voters with the right data.
+
+    The alarm of a member that was replaced remains. It is cleared last, when all data is known to be right. Only
+    members in marked clusters are left out.
+    """
     members = [member for member in facts.members if member.obstacle != MARKED]
     if facts.is_corrupt and not facts.is_undecided and all(describe_member(facts, each) == FINE for each in members):
         yield Step(DISARM)
 
 
 def plan_steps(facts: EtcdFacts) -> tuple[list[Step], EtcdFacts]:
-    """All steps, and the state after them, if each one succeeds and nothing else changes."""
+    """Return all steps of a repair and the state after them, if each step succeeds and nothing else changes."""
     steps: list[Step] = []
     while len(steps) < _MAX_STEPS and (step := find_next_step(facts)):
         steps.append(step)
@@ -138,7 +156,10 @@ def plan_steps(facts: EtcdFacts) -> tuple[list[Step], EtcdFacts]:
 
 
 def predict(facts: EtcdFacts, step: Step, new_id: str) -> EtcdFacts:
-    """The state after a step. ``new_id``: ID that etcd gives to a member that is added."""
+    """Return the state that an etcd would have after one successful step of a repair.
+
+    ``new_id`` stands for the ID that etcd gives to a member that the step adds.
+    """
     listed, member = list(facts.listed), next((each for each in facts.members if each.pod == step.pod), None)
     if step.action == DISARM or member is None:
         return replace(facts, is_corrupt=False)

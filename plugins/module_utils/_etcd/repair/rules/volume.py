@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Whether the volume of a member may be deleted. Pure functions."""
+"""Decide whether the volume of an etcd member may be deleted.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,10 @@ from .state import FINE, EtcdFacts, describe_member
 
 
 def find_volume_obstacle(facts: EtcdFacts, pod: str) -> str:
-    """Why not. Empty if the others certainly have all data, and keep their quorum."""
+    """Return why a member's volume must not be deleted, or "" if the others have all data and keep their quorum.
+
+    A healthy member also keeps its volume while another member is broken, and all do while the alarm CORRUPT is set.
+    """
     (member,) = (each for each in facts.members if each.pod == pod)
     others = [each for each in facts.members if each.pod != pod]
     if facts.is_corrupt:

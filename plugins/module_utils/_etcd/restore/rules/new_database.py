@@ -1,7 +1,8 @@
 # Private to this collection.
-"""Decides whether a backup may be restored into a database. Pure functions.
+"""Decide whether a backup may be restored into a database.
 
-Its data is replaced, so it must be new. Then a wrong name cannot destroy anything.
+The data of that database is replaced, so the database must be new. Then a wrong name cannot destroy anything. The
+functions are pure.
 """
 
 from __future__ import annotations
@@ -13,8 +14,11 @@ from .quorum_loss import QUORUM, Voter
 
 
 def check_new_database(database: str, voters: Sequence[Voter], keys: int, *, was_begun: bool) -> list[Finding]:
-    """``keys``: how many it has. ``was_begun``: whether an interrupted run has begun to restore this backup into it.
-    Then its members may have no quorum, and the keys of the backup."""
+    """Return fatal findings if a backup must not be restored into an etcd: a member lacks a quorum, or it has keys.
+
+    ``keys`` is the number of its keys. ``was_begun`` says that an interrupted run has begun to restore this backup into
+    the etcd. Then nothing is refused, because its members may have no quorum, and may have the keys of the backup.
+    """
     missing = [f"{voter}: {voter.reason or 'no quorum'}" for voter in voters if voter.state != QUORUM]
     findings: list[Finding] = []
     if missing and not was_begun:

@@ -1,7 +1,8 @@
 # Private to this collection.
-"""Decides whether an etcd may be continued from one member, and from which. Pure functions.
+"""Decide whether an etcd without a quorum may be continued from one member, and from which member.
 
-This gives up the other members with all writes that only they have. It is refused if they could still be working.
+This gives up the other members, with all writes that only they have. It is refused if they could still be working. The
+functions are pure.
 """
 
 from __future__ import annotations
@@ -12,28 +13,29 @@ from dataclasses import dataclass, replace
 from ...._kubeblocks.rules.quorum import quorum
 from ...._report import FatalFinding, Finding
 
-# What is known of a member: it reads with a quorum; it responds and has none; it responds, but it is not clear whether
-# it has a quorum; it is a learner, which has no vote; it does not respond.
+# The states of a member:
+# - QUORUM: it reads with a quorum.
+# - ALONE: it responds, and has no quorum.
+# - UNCLEAR: it responds, but it is not clear whether it has a quorum.
+# - LEARNER: it is a learner, which has no vote.
+# - LOST: it does not respond.
 QUORUM, ALONE, UNCLEAR, LEARNER, LOST = "quorum", "alone", "unclear", "learner", "lost"
 
 
 @dataclass(frozen=True)
 class Voter:
-    """A member of the etcd. ``reason``: why its state is unclear, or why it does not respond. ``revision``: up to which
-    it has all writes. ``cluster_id``: of the etcd whose data it uses. ``peers``: the voters of this etcd as it knows
-    them, itself included. Empty if that is unknown.
-
-    For lost members, ``is_cut_off``: whether its cluster is marked as unavailable, or responds. ``may_start``: whether
-    its cluster is not marked, and its data cannot be set aside now, so that it can start with it at any time."""
+    """Describe one member of an etcd for the decisions of a restore, also a learner or a lost member."""
 
     pod: str
     context: str
-    state: str
-    reason: str = ""
-    revision: int = 0
-    cluster_id: str = ""
-    peers: Collection[str] = ()
-    is_cut_off: bool = True
+    state: str  # QUORUM, ALONE, UNCLEAR, LEARNER or LOST
+    reason: str = ""  # why it has no quorum, why its state is unclear, or why it does not respond
+    revision: int = 0  # the revision up to which it has all writes
+    cluster_id: str = ""  # the ID of the etcd whose data it uses
+    peers: Collection[str] = ()  # the voters of that etcd as this member knows them, with itself. Empty if unknown
+    is_cut_off: bool = True  # for a lost member: whether its cluster is marked, or its API server responds
+    # For a lost member: whether it can start with its data at any time. That is so if its cluster responds and is not
+    # marked, and its data cannot be set aside now.
     may_start: bool = False
 
     def __str__(self) -> str:
@@ -41,20 +43,26 @@ class Voter:
 
 
 def find_lost(voters: Sequence[Voter]) -> list[str]:
-    """The members that are given up if the etcd is continued from another one."""
+    """Return the sorted Pods of the lost members, which are given up if the etcd is continued from another member."""
     return sorted(voter.pod for voter in voters if voter.state == LOST)
 
 
 def choose_survivor(voters: Sequence[Voter]) -> Voter | None:
-    """The member with the latest data. Members apply only what the quorum has committed, all in the same order. So the
-    one with the highest revision has everything that the others have."""
+    """Return the member with the highest revision among those that respond without a quorum, or None.
+
+    Members apply only what the quorum has committed, all in the same order. So the member with the highest revision has
+    everything that the others have.
+    """
     alone = [voter for voter in voters if voter.state == ALONE]
     return max(alone, key=lambda voter: (voter.revision, voter.pod), default=None)
 
 
 def give_up_others(members: Sequence[Voter]) -> list[Voter]:
-    """The members, with those as lost that have the data of another etcd than the survivor. They never form a quorum
-    with it."""
+    """Return the members, with the state LOST for those that have the data of another etcd than the survivor.
+
+    They can never form a quorum with the survivor, which is the member with the latest data. Nothing changes if there
+    is no survivor, or if any member has a quorum.
+    """
     survivor = choose_survivor(members)
     if survivor is None or any(member.state == QUORUM for member in members):
         return list(members)
@@ -69,8 +77,15 @@ def give_up_others(members: Sequence[Voter]) -> list[Voter]:
 def check_restore(
     database: str, members: Sequence[Voter], given_up: Collection[str], former: Collection[str] = ()
 ) -> list[Finding]:
-    """Why the etcd may not be continued from one member. ``given_up``: the members that a person has named. ``former``:
-    those that were given up in an earlier restore. If no member knows the voters, these are the others."""
+    """Return a fatal finding for each reason why an etcd must not be continued from one member.
+
+    It is refused if the etcd has or could get a quorum, if a voter's state is unclear, if no member runs, or if lost
+    members could answer clients with old data later. ``given_up`` has the members that a person has named, which must
+    be exactly the lost members.
+
+    ``former`` has the members that an earlier restore has given up. If the survivor does not know the voters, all
+    members but these count as voters.
+    """
     survivor = choose_survivor(members)
     known = (survivor.peers if survivor else ()) or [member.pod for member in members if member.pod not in former]
     voters = [member for member in members if member.state != LEARNER and member.pod in known]
@@ -90,14 +105,18 @@ def check_restore(
 
 
 def _find_dangerous(members: Sequence[Voter], voters: int) -> list[Voter]:
-    """Lost members that could start with old data and elect a leader. Less than a quorum of them answer no client. The
-    cluster of a member that is left cannot be marked."""
+    """Return the lost members that could start with old data and elect a leader, unless their clusters are marked.
+
+    Fewer than a quorum of such members answer no client, so none is returned then. A member that shares its cluster
+    with a remaining member is left out, because that cluster cannot be marked.
+    """
     may_start = [member for member in members if member.state == LOST and member.may_start]
     used = {member.context for member in members if member.state != LOST}
     return [member for member in may_start if member.context not in used and len(may_start) >= quorum(voters)]
 
 
 def _report_quorum(database: str, voters: Sequence[Voter]) -> Finding:
+    """Return the refusal to restore an etcd that still has a quorum."""
     members = ", ".join(str(voter) for voter in voters if voter.state == QUORUM)
     return FatalFinding(
         "restore.quorum",
@@ -109,6 +128,7 @@ def _report_quorum(database: str, voters: Sequence[Voter]) -> Finding:
 
 
 def _report_unclear(voter: Voter) -> Finding:
+    """Return the refusal to restore an etcd while it is unclear whether this member has a quorum."""
     return FatalFinding(
         "restore.unclear",
         voter.context,
@@ -119,6 +139,7 @@ def _report_unclear(voter: Voter) -> Finding:
 
 
 def _report_majority(database: str, responding: Sequence[Voter], voters: Sequence[Voter]) -> Finding:
+    """Return the refusal to restore an etcd of which enough voters respond to elect a leader."""
     return FatalFinding(
         "restore.majority",
         database,
@@ -129,6 +150,7 @@ def _report_majority(database: str, responding: Sequence[Voter], voters: Sequenc
 
 
 def _report_no_survivor(database: str, voters: Sequence[Voter]) -> Finding:
+    """Return the refusal to continue an etcd in which no member runs."""
     reasons = "; ".join(f"{voter}: {voter.reason or 'it does not respond'}" for voter in voters)
     return FatalFinding(
         "restore.no_survivor",
@@ -141,6 +163,7 @@ def _report_no_survivor(database: str, voters: Sequence[Voter]) -> Finding:
 
 
 def _report_names(database: str, lost: Sequence[str], given_up: Collection[str]) -> Finding:
+    """Return the refusal to restore an etcd if the members named to be given up are not exactly the lost members."""
     named = f"you named {', '.join(sorted(given_up))}" if given_up else "you have not named them"
     return FatalFinding(
         "restore.names",
@@ -152,6 +175,7 @@ def _report_names(database: str, lost: Sequence[str], given_up: Collection[str])
 
 
 def _report_connected(voter: Voter) -> Finding:
+    """Return the refusal to give up a member whose cluster neither responds nor is marked."""
     return FatalFinding(
         "restore.not_marked",
         voter.context,
@@ -162,6 +186,7 @@ def _report_connected(voter: Voter) -> Finding:
 
 
 def _report_start(voter: Voter) -> Finding:
+    """Return the refusal to give up a member that cannot be stopped, and could start with old data at any time."""
     return FatalFinding(
         "restore.not_marked",
         voter.context,
