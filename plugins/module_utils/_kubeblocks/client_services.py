@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Writes the Services for the clients of a database in one context."""
+"""Write the Services through which clients reach a database in one data plane."""
 
 from __future__ import annotations
 
@@ -29,7 +29,16 @@ from .services import find_missing_addresses, list_client_services
 def apply_client_services(
     module: Module, client: Client, database: Database, desired: Sequence[dict[str, Any]], more: Sequence[Change] = ()
 ) -> dict[str, Any]:
-    """Write them and ``more``, delete the others, and wait for addresses. The options are those of etcd_services."""
+    """Make the client Services of a database in one data plane match ``desired``, and delete its other ones.
+
+    The changes in ``more`` are applied too. With the option ``wait``, this waits until each load balancer has an
+    address. The module must have the options of etcd_services. Returns ``changed``, ``objects`` and ``diff``. In check
+    mode, nothing is written.
+
+    Raises ApiError. Raises ModuleError if a foreign Service has a desired name, if a load balancer gets no address in
+    time, or if an internal load balancer has an address on the internet. In the last case, a Service that was just
+    created is deleted again.
+    """
     observed = list_client_services(client, database)
     changes = [*_plan_changes(client, observed, desired), *more]
     names = {body["metadata"]["name"] for body in desired}
@@ -48,7 +57,11 @@ def apply_client_services(
 
 
 def make_exposure(params: Mapping[str, Any], *, several: bool, has_tls: bool) -> Exposure:
-    """``several``: whether more than one Service gets these annotations. Raises ModuleError if they are unsafe."""
+    """Return how clients connect to a database, from the options of a module.
+
+    ``several`` says whether more than one Service gets the same annotations. Raises ModuleError if the settings for
+    load balancers are unsafe.
+    """
     if params["exposure"] != LOAD_BALANCER:
         return Exposure(params["exposure"])
     settings = (params["clouds"], params["scope"], params["annotations"])
@@ -63,6 +76,7 @@ def make_exposure(params: Mapping[str, Any], *, several: bool, has_tls: bool) ->
 def _plan_changes(
     client: Client, observed: Mapping[str, dict[str, Any]], desired: Sequence[dict[str, Any]]
 ) -> list[Change]:
+    """Return the Services that must be written, or raise ModuleError if a foreign Service has a desired name."""
     existing = [observed.get(body["metadata"]["name"]) for body in desired]
     changes = plan_changes(existing, desired, FIELD_MANAGER)
     for change in changes:
@@ -72,6 +86,7 @@ def _plan_changes(
 
 
 def _require_own_service(client: Client, body: dict[str, Any]) -> None:
+    """Raise ModuleError if a Service that is about to be created exists already, without our label."""
     if client.get(object_path(body)) is not None:
         labels = {DATABASE_LABEL: body["metadata"]["labels"][DATABASE_LABEL]}
         raise ModuleError(describe_foreign_object(client.context, body, labels))
@@ -80,7 +95,7 @@ def _require_own_service(client: Client, body: dict[str, Any]) -> None:
 def _wait_for_addresses(
     module: Module, client: Client, database: Database, desired: Iterable[Mapping[str, Any]]
 ) -> list[str]:
-    """Wait until every load balancer has an address. Returns those that have none, with the reasons."""
+    """Wait until each desired load balancer has an address, and return lines about those that get none in time."""
     names = {body["metadata"]["name"] for body in desired if body["spec"]["type"] == "LoadBalancer"}
     timeout = module.params["wait_timeout"]
 
@@ -96,8 +111,11 @@ def _wait_for_addresses(
 
 
 def _close_public_services(module: Module, client: Client, database: Database, created: Sequence[str]) -> list[str]:
-    """Delete new Services that got an address on the internet, although internal load balancers were requested. Clients
-    may need the others, so they are only reported. Returns the problems."""
+    """Delete new Services that got an address on the internet although internal load balancers were requested.
+
+    Clients may need the Services that existed before, so these are only reported. Returns the lines of an error
+    message, or an empty list.
+    """
     params = module.params
     has_own_range = bool(Contexts(params).get(client.context, {}).get("pools"))
     is_public_allowed = params["scope"] != INTERNAL or PLAIN_HTTP in params["accept"]

@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Copies of Clusters in the data planes of their members. With them, a new control plane can manage the members if the
-present one is lost."""
+"""Save and read copies of each Cluster in the data planes of its members.
+
+With these copies, a new control plane can manage the members if the present control plane is lost.
+"""
 
 from __future__ import annotations
 
@@ -26,12 +28,12 @@ from .rules.database import get_pod_of_claim
 
 _SECONDS = 60.0
 _COPY_LABEL = {"kubeblocks.multicluster/copy-of": "cluster"}
-# KubeBlocks 0.9 writes the second again and again while a member is broken.
+# A copy of a Cluster omits these annotations. KubeBlocks 0.9 keeps rewriting the second while a member is broken.
 _LOCAL_ANNOTATIONS = ("kubectl.kubernetes.io/last-applied-configuration", "kubeblocks.io/reconcile")
 
 
 def make_manifest(cluster: Mapping[str, Any]) -> dict[str, Any]:
-    """The Cluster as it can be created again."""
+    """Return a manifest from which a Cluster can be created again: its names, labels, annotations and spec."""
     metadata = cluster["metadata"]
     annotations = metadata.get("annotations") or {}
     return {
@@ -48,7 +50,10 @@ def make_manifest(cluster: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def save_copy(client: Client, cluster: Mapping[str, Any], *, dry_run: bool) -> bool:
-    """Save a copy in one data plane. Returns whether it was missing or outdated."""
+    """Save a copy of a Cluster as a ConfigMap in one data plane, and return whether it was missing or outdated.
+
+    With ``dry_run``, nothing is written. Raises ApiError.
+    """
     manifest = make_manifest(cluster)
     body = {
         "apiVersion": "v1",
@@ -70,25 +75,34 @@ def save_copy(client: Client, cluster: Mapping[str, Any], *, dry_run: bool) -> b
 
 
 def delete_copy(client: Client, namespace: str, name: str) -> None:
+    """Delete the ConfigMap with the copy of the Cluster ``name`` in one data plane. Raises ApiError."""
     client.delete(f"{collection_path('v1', 'ConfigMap', namespace)}/{get_copy_name(name)}")
 
 
 def _get_name(manifest: Mapping[str, Any]) -> str:
+    """Return the name of the ConfigMap that holds the copy of this Cluster manifest."""
     return get_copy_name(manifest["metadata"]["name"])
 
 
 def get_copy_name(cluster: str) -> str:
+    """Return the name of the ConfigMap that holds the copy of a Cluster, such as ``db-cluster-copy``."""
     return f"{cluster}-cluster-copy"
 
 
 def list_copies(client: Client) -> dict[str, dict[str, Any]]:
-    """The copies in one data plane: Cluster (namespace/name) → manifest. Without ConfigMaps that are no copies."""
+    """Return the manifests of all Clusters that have a copy in one data plane, by ``namespace/name``.
+
+    ConfigMaps that have the label of such a copy but no valid content are left out. Raises ApiError.
+    """
     copies = [read_copy(body) for body in _list_config_maps(client)]
     return {_get_key(copy): copy for copy in copies if copy}
 
 
 def check_copies(client: Client, cluster: Mapping[str, Any]) -> list[str]:
-    """ConfigMaps that look like copies but are none, and a copy of this Cluster that differs from it, a line each."""
+    """Return a line for each invalid copy of any Cluster in a data plane, and one if this Cluster's copy differs.
+
+    A copy that is missing causes no line. Raises ApiError.
+    """
     expected, lines = make_manifest(cluster), []
     for body in _list_config_maps(client):
         copy = read_copy(body)
@@ -103,16 +117,22 @@ def check_copies(client: Client, cluster: Mapping[str, Any]) -> list[str]:
 
 
 def _list_config_maps(client: Client) -> list[dict[str, Any]]:
+    """Return the ConfigMaps in all namespaces that have the labels of a copy of a Cluster."""
     return client.list(collection_path("v1", "ConfigMap"), labels=make_selector({**OWN_LABELS, **_COPY_LABEL}))
 
 
 def _get_key(body: Mapping[str, Any]) -> str:
+    """Return the ``namespace/name`` of an object."""
     return f"{body['metadata']['namespace']}/{body['metadata']['name']}"
 
 
 def find_copied_cluster(contexts: Contexts, namespace: str, name: str) -> dict[str, Any] | None:
-    """The Cluster as most data planes know it, for the time when the control plane does not respond. None if no two of
-    them have the same copy, although there are several: the labels of a Pod could be anybody's."""
+    """Return the manifest of a Cluster from its copies in the data planes, for when the control plane is down.
+
+    At least two data planes, and more than half of those that return a copy, must have the same copy. One copy is only
+    enough if the inventory has a single data plane. Otherwise the result is None. The labels of Pods are no substitute,
+    because anybody could have set them.
+    """
     key, seconds = f"{namespace}/{name}", 3 * contexts.timeout
     answers, _problems = query_all(contexts.data, lambda context: list_copies(contexts.client(context)), seconds)
     copies = {context: found[key] for context, found in answers.items() if key in found}
@@ -123,10 +143,11 @@ def find_copied_cluster(contexts: Contexts, namespace: str, name: str) -> dict[s
 
 
 def read_copy(config_map: Mapping[str, Any]) -> dict[str, Any] | None:
-    """The manifest in a ConfigMap. None if it is not the copy of a Cluster in this namespace.
+    """Return the Cluster manifest in a ConfigMap, or None if the ConfigMap is no valid copy of a Cluster.
 
-    Anybody who may create ConfigMaps in a data plane could have written it. So only a Cluster can come out of it,
-    with the fields that a copy has.
+    Anybody who may create ConfigMaps in a data plane could have written it. So the namespace and the name of the
+    ConfigMap must match the manifest, and the result is always a Cluster, with only the fields that ``make_manifest``
+    keeps.
     """
     try:
         manifest = make_manifest(json.loads((config_map.get("data") or {}).get("cluster", "")))
@@ -140,7 +161,11 @@ def read_copy(config_map: Mapping[str, Any]) -> dict[str, Any] | None:
 
 
 def list_remains(client: Client, cluster: Mapping[str, Any]) -> dict[str, str]:
-    """The copy and the volumes of a Cluster with this name in one data plane: kind and name → UID."""
+    """Return the Cluster copy and the PersistentVolumeClaims that a Cluster of this name has in one data plane.
+
+    The result maps the kind and the name, such as ``ConfigMap db-cluster-copy``, to the UID. Objects that are being
+    deleted are left out. Raises ApiError.
+    """
     namespace = cluster["metadata"]["namespace"]
     copy = client.get(f"{collection_path('v1', 'ConfigMap', namespace)}/{_get_name(cluster)}")
     claims = client.list(collection_path("v1", "PersistentVolumeClaim", namespace), metadata_only=True)
@@ -155,7 +180,12 @@ def list_remains(client: Client, cluster: Mapping[str, Any]) -> dict[str, str]:
 
 
 def save_copies(module: Module) -> dict[str, Any]:
-    """Save the copies that are missing or outdated."""
+    """Save a copy of the module's Cluster in each unmarked data plane of its placement that lacks a current one.
+
+    The options ``namespace`` and ``name`` select the Cluster. Returns ``changed``, and as ``copies`` the contexts whose
+    copy was missing or outdated. In check mode, nothing is written. A data plane that fails only causes a warning.
+    Raises ApiError for the control plane.
+    """
     params, contexts, control = module.params, Contexts(module.params), module.client()
     cluster = control.get(cluster_path(params["namespace"], params["name"]))
     if cluster is None:  # in check mode it may not exist yet
@@ -174,7 +204,12 @@ def save_copies(module: Module) -> dict[str, Any]:
 
 
 def require_unused_name(params: Mapping[str, Any], control: Client, cluster: Mapping[str, Any]) -> None:
-    """Clients of an earlier database would find an empty one. What marked contexts have is in the record of marks."""
+    """Raise ModuleError if a data plane has volumes or a Cluster copy of an earlier database with this name.
+
+    The clients of the earlier database would find an empty database. A person can accept the risk
+    ``cluster.name_taken=ID`` for exactly the objects that were found. The error is also raised if a data plane does not
+    respond. Marked contexts are not asked, because the record of marks says what they have.
+    """
     contexts, available = Contexts(params), list_unmarked(params, control)
     answers, problems = query_all(available, lambda name: list_remains(contexts.client(name), cluster), _SECONDS)
     refusal = f"{control.context}: cannot create Cluster {params['namespace']}/{params['name']}"

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads and writes the record of which cluster each context leads to."""
+"""Read and write the record of contexts, which says which cluster each context leads to."""
 
 from __future__ import annotations
 
@@ -25,7 +25,11 @@ RECORDED_FIELDS = ("uid", "server", "ca_hash")
 
 
 def read_record(client: Client, namespace: str) -> ContextRecord | None:
-    """Context → ``uid``, ``server`` and ``ca_hash`` as last recorded. None if nothing was ever recorded."""
+    """Return the record of contexts, which maps each context to ``uid``, ``server`` and ``ca_hash``.
+
+    The record is a ConfigMap in the operator's ``namespace`` of the control plane. Returns None if nothing was ever
+    recorded. Raises ApiError, and ModuleError if the content is invalid.
+    """
     config_map = client.get(f"/api/v1/namespaces/{namespace}/configmaps/{RECORD_CONFIG_MAP}")
     text = ((config_map or {}).get("data") or {}).get("contexts")
     if text is None:
@@ -41,14 +45,20 @@ def read_record(client: Client, namespace: str) -> ContextRecord | None:
 
 
 def get_control_plane_uid(namespace: Mapping[str, Any] | None) -> str:
-    """UID of the control plane that a data plane belongs to, from the annotation of the operator's namespace. Empty if
-    there is none."""
+    """Return the UID of the control plane that a data plane belongs to, or "" if it belongs to none.
+
+    ``namespace`` is the operator's Namespace object in that data plane, which has the UID in an annotation.
+    """
     return str((namespace or {}).get("metadata", {}).get("annotations", {}).get(rules.CONTROL_PLANE_ANNOTATION, ""))
 
 
 def update_record(module: Module) -> dict[str, Any]:
-    """Record every context that responds, and keep the entries of the others. Returns ``changed``, ``diff`` and
-    ``contexts``. Raises ModuleError if a context leads to another cluster than recorded."""
+    """Write the identity of each context that responds into the record of contexts, and keep the other entries.
+
+    Returns ``changed``, ``diff``, and the new record as ``contexts``. In check mode, nothing is written. Raises
+    ApiError. Raises ModuleError before writing if a context leads to another cluster than recorded or expected, if two
+    contexts lead to the same cluster, or if a context without an entry does not respond.
+    """
     params, client = module.params, module.client()
     contexts = Contexts(params, by="name")
     before = read_record(client, params["operator_namespace"]) or {}
@@ -90,7 +100,11 @@ def update_record(module: Module) -> dict[str, Any]:
 
 
 def _make_data(record: ContextRecord, hosts: Mapping[str, str]) -> dict[str, str]:
-    """The data of the ConfigMap. ``hosts``: name in KubeBlocks → inventory host, if the kubeconfig has another name."""
+    """Return the data of the ConfigMap that holds the record of contexts.
+
+    ``hosts`` maps a name in KubeBlocks to its host in the inventory, for contexts that have another name in the
+    kubeconfig.
+    """
     texts = {
         key: json.dumps(value, indent=1, sort_keys=True) for key, value in (("contexts", record), ("hosts", hosts))
     }
@@ -98,6 +112,7 @@ def _make_data(record: ContextRecord, hosts: Mapping[str, str]) -> dict[str, str
 
 
 def _require_known(before: ContextRecord, contexts: Contexts, problems: Mapping[str, Exception]) -> None:
+    """Raise ModuleError if a context that did not respond has no entry in the record of contexts yet."""
     unknown = [
         problem if isinstance(problem, ApiError) else ModuleError(f"{name}: {problem}")
         for name, problem in problems.items()
@@ -111,6 +126,7 @@ def _require_known(before: ContextRecord, contexts: Contexts, problems: Mapping[
 
 
 def _apply(module: Module, client: Client, before: Mapping[str, str], after: Mapping[str, str]) -> dict[str, Any]:
+    """Write the ConfigMap if its data has changed, except in check mode, and return ``changed`` and ``diff``."""
     body = {
         "apiVersion": "v1",
         "kind": "ConfigMap",

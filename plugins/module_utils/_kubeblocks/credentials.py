@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The user of a database, from a Secret."""
+"""Read the user of a database from a Secret, and list the Secrets with which applications log in."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from .rules.services import is_original_login, make_login_labels
 # A Secret with a user of etcd. The keys are those of Secrets of type kubernetes.io/basic-auth.
 CREDENTIALS_SECRET_OPTION: dict[str, Any] = {
     "type": "dict",
-    "no_log": False,  # its name, not its data
+    "no_log": False,  # the option has only the name of the Secret, and not its data
     "options": {
         "kubeconfig": {"type": "path"},
         "context": {"type": "str", "required": True},
@@ -30,20 +30,27 @@ _SECRET_SECONDS = 10.0
 
 @dataclass(frozen=True)
 class Credentials:
-    """A user of etcd."""
+    """Hold the name and the password of a user of etcd."""
 
     name: str
     password: str = field(repr=False)
 
 
 def read_named_secret(secret: Mapping[str, Any]) -> SecretData:
-    """``secret``: the value of the option. Empty if it does not exist. Raises ApiError."""
+    """Return the decoded data of the Secret that a module option names, or {} if the Secret does not exist.
+
+    ``secret`` has ``context``, ``namespace``, ``name`` and optionally ``kubeconfig``. Raises ApiError.
+    """
     client = Client(make_client_config(dict(secret), _SECRET_SECONDS))
     return read_secret(client, secret["namespace"], secret["name"])
 
 
 def read_credentials(secret: Mapping[str, Any] | None) -> Credentials | None:
-    """The user in a Secret, from the value of the option. Raises ModuleError, and ApiError if it cannot be read."""
+    """Return the user of etcd from the Secret that the option ``credentials_secret`` names, or None if it is unset.
+
+    Raises ModuleError if the Secret does not exist or lacks ``username`` or ``password``, and ApiError if it cannot be
+    read.
+    """
     if not secret:
         return None
     data = read_named_secret(secret)
@@ -56,6 +63,9 @@ def read_credentials(secret: Mapping[str, Any] | None) -> Credentials | None:
 
 
 def list_logins(client: Client, key: str) -> list[dict[str, Any]]:
-    """Return the Secrets that were written for the applications of a database, without their data. Raises ApiError."""
+    """Return the Secrets in one cluster that were written for the applications of the database with this key.
+
+    The Secrets come without their data, and copies that others have made of them are left out. Raises ApiError.
+    """
     bodies = client.list("/api/v1/secrets", metadata_only=True, labels=make_selector(make_login_labels(key)))
     return [{**body, "apiVersion": "v1", "kind": "Secret"} for body in bodies if is_original_login(body["metadata"])]

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The ComponentDefinitions of an addon."""
+"""Check that KubeBlocks offers the ComponentDefinition and the version that a new Cluster needs."""
 
 from __future__ import annotations
 
@@ -13,13 +13,15 @@ from .._module import Module
 
 _DEFINITIONS = "/apis/apps.kubeblocks.io/v1/componentdefinitions"
 _VERSIONS = "/apis/apps.kubeblocks.io/v1/componentversions"
-_COMPATIBLE = "componentversion.kubeblocks.io/compatible-definitions"  # of the operator
+_COMPATIBLE = "componentversion.kubeblocks.io/compatible-definitions"  # the operator writes this annotation
 
 
 def wait_for_definition(module: Module, client: Client, prefix: str, timeout: float) -> None:
-    """Until its ComponentDefinition is available, the operator ignores a new Cluster, and does not retry.
+    """Wait until a ComponentDefinition whose name begins with ``prefix`` is Available in the control plane.
 
-    ``prefix``: of its name. Raises ModuleError."""
+    The operator ignores a Cluster that is created earlier, and does not retry. Raises ApiError, and ModuleError after
+    ``timeout`` seconds.
+    """
 
     def missing() -> list[str]:
         phases = {
@@ -41,15 +43,17 @@ def wait_for_definition(module: Module, client: Client, prefix: str, timeout: fl
 
 
 def _get_phase(body: Mapping[str, Any]) -> str:
-    """Empty while the operator has not seen a change."""
+    """Return the phase of a ComponentDefinition, or "" while the operator has not seen its latest change."""
     status, generation = body.get("status", {}), body["metadata"]["generation"]
     return str(status.get("phase", "")) if status.get("observedGeneration", generation) == generation else ""
 
 
 def require_version(client: Client, definition: str, version: str) -> None:
-    """Raises ModuleError if KubeBlocks cannot create a component with this version.
+    """Raise ModuleError if the ComponentVersions of KubeBlocks do not offer this version for a definition.
 
-    ``definition``: the name of the ComponentDefinition, or a prefix of it."""
+    ``definition`` is the name of the ComponentDefinition, or a prefix of it. If no version at all is offered for it,
+    any version passes. Also raises ApiError.
+    """
     offered = [
         name
         for item in client.list(_VERSIONS)

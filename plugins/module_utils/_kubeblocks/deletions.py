@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Lets the operator finish the deletion of Clusters, which it can otherwise forget halfway.
+"""Make the operator finish the deletion of Clusters, which it can otherwise forget halfway.
 
 Each data plane has a headless Service of the same name. KubeBlocks 1.0.2 deletes one of them each time that it looks at
 the InstanceSet, and it only looks again when a Pod, a claim or the InstanceSet changes. If the last claim disappears
@@ -34,10 +34,11 @@ _TIMEOUT_SECONDS, _PAUSE_SECONDS = 300.0, 3.0
 def await_deletions(module: Module, dismiss: Callable[[Client, str], None]) -> bool:
     """Wait until the Clusters that somebody has deleted are gone, and return whether there were any.
 
-    This deletes nothing itself. A Cluster that is still there after five minutes causes a warning and no error, so that
-    it does not hold up other databases. In check mode, nothing is awaited. Raises ApiError.
+    This deletes nothing itself, but keeps annotating their InstanceSets so that the operator goes on. Clusters with the
+    policy DoNotTerminate are ignored. A Cluster that is still there after five minutes causes a warning and no error,
+    so that it does not hold up other databases. In check mode, nothing is awaited. Raises ApiError.
 
-    ``dismiss`` lets the members of a Cluster, given as namespace/name, stop at once in one data plane.
+    ``dismiss`` lets the members of a Cluster, given as ``namespace/name``, stop at once in one data plane.
     """
     control = module.client()
     deleted = _list_deleted(control)

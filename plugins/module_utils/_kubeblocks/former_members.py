@@ -1,6 +1,5 @@
 # Private to this collection.
-"""Finds and stops members of deleted Clusters that still run in a marked context while a new Cluster has the same
-name."""
+"""Find and stop former members that still run in a marked context while a new Cluster has their name."""
 
 from __future__ import annotations
 
@@ -28,9 +27,11 @@ PodsByContext = Mapping[str, Sequence[Mapping[str, Any]]]  # context → metadat
 def find_former_pods(
     clients: Mapping[str, Client], marks: Mapping[str, Mapping[str, Any]], clusters: Mapping[str, Mapping[str, Any]]
 ) -> PodsByContext:
-    """Pods of former Clusters in the marked contexts that answer and are still the same clusters.
+    """Return by context the metadata of the Pods of deleted Clusters whose name a new Cluster has taken.
 
-    A context is skipped if the new Cluster has members there, because the Pods of both could not be distinguished.
+    Only marked contexts count that answer and still lead to the cluster that was marked. A context is skipped if the
+    new Cluster has members there, because the Pods of both could not be distinguished. Pods that are being deleted are
+    left out. ``marks`` is the record of marks, and ``clusters`` has the present Clusters by ``namespace/name``.
     """
     names_by_context: dict[str, list[str]] = {}
     for name, contexts in find_former_clusters(marks, clusters, list(marks)).items():
@@ -53,6 +54,7 @@ def find_former_pods(
 
 
 def get_pod_names(pods: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Return the ``namespace/name`` of each Pod, from the metadata of the Pods."""
     return [f"{pod['namespace']}/{pod['name']}" for pod in pods]
 
 
@@ -63,10 +65,13 @@ def stop_former_members(
     dismiss: Callable[[Client, Mapping[str, Any]], None],
     contexts: Collection[str] = (),
 ) -> list[str]:
-    """Delete these Pods in the given contexts, or in all marked ones. Returns "context namespace/name" for each.
+    """Delete the Pods of former members whose name a new Cluster has taken, and keep their volumes.
 
-    Their keepers are deleted first, and the operator does not create the Pods again while the mark exists. Their
-    volumes are kept. In check mode nothing is deleted. ``dismiss``: lets the Pod with this metadata stop at once.
+    This covers the marked ones among ``contexts``, or all marked contexts if none is given. Returns ``context
+    namespace/name`` for each Pod. In check mode, nothing is deleted. Raises ApiError.
+
+    The keepers of these members are deleted first, and the operator does not create the Pods again while the mark
+    exists. ``dismiss`` gets the metadata of each Pod, and lets it stop at once.
     """
     marks = read_marks(control, module.params["operator_namespace"])
     selected_marks = {context: entry for context, entry in marks.items() if context in contexts or not contexts}
@@ -91,7 +96,10 @@ def stop_former_members(
 
 
 def check_former_members(contexts: Contexts, marks: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
-    """Findings for a report. Without a mark no context is queried."""
+    """Return a warning for each marked context in which former members run under the name of a new Cluster.
+
+    No cluster is queried if ``marks`` is empty. Raises ApiError for the control plane.
+    """
     clients = contexts.clients() if marks else {}
     if contexts.control not in clients:
         return []
@@ -100,6 +108,10 @@ def check_former_members(contexts: Contexts, marks: Mapping[str, Mapping[str, An
 
 
 def make_findings(pods: PodsByContext, names: Mapping[str, str]) -> list[Finding]:
+    """Return a warning for each context that has Pods of former members.
+
+    ``names`` maps each context to its name in the inventory.
+    """
     return [
         finding
         for context, context_pods in pods.items()

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Records that a person has moved a leader away from its home."""
+"""Record in a Cluster that a person has moved its leader away from its home."""
 
 from __future__ import annotations
 
@@ -13,7 +13,12 @@ from .rules.home import MOVED_AWAY, is_moved_away
 
 
 def note_leader(module: Module, cluster: dict[str, Any], home: str, leader: str) -> bool:
-    """``leader``: the context in which it is to stay. Returns whether that is new. Raises ApiError."""
+    """Set or remove the annotation of a Cluster that says that its leader is away from its home on purpose.
+
+    ``leader`` is the context in which the leader is to stay. Returns whether the annotation had to change. Except in
+    check mode, this patches the Cluster, updates the metadata of ``cluster`` in place, and saves the copies of the
+    Cluster in the data planes. Raises ApiError.
+    """
     is_away = bool(home) and leader != home
     if is_away == is_moved_away(cluster, home):
         return False

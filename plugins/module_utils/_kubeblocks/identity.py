@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Verifies which cluster each context leads to, before a module may write."""
+"""Verify which cluster each context leads to, before a module may write."""
 
 from __future__ import annotations
 
@@ -38,10 +38,14 @@ _BLOCKING_FINDINGS = (
 
 
 def verify_identity(module: Module) -> None:
-    """Raises ModuleError if a context leads to another cluster than recorded, or than earlier in this run.
+    """Raise ModuleError if a context leads to another cluster than recorded, or than earlier in this run.
 
-    The first module of a run for this context compares with the record, and notes the UIDs. Later ones only compare the
-    UIDs of their own cluster and of the control plane. Clients of the others do that before they write.
+    The first module of a run for this context compares with the record of contexts, and notes the UIDs in a local file.
+    Later modules only compare the UIDs of their own cluster and of the control plane. The clients of the other clusters
+    do that before they write. The verified UIDs are put into ``module.uids`` and into the option ``contexts``.
+
+    An invalid inventory also causes ModuleError, and a cluster that does not respond can cause ApiError. Without the
+    option ``contexts``, nothing is verified.
     """
     params, contexts = module.params, Contexts(module.params)
     own = params["context"]
@@ -57,7 +61,7 @@ def verify_identity(module: Module) -> None:
     control = client if own == contexts.control else contexts.client(contexts.control)
     observed, is_noted = {own: read_cluster_uid(client)}, bool(note and note.exists())
     if control is not client:
-        # Once verified, one that does not respond must not keep a data plane from releasing its Lease.
+        # Once verified, a control plane that does not respond must not keep a data plane from releasing its Lease.
         with suppress(ApiError) if is_noted else nullcontext():
             observed[contexts.control] = read_cluster_uid(control)
     if note and is_noted:
@@ -76,7 +80,12 @@ def verify_identity(module: Module) -> None:
 
 
 def describe_identity(module: Module) -> dict[str, Any]:
-    """The module's cluster, and how tasks of kubernetes.core reach it: see the module context_identity_info."""
+    """Return the identity of the module's cluster, and how tasks of kubernetes.core reach that cluster.
+
+    The keys are ``context``, ``kubeconfig``, ``environment``, ``uid``, ``server``, ``ca_hash``, ``control_plane_uid``,
+    ``data_planes`` and ``names``, as the module context_identity_info documents them. This may write files, such as a
+    kubeconfig, into the private folder of the run. Raises ApiError.
+    """
     client, contexts = module.client(), Contexts(module.params)
     return {
         "context": client.config.context,
@@ -91,28 +100,33 @@ def describe_identity(module: Module) -> dict[str, Any]:
 
 
 def _get_note_path(module: Module) -> Path | None:
-    """The file with the UIDs that this run has verified with the same options. None if nothing outlives the module."""
+    """Return the path of the file with the UIDs that this run has verified with the same options.
+
+    Returns None if the run has no private folder, so that no file outlives the module.
+    """
     options = json.dumps([module.params[key] for key in ("context", "kubeconfig", "operator_namespace", "contexts")])
     name = f"identity-{hashlib.sha256(options.encode()).hexdigest()}"
     return Path(module.private_folder, name) if module.private_folder else None
 
 
 def _require_same(expected: Mapping[str, str], observed: Mapping[str, str]) -> None:
+    """Raise ModuleError if the observed UID of a context differs from a UID that is expected for it."""
     for context, uid in observed.items():
         if expected.get(context, uid) != uid:
             raise make_other_cluster_error(context, "write", expected[context], uid)
 
 
 def _check_record(module: Module, client: Client, control: Client, known: Mapping[str, str]) -> dict[str, str]:
-    """Context → UID: the ``known`` ones, and for the control plane those of all data planes that are not marked.
+    """Compare the clusters with the record of contexts, and return the UID of each context that is verified.
 
-    Raises ModuleError if a context leads to another cluster than recorded, if two contexts lead to the same cluster, or
-    if a data plane belongs to another control plane.
+    The result has the ``known`` UIDs. If the module works on the control plane, it also has those of all data planes
+    that are not marked. Raises ModuleError if a context leads to another cluster than recorded, if two contexts lead to
+    the same cluster, or if a data plane belongs to another control plane.
     """
     contexts, namespace = Contexts(module.params), module.params["operator_namespace"]
     record, path = read_record(control, namespace), f"/api/v1/namespaces/{namespace}"
     if client is control:
-        marked = read_unavailable_contexts(control, namespace)  # modules that write to these check them themselves
+        marked = read_unavailable_contexts(control, namespace)  # a module that writes to a marked cluster checks it
         names = [context for context in contexts.data if context not in marked]
         answers = _read_data_planes(contexts, names, path, unrecorded=record is None)
     else:
@@ -125,14 +139,18 @@ def _check_record(module: Module, client: Client, control: Client, known: Mappin
     findings += rules.check_recorded_clusters(observed, record or {}, contexts.control, contexts.may_be_control_plane)
     findings += rules.check_control_plane(uids[contexts.control], named_uids, recorded=record is not None)
     _require_none(client.context, findings)
-    # One that does not respond now may do so later.
+    # A data plane that does not respond now may respond later, and must then have its recorded UID.
     return {context: entry["uid"] for context, entry in (record or {}).items() if context in names} | uids
 
 
 def _read_data_planes(
     contexts: Contexts, names: Sequence[str], path: str, *, unrecorded: bool
 ) -> dict[str, tuple[str, str]]:
-    """Each context that responds → its UID, and that of the control plane which its namespace at ``path`` names."""
+    """Map each data plane that responds to its UID, and to the UID of the control plane that it belongs to.
+
+    ``path`` is the API path of the operator's namespace, whose annotation has the second UID. If the control plane has
+    no record of contexts (``unrecorded``), a data plane that does not respond causes ModuleError.
+    """
 
     def query(context: str) -> tuple[str, str]:
         client = contexts.client(context)
@@ -149,6 +167,7 @@ def _read_data_planes(
 
 
 def _require_none(context: str, findings: Sequence[Finding]) -> None:
+    """Raise ModuleError that lists these findings and refuses to write to the context, if there are any."""
     if findings:
         lines = "\n".join(f"  {finding}" for finding in findings)
         raise ModuleError(f"{context}: cannot write to this context, and nothing was written:\n{lines}")

@@ -1,9 +1,9 @@
 # Private to this collection.
-"""The keeper: a program in a data plane that gives the members of one database their Pods back.
+"""Run the keeper, a program in a data plane that gives the members of one database their Pods back.
 
 The operator cannot create a Pod while the control plane is down, or while another data plane is dead and not marked.
 And it never replaces a Pod that has ended. So the keeper saves the Pod of each member in a ConfigMap, deletes a Pod
-that has ended, and creates the saved one if the operator does not create any.
+that has ended, and creates the saved Pod if the operator does not create any.
 
 Kubernetes allows only one Pod of a name, and the keeper never forces a deletion. So no member can run twice.
 
@@ -30,9 +30,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 Body = dict[str, Any]  # an object of Kubernetes
-# The keys of the ConfigMap are the name of a member and one of these. Playbooks write the second, with their reason.
+# A key of the ConfigMap is the name of a member with one of these suffixes. Playbooks write PAUSED, with their reason.
 SAVED, PAUSED = ".json", ".paused"
-OPERATOR_SECONDS = 15.0  # in which the operator can create a Pod first
+OPERATOR_SECONDS = 15.0  # the keeper waits so long, so that the operator can create a missing Pod first
 LOG_FORMAT = "%(asctime)s %(levelname)s: %(message)s"
 _LONGEST_WAIT_SECONDS = 900.0
 _ROUND_SECONDS, _REQUEST_SECONDS = 3.0, 10.0
@@ -44,15 +44,15 @@ _logger = logging.getLogger(__name__)
 
 
 class Saved(NamedTuple):
-    """What the keeper has last seen of a member."""
+    """Hold the Pod of a member as the keeper has saved it, with the UIDs of that Pod and of its claim."""
 
     claim_uid: str
     pod_uid: str
-    pod: Body  # as it can be created again
+    pod: Body  # the manifest from which the Pod can be created again
 
 
 class Seen(NamedTuple):
-    """What exists of a member now."""
+    """Hold what the keeper finds of a member in one round. What does not exist is None."""
 
     claim: Body | None
     pod: Body | None
@@ -61,6 +61,8 @@ class Seen(NamedTuple):
 
 
 class Step(Enum):
+    """Name what the keeper can do with the Pod of a member in one round."""
+
     NOTHING = "nothing"
     SAVE = "save"
     DELETE = "delete"
@@ -68,25 +70,28 @@ class Step(Enum):
 
 
 def get_claim_name(member: str) -> str:
+    """Return the name of a member's PersistentVolumeClaim, such as ``data-db-postgresql-0``."""
     return f"data-{member}"
 
 
 def has_ended(pod: Mapping[str, Any]) -> bool:
-    """Check whether a Pod will never run again, for example after the shutdown of its node."""
+    """Return whether a Pod will never run again, for example after the shutdown of its node."""
     return (pod.get("status") or {}).get("phase") in ("Failed", "Succeeded")
 
 
 def _is_being_deleted(body: Body) -> bool:
+    """Return whether an object has a ``deletionTimestamp``."""
     return "deletionTimestamp" in body["metadata"]
 
 
 def is_ready(pod: Body) -> bool:
+    """Return whether the condition Ready of a Pod is true."""
     conditions = (pod.get("status") or {}).get("conditions") or []
     return any(each["type"] == "Ready" and each["status"] == "True" for each in conditions)
 
 
 def make_saved(claim: Body, pod: Body) -> Saved:
-    """Return the record of a Pod, with only the fields that a new Pod may have."""
+    """Return what the keeper saves of a member: two UIDs, and its Pod with only the fields that a new Pod may have."""
     metadata = pod["metadata"]
     labels = {key: value for key, value in metadata.get("labels", {}).items() if key != _ROLE_LABEL}
     # With blockOwnerDeletion, some API servers demand a right on the owner, whose kind a data plane does not know.
@@ -102,7 +107,7 @@ def make_saved(claim: Body, pod: Body) -> Saved:
 
 
 def parse_saved(data: Mapping[str, str], member: str) -> Saved | None:
-    """Return the record of this member in the data of the ConfigMap, or None if it has no valid one."""
+    """Return the saved Pod of a member from the data of the keeper's ConfigMap, or None if it is missing or invalid."""
     try:
         saved = Saved(**json.loads(data[member + SAVED]))
         return saved if saved.pod["metadata"]["name"] == member else None
@@ -111,8 +116,13 @@ def parse_saved(data: Mapping[str, str], member: str) -> Saved | None:
 
 
 def choose_step(seen: Seen) -> Step:
-    """Decide what to do for one member."""
-    # A claim that is being deleted lasts as long as its Pod, so even a Pod that has ended may be keeping the last copy.
+    """Decide whether the keeper saves, deletes or creates the Pod of a member, or does nothing.
+
+    Nothing is done unless the member's claim exists and is not being deleted. A missing Pod is only created for the
+    claim with which it was saved. A Pod that has ended is deleted once it is saved. For a paused member, the Pod is
+    only saved.
+    """
+    # A claim that is being deleted lasts as long as its Pod, so even an ended Pod may be keeping the only data left.
     if seen.claim is None or _is_being_deleted(seen.claim):
         return Step.NOTHING
     if seen.pod is None:
@@ -128,19 +138,20 @@ def choose_step(seen: Seen) -> Step:
 def choose_wait(attempts: int) -> float:
     """Return the seconds for which a Pod must be missing before the keeper creates it.
 
-    ``attempts`` is the number of Pods that it has created since one was last ready. The operator deletes such a Pod at
-    once if somebody has stopped the database, and the keeper should not fight with it.
+    ``attempts`` is the number of Pods that the keeper has created since one was last ready. From three attempts on, the
+    wait of 15 seconds doubles each time, up to 15 minutes. The reason is that the operator deletes such a Pod at once
+    if somebody has stopped the database, and the keeper should not fight with the operator.
     """
     return min(_LONGEST_WAIT_SECONDS, OPERATOR_SECONDS * 2.0 ** min(max(0, attempts - 2), 10))
 
 
 def parse_problem(log: str) -> str:
-    """Return why the keeper has failed in its latest round, or an empty text. ``log``: the last line of its log."""
+    """Return why a keeper has failed in its latest round, from the last line of its log, or "" if it has not."""
     return log.partition(" WARNING: ")[2].strip()
 
 
 def _parse_refusal(answer: bytes) -> str:
-    """Return the reason that the API server has given, in one line."""
+    """Return the reason in an error response of the API server, as one line."""
     text = answer.decode(errors="replace")
     with suppress(LookupError, TypeError, ValueError):
         text = str(json.loads(text)["message"])
@@ -148,14 +159,18 @@ def _parse_refusal(answer: bytes) -> str:
 
 
 class Api:
-    """The API server of this cluster, for the objects in the namespace of this Pod."""
+    """Send requests to the API server of this cluster, for the objects in the namespace of the keeper's Pod."""
 
     def __init__(self) -> None:
         self._root = f"/api/v1/namespaces/{(_ACCOUNT / 'namespace').read_text()}"
         self._connection: HTTPSConnection | None = None
 
     def call(self, method: str, path: str, body: Body | None = None) -> Body | None:
-        """Return the answer, or None if there is no such object or somebody else was first. Raises OSError."""
+        """Send one request with the keeper's token, and return the object with which the API server answers.
+
+        ``path`` is relative to the namespace, such as ``pods/db-postgresql-0``. Returns None if the object does not
+        exist (404), or if somebody else has created or replaced it first (409). Raises OSError for any other failure.
+        """
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         headers = {"Authorization": f"Bearer {(_ACCOUNT / 'token').read_text()}", "Content-Type": kind}
         connection, self._connection = self._connection or self._connect(), None
@@ -175,6 +190,7 @@ class Api:
 
     @staticmethod
     def _connect() -> HTTPSConnection:
+        """Return a new HTTPS connection to the API server that trusts the CA of the Pod's ServiceAccount."""
         context = ssl.create_default_context(cafile=_ACCOUNT / "ca.crt")
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # the CAs of older clusters lack extensions that it demands
         address = (os.environ["KUBERNETES_SERVICE_HOST"], int(os.environ["KUBERNETES_SERVICE_PORT"]))
@@ -183,23 +199,26 @@ class Api:
 
 @dataclass
 class Keeper:
-    """Keeps one member."""
+    """Watch one member, save its Pod, and replace the Pod when it has ended or is missing."""
 
     api: Api
     config_map: str
     member: str
-    missing_since: float | None = None  # by the monotonic clock
+    missing_since: float | None = None  # since when the Pod is missing, by the monotonic clock
     attempts: int = 0  # see choose_wait
 
     def read(self) -> Seen:
-        """Read the claim before the Pod, so that an old Pod is never saved for a new claim. Raises OSError."""
+        """Read the member's claim, its Pod, its saved Pod and whether it is paused. Raises OSError.
+
+        The claim is read before the Pod, so that an old Pod is never saved for a new claim.
+        """
         claim = self.api.call("GET", f"persistentvolumeclaims/{get_claim_name(self.member)}")
         pod = self.api.call("GET", f"pods/{self.member}")
         data = (self.api.call("GET", f"configmaps/{self.config_map}") or {}).get("data", {})
         return Seen(claim, pod, parse_saved(data, self.member), is_paused=self.member + PAUSED in data)
 
     def take_step(self) -> None:
-        """Look at the member once, and do what it needs. Raises OSError."""
+        """Read the state of the member once, and save, delete or create its Pod if that is due. Raises OSError."""
         seen = self.read()
         step = choose_step(seen)
         if seen.pod and is_ready(seen.pod):
@@ -217,6 +236,7 @@ class Keeper:
             self._create_when_due(seen.saved)
 
     def _create_when_due(self, saved: Saved) -> None:
+        """Create the saved Pod if the member has had no Pod for as long as ``choose_wait`` demands."""
         if self.missing_since is None:
             self.missing_since = time.monotonic()
         if time.monotonic() - self.missing_since < choose_wait(self.attempts):
@@ -228,9 +248,10 @@ class Keeper:
 
 
 def take_round(keepers: Sequence[Keeper], *, has_failed: bool) -> bool:
-    """Take a step for each member, and return whether one has failed. ``has_failed``: in the round before.
+    """Let each keeper take one step for its member, log the failures, and return whether there were any.
 
-    The log ends with a warning for as long as steps fail, and status reports that.
+    ``has_failed`` is the result of the round before. The log ends with a warning for as long as steps fail, and the
+    playbook status reports that warning.
     """
     problems = []
     for keeper in keepers:
@@ -246,6 +267,7 @@ def take_round(keepers: Sequence[Keeper], *, has_failed: bool) -> bool:
 
 
 def main() -> None:
+    """Keep the members that the command line names, with 3 seconds between rounds, until a signal ends the program."""
     logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # the first process of a container would ignore it
     config_map, *members = sys.argv[1:]

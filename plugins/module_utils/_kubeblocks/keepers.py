@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Creates, pauses, checks and deletes the keepers of databases. See keeper_pod.py for what they do."""
+"""Create, pause, check and delete the keepers of databases.
+
+keeper_pod.py says what a keeper does.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +43,7 @@ _PAUSE_SECONDS = 90.0  # for all requests to one cluster
 
 
 def _get_path(kind: str, namespace: str, name: str) -> str:
+    """Return the API path of one of the objects of a keeper."""
     return f"{collection_path(KINDS[kind], kind, namespace)}/{name}"
 
 
@@ -50,9 +54,11 @@ def _read_data(client: Client, database: Database) -> dict[str, str] | None:
 
 
 def update_keepers(module: Module, databases: Sequence[Database]) -> dict[str, Any]:
-    """Give these databases a keeper in each data plane that is not marked, and return the result of a module.
+    """Create or update the keepers of these databases in each unmarked data plane in which they have members.
 
-    Raises ApiError and ModuleError.
+    This also sets the pauses that the record of restores demands, and waits until each keeper runs and has saved the
+    Pods. Returns ``changed``, ``objects`` and ``diff``. In check mode, nothing is written. Raises ApiError, and
+    ModuleError if an object is foreign or a keeper does not work in time.
     """
     if not databases:
         return summarize_steps([])
@@ -75,7 +81,7 @@ def update_keepers(module: Module, databases: Sequence[Database]) -> dict[str, A
 
 
 def _plan_keeper(client: Client, database: Database, image: str, settings: PodSettings) -> list[Change]:
-    """Return the objects of the keeper that this cluster lacks. Raises ModuleError if one is somebody else's."""
+    """Return the changes that a keeper's objects need in one cluster, or raise ModuleError if one is foreign."""
     desired = make_keeper(database, client.context, image, settings)
     observed = [client.get(object_path(body)) for body in desired]
     require_own_objects(client.context, observed)
@@ -95,8 +101,10 @@ def follow_restores(
 ) -> dict[str, Client]:
     """Pause or resume the keepers of these databases, as the record of restores says.
 
-    Returns the clients of the clusters that have members and respond, so that the caller waits for no other one.
-    Skips a cluster that does not respond, or is not the recorded one, and warns of one that fails later.
+    In a marked cluster, this also deletes the Pods of paused members that have not started yet. It skips a cluster that
+    does not respond or is not the recorded cluster, and warns of a cluster that fails later.
+
+    Returns the clients of the clusters that have members and respond, so that the caller waits for no other cluster.
     Raises ApiError for the control plane.
     """
     namespace = module.params["operator_namespace"]
@@ -140,9 +148,10 @@ def withdraw_pods(module: Module, client: Client, database: Database, restores: 
 
 
 def update_pauses(module: Module, client: Client, database: Database, restores: Restores) -> bool:
-    """Pause the keeper for the members that must not start with their old data, and let it keep all others.
+    """Pause a database's keeper for the members that must not start with their old data, and resume it for others.
 
-    Returns whether anything was different. Raises ApiError.
+    Returns whether a pause had to change, which is never so in a cluster without a keeper. In check mode, nothing is
+    written. Raises ApiError.
     """
     data = _read_data(client, database)
     if data is None:
@@ -222,7 +231,10 @@ def _read_problem(client: Client, namespace: str, deployment: Mapping[str, Any])
 
 
 def delete_keeper(client: Client, database: Database) -> None:
-    """Delete the keeper of a database in one data plane. Its Pod loses its rights at once. Raises ApiError."""
+    """Delete all objects of a database's keeper in one data plane, except objects without the label of a keeper.
+
+    The keeper's Pod loses its rights at once. Raises ApiError.
+    """
     namespace, name = database.namespace, get_keeper_name(database)
     for kind in KINDS:
         body = client.get(_get_path(kind, namespace, name))
@@ -231,7 +243,10 @@ def delete_keeper(client: Client, database: Database) -> None:
 
 
 def list_keepers(client: Client) -> list[Database]:
-    """Return the databases that have a keeper in this data plane, with their names only. Raises ApiError."""
+    """Return the databases that have a keeper in this data plane.
+
+    Only the namespace, the name and the component of each database are set. Raises ApiError.
+    """
     selector = f"{make_selector(OWN_LABELS)},{KEEPER_LABEL}"
     found = client.list(collection_path("v1", "ConfigMap"), metadata_only=True, labels=selector)
     return [parse_keeper(body["metadata"]) for body in found]

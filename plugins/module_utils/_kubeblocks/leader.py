@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Moves the leader of a database, in the same way for all engines."""
+"""Move the leader of a database, in the same way for all engines."""
 
 from __future__ import annotations
 
@@ -16,23 +16,28 @@ from .rules.leader import Candidate, LeaderChoice, choose_leader
 
 @dataclass
 class LeaderMove(ABC):
-    """A leader that may have to move. ``marked``: contexts to which it must not move, although it may be there.
-    ``avoided``: contexts in which it should not be. ``requested``: the Pod that should lead. ``clients``: by
-    context."""
+    """Decide whether the leader of a database must move, and move it. Each engine has a subclass."""
 
-    clients: Mapping[str, Client]
+    clients: Mapping[str, Client]  # by context
     database: Database
-    marked: Collection[str] = ()
-    avoided: Collection[str] = ()
-    requested: str = ""
+    marked: Collection[str] = ()  # the contexts to which the leader must not move, although it may be there
+    avoided: Collection[str] = ()  # the contexts in which the leader should not be
+    requested: str = ""  # the Pod that should lead, if any
     credentials: Credentials | None = None
 
     def choose(self) -> LeaderChoice:
-        """Read the state of all members, and decide. Raises ApiError if the database requires a user."""
+        """Read the state of all members, and decide whether the leader must move, and to which member.
+
+        Raises ApiError if the database requires a user.
+        """
         return choose_leader(self.read_candidates(), self.avoided, self.requested)
 
     def apply(self, choice: LeaderChoice) -> LeaderChoice:
-        """Move the leader if the choice has a target. Returns the choice after that. Raises ApiError."""
+        """Move the leader to the target of a choice, and return a choice with the leader after that.
+
+        A choice without a target is returned as it is. Raises ApiError if the handover fails, unless the leader has
+        ended up in an acceptable place all the same.
+        """
         if not (choice.leader and choice.target):
             return choice
         try:
@@ -46,9 +51,15 @@ class LeaderMove(ABC):
 
     @abstractmethod
     def read_candidates(self) -> list[Candidate]:
-        """One for each Pod of the database. One in a marked context has a ``problem``, unless it leads. These come
-        last, because the first leader counts."""
+        """Ask the members for their state, and return a candidate for each Pod of the database.
+
+        A candidate in a marked context has a ``problem``, unless it leads. The candidates in marked contexts must come
+        last, because the first leader in the list counts.
+        """
 
     @abstractmethod
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
-        """Returns the new leader: the target, or one that is as good. Raises ApiError."""
+        """Make the leader hand over to the target, and return the new leader. Raises ApiError.
+
+        The new leader is the target, or another member that is as good.
+        """

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Reads and writes the links to members with load balancers: see rules/links.py."""
+"""Read, check and write the links to members behind load balancers.
+
+rules/links.py explains what a link is.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +35,7 @@ _SECONDS = 30.0
 
 
 def _list_objects(client: Client, links: Iterable[Link]) -> dict[Key, dict[str, Any]]:
+    """Return all Services and EndpointSlices of one cluster in the namespaces of the links that concern it."""
     concerned = [link for link in links if link.is_needed_in(client.context) or link.context == client.context]
     namespaces = {link.database.namespace for link in concerned}
     bodies = [
@@ -43,19 +47,27 @@ def _list_objects(client: Client, links: Iterable[Link]) -> dict[Key, dict[str, 
 
 
 def read_objects(clients: Mapping[str, Client], links: Sequence[Link]) -> Objects:
-    """Raises ApiError."""
+    """Return the Services and EndpointSlices in the namespaces of these links, from each of these clusters.
+
+    The result is keyed by context, and then by kind, namespace and name. Raises ApiError.
+    """
     return {context: _list_objects(client, links) for context, client in clients.items()}
 
 
 def check_links(clients: Mapping[str, Client], links: Sequence[Link]) -> list[str]:
-    """A line for each that is wrong in the clusters that respond."""
+    """Return a line for each fault of these links or their load balancers, in the clusters that respond."""
     objects = query_all(clients if links else (), lambda name: _list_objects(clients[name], links), _SECONDS)[0]
     return find_wrong_links(links, objects)
 
 
 def update_links(module: Module, clients: Mapping[str, Client], links: Sequence[Link], check: Check) -> dict[str, Any]:
-    """And wait for the addresses. A member without one does not keep the others from theirs. ``check``: gets the
-    objects before each write. Raises ApiError and ModuleError."""
+    """Write these links in all given clusters, and wait until the load balancer of each member there has an address.
+
+    A member without an address does not keep the other members from getting their links. ``check`` gets the objects
+    that were read before each round of writes, and can raise an error to prevent the writes. Returns ``changed``,
+    ``objects`` and ``diff``. In check mode, nothing is written or awaited. Raises ApiError, and ModuleError if an
+    object is foreign or an address is missing after the option ``wait_timeout``.
+    """
     changes, local = list[Change](), [link for link in links if link.context in clients]
 
     def find_missing() -> list[str]:
@@ -78,6 +90,7 @@ def update_links(module: Module, clients: Mapping[str, Client], links: Sequence[
 
 
 def _explain(client: Client, link: Link, objects: Objects) -> str:
+    """Return a line that says why the load balancer of a link's member has no usable address."""
     service = link.find_balancer(objects)
     reasons = find_missing_addresses(client, [service]) if service else []
     return (
@@ -88,7 +101,12 @@ def _explain(client: Client, link: Link, objects: Objects) -> str:
 def update_remote_links(
     module: Module, clients: Mapping[str, Client], links: Sequence[Link], objects: Objects
 ) -> list[Change]:
-    """Those to members in other clusters than these stay as they are. Raises ApiError and ModuleError."""
+    """Point the links in the other clusters to the present address of each member's load balancer.
+
+    ``objects`` is the result of ``read_objects``. A link stays as it is if ``objects`` has no address for its member,
+    for example because the member's cluster was not read. Returns the changes, which are not written in check mode.
+    Raises ApiError, and ModuleError if an object is foreign.
+    """
     changes = list[Change]()
     for link, (context, client) in product(links, clients.items()):
         address = link.find_address(objects)
@@ -102,7 +120,10 @@ def update_remote_links(
 def _write(
     module: Module, client: Client, objects: Mapping[Key, dict[str, Any]], bodies: Sequence[dict[str, Any]]
 ) -> list[Change]:
-    """``bodies``: a Service, and what is deleted with it."""
+    """Write the objects of one link if any of them is missing or changed, and return the changes.
+
+    The first of ``bodies`` is the Service. It becomes the owner of the others, so that they are deleted with it.
+    """
     observed = [objects.get(get_key(body)) for body in bodies]
     require_own_objects(client.context, observed)
     changes = [Change(one, body) for one, body in zip(observed, bodies, strict=True) if not is_intact(one, body)]

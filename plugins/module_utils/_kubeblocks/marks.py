@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The record of marks in the control plane: who marked which context when and why, and what was known then."""
+"""Read and write the record of marks in the control plane, and find the contexts that are unavailable.
+
+The record says who marked which context when and why, and what was known then.
+"""
 
 from __future__ import annotations
 
@@ -32,20 +35,27 @@ Marks = dict[str, dict[str, Any]]  # context → its entry
 
 
 def read_marks(client: Client, namespace: str) -> Marks:
-    """Context → ``state``, ``by``, ``since``, ``why``, ``verdict``, ``evidence`` (SHA-256 of the samples),
-    ``witnesses``, ``previous`` (marked before), ``accepted`` (risks), ``engine``, ``behind`` (why the Helm release does
-    not have the mark, or empty), ``databases`` (name → ``members``, ``claims``, ``cluster``) and ``stand_ins``."""
+    """Return the record of marks, which maps each context to its entry and is empty if nothing is recorded.
+
+    An entry has, among others, ``state``, ``by``, ``since``, ``why``, ``verdict``, ``evidence`` (the SHA-256 of the
+    samples), ``witnesses`` (the vantages), ``previous`` (the contexts that were marked before), ``accepted`` (risks),
+    ``engine`` (the method by which the operator was updated), ``behind`` (why the Helm release does not have the mark,
+    or ""), ``databases`` (by key, each with ``members``, ``claims`` and ``cluster``) and ``stand_ins``. Raises
+    ApiError, and ModuleError if the content is invalid.
+    """
     return _read_marks_and_history(client, namespace)[0]
 
 
 def get_active_marks(marks: Marks) -> list[str]:
-    """The contexts that must be marked, whatever the operator's arguments say."""
+    """Return the contexts in the record of marks, except those whose mark is being removed.
+
+    These contexts must count as marked, whatever the operator's arguments say.
+    """
     return [context for context, entry in marks.items() if entry["state"] != STATE_UNMARKING]
 
 
 def get_unavailable_contexts(marks: Marks, deployments: Sequence[Mapping[str, Any]]) -> list[str]:
-    """The contexts to treat as unavailable: those in the record, and those disabled in one of the operator's
-    Deployments.
+    """Return the contexts that have an active mark in the record, or are disabled in a Deployment of the operator.
 
     The values of the Helm release are not used, since they may be older than both.
     """
@@ -53,40 +63,57 @@ def get_unavailable_contexts(marks: Marks, deployments: Sequence[Mapping[str, An
 
 
 def get_contexts_to_disable(marks: Marks, deployments: Sequence[Mapping[str, Any]]) -> list[str]:
-    """The contexts that an update of the operator must keep disabled.
+    """Return the contexts that an update of the operator must keep disabled.
 
-    A failover that was interrupted before it changed the operator is left out: its evidence is old, and the cluster may
-    have recovered. Only a new failover may complete it.
+    These are the unavailable contexts, except those whose failover was interrupted before it changed the operator. The
+    evidence of such a failover is old, and the cluster may have recovered. Only a new failover may complete it.
     """
     finished = {context: entry for context, entry in marks.items() if entry["state"] != STATE_MARKING}
     return get_unavailable_contexts(finished, deployments)
 
 
 def read_contexts_to_disable(client: Client, namespace: str) -> list[str]:
-    """The same, read from the control plane."""
+    """Read from the control plane which contexts an update of the operator must keep disabled.
+
+    ``get_contexts_to_disable`` has the rule. Raises ApiError, and ModuleError if the record of marks is invalid.
+    """
     return get_contexts_to_disable(read_marks(client, namespace), list_operator_deployments(client, namespace))
 
 
 def read_unavailable_contexts(client: Client, namespace: str) -> list[str]:
-    """The same, read from the control plane."""
+    """Read from the control plane which contexts are marked, in the record of marks or in the operator's arguments.
+
+    Raises ApiError, and ModuleError if the record of marks is invalid.
+    """
     return get_unavailable_contexts(read_marks(client, namespace), list_operator_deployments(client, namespace))
 
 
 def list_unmarked(params: Mapping[str, Any], control: Client) -> list[str]:
-    """The data planes of a module's ``contexts`` that are not marked as unavailable."""
+    """Return the data planes in the module option ``contexts`` that are not marked as unavailable.
+
+    The marks are read from the control plane. Raises ApiError, and ModuleError if the record of marks is invalid.
+    """
     marked = read_unavailable_contexts(control, params["operator_namespace"])
     return [context for context in Contexts(params).data if context not in marked]
 
 
 def connect_unmarked(module: Module) -> dict[str, Client]:
-    """Clients for those data planes."""
+    """Return a client for each data plane that is not marked as unavailable, by context.
+
+    The module's own context must be the control plane, from which the marks are read. Raises ApiError, and ModuleError
+    if the record of marks is invalid.
+    """
     contexts = Contexts(module.params)
     return {name: contexts.client(name) for name in list_unmarked(module.params, module.client())}
 
 
 def read_mark_state(client: Client, namespace: str, deployments: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    """``marked``: contexts to treat as unavailable. ``marks``: the record of active marks. ``disabled_contexts``:
-    Deployment → contexts that are disabled in it. ``operator_contexts``: contexts that the operator manages."""
+    """Read the record of marks, and return it together with the contexts in the operator's Deployments.
+
+    ``marked`` lists the contexts to treat as unavailable. ``marks`` has the entries of the active marks by context.
+    ``disabled_contexts`` maps each Deployment to the contexts that are disabled in it. ``operator_contexts`` lists the
+    contexts that the operator manages. Raises ApiError, and ModuleError if the record is invalid.
+    """
     recorded = read_marks(client, namespace)
     return {
         "marked": get_unavailable_contexts(recorded, deployments),
@@ -104,8 +131,12 @@ def write_marks(
     *,
     dry_run: bool = False,
 ) -> None:
-    """Write these marks and add ``new_events`` to the history. Nothing is written if nothing changes. A dry run raises
-    ApiError if the API server would not accept them, for example because there are too many databases."""
+    """Replace the record of marks with these marks, and add ``new_events`` to its history of the last 20 events.
+
+    Nothing is written if nothing changes. Raises ApiError if the API server does not accept the record, for example
+    because there are too many databases. With ``dry_run``, the API server only checks that. Raises ModuleError if the
+    existing record is invalid.
+    """
     before, history = _read_marks_and_history(client, namespace)
     after = [*history, *new_events][-_MAX_HISTORY:]
     if (before, history) == (marks, after):
@@ -120,12 +151,15 @@ def write_marks(
 
 
 def hash_samples(samples: Any) -> str:
-    """Links a mark to the health samples that it was based on."""
+    """Return the SHA-256 of health samples, which ties a mark to the observations that it was based on."""
     return hashlib.sha256(json.dumps(samples, sort_keys=True, default=str).encode()).hexdigest()
 
 
 def encode_marks(marks: Marks, history: Sequence[Any]) -> dict[str, dict[str, str]]:
-    """The content of the ConfigMap."""
+    """Return the ``data`` of the ConfigMap that holds the marks and their history as JSON.
+
+    Marks of more than 1,000,000 bytes are compressed, and go into ``binaryData`` of the result instead.
+    """
     text, events = (json.dumps(value, indent=1, sort_keys=True) for value in (marks, history))
     if len(text) <= _MAX_TEXT_BYTES:
         return {"data": {"marks": text, "history": events}}
@@ -134,8 +168,10 @@ def encode_marks(marks: Marks, history: Sequence[Any]) -> dict[str, dict[str, st
 
 
 def decode_marks(config_map: Mapping[str, Any]) -> tuple[Marks, list[Any]]:
-    """Marks and history from the content of the ConfigMap. Raises ValueError, KeyError, TypeError, AttributeError or
-    OSError if it is invalid."""
+    """Return the marks and their history from the ConfigMap. Both are empty if the ConfigMap has no data.
+
+    Raises ValueError, KeyError, TypeError, AttributeError, OSError or EOFError if the content is invalid.
+    """
     data, compressed = config_map.get("data") or {}, (config_map.get("binaryData") or {}).get("marks.gz")
     text = gzip.decompress(base64.b64decode(compressed)) if compressed else data.get("marks", "{}")
     marks = {context: {**entry, "state": str(entry["state"])} for context, entry in json.loads(text).items()}
@@ -143,6 +179,7 @@ def decode_marks(config_map: Mapping[str, Any]) -> tuple[Marks, list[Any]]:
 
 
 def _read_marks_and_history(client: Client, namespace: str) -> tuple[Marks, list[Any]]:
+    """Read the marks and their history from the control plane, or raise ModuleError if they are invalid."""
     config_map = client.get(f"/api/v1/namespaces/{namespace}/configmaps/{MARKS_CONFIG_MAP}")
     try:
         return decode_marks(config_map or {})

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Finds the Pods of a database, and lets its engine ask each of them."""
+"""Find the Pods of a database, and let its engine ask each member for its state."""
 
 from __future__ import annotations
 
@@ -39,19 +39,23 @@ MEMBERS_OPTIONS: dict[str, Any] = {
 def read_members(
     client: Client, database: Database, container: str, ask: Callable[..., MemberState | None], timeout: float = 4.0
 ) -> list[MemberSample]:
-    """State of the members in one context. ``ask``: Engine.read_member. ``timeout``: seconds for one command."""
+    """Return a sample of each member of a database that has a Pod in one data plane.
+
+    ``ask`` is a function like ``Engine.read_member``, and ``timeout`` is the number of seconds for one command. A
+    member that does not respond gets a sample with an ``error``. Raises ApiError if the Pods cannot be listed.
+    """
     pods = list_member_pods(client, database.namespace, database.name, database.component)
     return [query_member(client, pod, container, ask, timeout) for pod in pods]
 
 
 def list_member_pods(client: Client, namespace: str, name: str, component: str) -> list[dict[str, Any]]:
-    """The Pods of one component of a Cluster in this context."""
+    """Return the Pods in one data plane that have the labels of this component of a Cluster. Raises ApiError."""
     labels = Database(namespace, name, component).labels
     return client.list(f"/api/v1/namespaces/{namespace}/pods", labels=make_selector(labels))
 
 
 def has_members(client: Client, database: Database) -> bool:
-    """Whether this cluster has a Pod or a volume of it."""
+    """Return whether a cluster has a Pod or a PersistentVolumeClaim of this database. Raises ApiError."""
     paths = [collection_path("v1", kind, database.namespace) for kind in ("Pod", "PersistentVolumeClaim")]
     return any(client.list(path, metadata_only=True, labels=make_selector(database.labels)) for path in paths)
 
@@ -59,6 +63,13 @@ def has_members(client: Client, database: Database) -> bool:
 def query_member(
     client: Client, pod: Mapping[str, Any], container: str, ask: Callable[..., MemberState | None], timeout: float
 ) -> MemberSample:
+    """Ask the member in a Pod for its state, and return that state together with the facts of the Pod.
+
+    ``ask`` is a function like ``Engine.read_member``, and ``timeout`` is the number of seconds for one command. The
+    member is only asked if its container runs. Without an answer, ``error`` of the sample says why, and no ApiError is
+    raised. ``is_unknown`` is set if a running member did not answer, and ``is_evicted`` if a member answered while its
+    Pod is being deleted.
+    """
     sample: MemberSample = {
         "context": client.context,
         "pod": pod["metadata"]["name"],

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Gives a new cluster the objects of a database that the operator does not create there again."""
+"""Give a new cluster the ConfigMaps and Services of a database that the operator does not create there again."""
 
 from __future__ import annotations
 
@@ -22,8 +22,12 @@ _SECONDS = 30.0
 def find_missing_objects(
     module: Module, control: Client, clients: Mapping[str, Client], database: Database
 ) -> list[tuple[str, dict[str, Any]]]:
-    """Context and body of each object to create. ``clients``: of the clusters with members. Those that do not respond
-    are left out. Raises ModuleError if members need an object that a person has to accept first."""
+    """Return the context and the manifest of each ConfigMap or Service to copy into a cluster that lacks it.
+
+    ``clients`` are those of the clusters with members, and clusters that do not respond are left out. An object on
+    which the clusters do not agree causes a warning. If the members need that object, ModuleError is raised until a
+    person accepts it. Raises ApiError for the control plane.
+    """
     objects, _errors = query_all(clients, lambda context: _list_objects(clients[context], database), _SECONDS)
     owners, clusters = read_owners(control, database), len({*map(database.get_context, database.pods)})
     copies, doubts = plan_copies(
@@ -37,7 +41,10 @@ def find_missing_objects(
 
 
 def read_owners(control: Client, database: Database) -> set[str]:
-    """The UIDs of the objects in the control plane for which the operator creates others in the data planes."""
+    """Return the UIDs of a database's Component and InstanceSet in the control plane, as far as they exist.
+
+    These two own the objects that the operator creates in the data planes. Raises ApiError.
+    """
     paths = [
         f"{collection_path(api_version, kind, database.namespace)}/{database.workload}"
         for kind, api_version in OWNER_KINDS.items()
@@ -46,13 +53,18 @@ def read_owners(control: Client, database: Database) -> set[str]:
 
 
 def describe_copy(context: str, body: Mapping[str, Any]) -> str:
+    """Return the line that tells the user that an object is copied into this context from the other clusters."""
     return f"{context}: create {body['kind']} {body['metadata']['name']}, which the other clusters have"
 
 
 def create_missing_objects(
     module: Module, control: Client, clients: Mapping[str, Client], database: Database
 ) -> list[str]:
-    """Returns what was created, a line each. Raises ApiError."""
+    """Create the ConfigMaps and Services of a database in each cluster that lacks them, and return a line for each.
+
+    This writes in check mode too. Raises ApiError, and ModuleError if the members need an object that a person must
+    accept first.
+    """
     created = []
     for context, body in find_missing_objects(module, control, clients, database):
         clients[context].create(collection_path("v1", body["kind"], database.namespace), body)
@@ -62,6 +74,7 @@ def create_missing_objects(
 
 
 def _list_objects(client: Client, database: Database) -> list[dict[str, Any]]:
+    """Return the ConfigMaps and Services in one cluster that have the labels of a database or of its InstanceSet."""
     selectors = (database.labels, {"workloads.kubeblocks.io/instance": database.workload})
     found = {}
     for kind in _KINDS:

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The operator's Deployments and their multi-cluster arguments."""
+"""Read the operator's Deployments with their multi-cluster arguments, and check the operator's permissions."""
 
 from __future__ import annotations
 
@@ -16,8 +16,10 @@ from .rules.pod_settings import PodSettings, copy_pod_settings
 
 
 def list_operator_deployments(client: Client, namespace: str, release: str = "") -> list[dict[str, Any]]:
-    """The operator's Deployments with multi-cluster arguments: the manager and data protection. Without ``release``,
-    those of any release."""
+    """Return the operator's Deployments that have multi-cluster arguments: the manager and data protection.
+
+    If ``release`` is empty, the Deployments of any Helm release in the namespace count. Raises ApiError.
+    """
     path = f"/apis/apps/v1/namespaces/{namespace}/deployments"
     deployments = client.list(path, labels=f"app.kubernetes.io/instance={release}" if release else "")
     complete = [{**body, "apiVersion": "apps/v1", "kind": "Deployment"} for body in deployments]
@@ -25,8 +27,10 @@ def list_operator_deployments(client: Client, namespace: str, release: str = "")
 
 
 def list_installed_operators(client: Client) -> list[dict[str, str]]:
-    """The managers of KubeBlocks in all namespaces of a cluster: ``namespace``, ``release`` and ``version`` of the
-    chart."""
+    """Return ``namespace``, Helm ``release`` and chart ``version`` of each KubeBlocks installed in a cluster.
+
+    The facts come from the labels of the managers' Deployments in all namespaces. Raises ApiError.
+    """
     labels = "app.kubernetes.io/name=kubeblocks,app.kubernetes.io/component=apps"
     return [
         {
@@ -39,12 +43,15 @@ def list_installed_operators(client: Client) -> list[dict[str, str]]:
 
 
 def read_disabled_contexts(client: Client, namespace: str, release: str) -> list[str]:
-    """The contexts that are disabled in the running operator."""
+    """Read the operator's Deployments, and return the contexts that at least one of them disables. Raises ApiError."""
     return get_all_disabled_contexts(list_operator_deployments(client, namespace, release))
 
 
 def find_missing_operator_permissions(operator: Client, line: Line) -> list[Permission]:
-    """What the operator's credential lacks on a data plane."""
+    """Return the permissions that the operator needs in a data plane and does not have.
+
+    ``operator`` is a client for that data plane with the operator's own credential. Raises ApiError.
+    """
 
     def get_permissions() -> list[Permission]:
         is_openshift = operator.get("/apis/config.openshift.io") is not None
@@ -56,20 +63,20 @@ def find_missing_operator_permissions(operator: Client, line: Line) -> list[Perm
 
 
 def get_pod_settings(deployments: Sequence[Mapping[str, Any]]) -> PodSettings:
-    """What the operator's Pods need to start. Empty without a Deployment."""
+    """Return the settings with which the operator's Pods get a node and their images, or {} without a Deployment."""
     return copy_pod_settings(deployments[0]["spec"]["template"]["spec"]) if deployments else {}
 
 
 def get_operator_contexts(deployment: Mapping[str, Any] | None) -> list[str]:
-    """The contexts in the arguments of an operator's Deployment. Empty if there is no Deployment."""
+    """Return all contexts that the arguments of an operator's Deployment name, or an empty list for None."""
     return get_flag(get_arguments(deployment), CONTEXTS_FLAG) if deployment else []
 
 
 def get_all_disabled_contexts(deployments: Sequence[Mapping[str, Any]]) -> list[str]:
-    """The contexts that are disabled in at least one of the operator's Deployments."""
+    """Return the contexts that are disabled in at least one of the operator's Deployments."""
     return list(dict.fromkeys(context for body in deployments for context in get_disabled_contexts(body)))
 
 
 def get_disabled_contexts(deployment: Mapping[str, Any] | None) -> list[str]:
-    """The contexts that are disabled in the arguments of an operator's Deployment."""
+    """Return the contexts that the arguments of an operator's Deployment disable, or an empty list for None."""
     return get_flag(get_arguments(deployment), DISABLED_FLAG) if deployment else []

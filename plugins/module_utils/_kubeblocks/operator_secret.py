@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The Secret with the operator's kubeconfig, and a token for each context."""
+"""Read and update the Secret with the operator's kubeconfig and its token for each data plane."""
 
 from __future__ import annotations
 
@@ -36,8 +36,11 @@ _Result = TypeVar("_Result")
 
 
 def retry_conflicts(update: Callable[[], _Result]) -> _Result:
-    """Repeat an update of the Secret if it was changed in between, for example because the CronJob has renewed a
-    token."""
+    """Call ``update`` and return its result, with up to five attempts if it fails with a conflict (HTTP 409).
+
+    The operator's Secret can change between a read and a write, for example because the CronJob renews a token. The
+    last conflict and all other errors are passed on.
+    """
     attempts_left = 5
     while True:
         attempts_left -= 1
@@ -49,22 +52,27 @@ def retry_conflicts(update: Callable[[], _Result]) -> _Result:
 
 
 def read_operator_secret(client: Client, namespace: str, name: str) -> dict[str, Any] | None:
+    """Return the operator's Secret with its data still encoded, or None if it does not exist. Raises ApiError."""
     secret: dict[str, Any] | None = client.get(f"/api/v1/namespaces/{namespace}/secrets/{name}")
     return secret
 
 
 def list_secret_contexts(values: Mapping[str, str]) -> list[str]:
-    """The contexts that have a token in the Secret. ``values``: its decoded data."""
+    """Return the contexts that have a token in the decoded data of the operator's Secret."""
     return [key.removeprefix(TOKEN_KEY) for key in values if key.startswith(TOKEN_KEY)]
 
 
 def read_entries(values: Mapping[str, str], contexts: Sequence[str]) -> dict[str, dict[str, str]]:
-    """Context → ``server``, ``ca`` and ``token``, without contexts that have no complete entry in the Secret."""
+    """Map each of these contexts to its ``server``, ``ca`` and ``token`` in the operator's Secret.
+
+    ``values`` is the decoded data of the Secret. An entry may also have ``tls_name``. Contexts without a complete entry
+    are left out.
+    """
     return {context: entry for context in contexts if (entry := _read_entry(values, context))}
 
 
 def _read_entry(values: Mapping[str, str], context: str) -> dict[str, str] | None:
-    """None if something is missing."""
+    """Return the endpoint and the token of one context in the operator's Secret, or None if a part is missing."""
     try:
         clusters = json.loads(values.get("kubeconfig") or "{}").get("clusters", [])
         cluster = next(entry["cluster"] for entry in clusters if entry["name"] == context)
@@ -78,7 +86,10 @@ def _read_entry(values: Mapping[str, str], context: str) -> dict[str, str] | Non
 
 
 def make_secret(namespace: str, name: str, entries: Mapping[str, Mapping[str, str]]) -> dict[str, Any]:
-    """``entries``: context → ``server``, ``ca`` and ``token``, in the operator's order."""
+    """Return the manifest of the operator's Secret, with a kubeconfig and one token for each context.
+
+    ``entries`` maps each context to ``server``, ``ca`` and ``token``, in the order that the operator has.
+    """
     data = {"kubeconfig": render_kubeconfig(entries)}
     data |= {token_key(context): entry["token"] for context, entry in entries.items()}
     return {
@@ -91,11 +102,15 @@ def make_secret(namespace: str, name: str, entries: Mapping[str, Mapping[str, st
 
 
 def is_up_to_date(observed: Mapping[str, Any] | None, secret: Mapping[str, Any]) -> bool:
+    """Return whether the observed Secret has all fields of the desired Secret, and no further keys in its data."""
     return bool(observed and contains(observed, secret) and {*(observed.get("data") or {})} == {*secret["data"]})
 
 
 def write_secret(client: Client, observed: Mapping[str, Any] | None, secret: dict[str, Any]) -> None:
-    """Create the Secret, or change it if it is still as observed. Raises ApiError with a conflict if it is not."""
+    """Create the operator's Secret, or replace its data if the Secret is still as observed.
+
+    Raises ApiError, with the status 409 if somebody has created or changed the Secret in between.
+    """
     if observed is None:
         client.create(collection_path("v1", "Secret", secret["metadata"]["namespace"]), secret)
         return
@@ -105,12 +120,21 @@ def write_secret(client: Client, observed: Mapping[str, Any] | None, secret: dic
 
 
 def update_credentials(module: Module) -> dict[str, Any]:
-    """Update the Secret. Valid tokens are kept, the others are replaced."""
+    """Give the operator's Secret the address, the CA and a valid token of each data plane.
+
+    A token is replaced if it is missing, has passed half of its lifetime, or belongs to a deleted ServiceAccount. A
+    marked data plane that fails keeps its entry, and so does a context that left the inventory but that the operator
+    still uses. In check mode, nothing is written.
+
+    Returns ``changed``, ``secret`` (its name), ``kubeconfig_hash``, ``removed_contexts`` (those in the Secret or the
+    record of marks that the inventory lacks), ``tokens`` (facts about each token, but not the token) and ``diff``.
+    Raises ApiError, and ModuleError before the Secret is written if another data plane fails.
+    """
     return retry_conflicts(lambda: _update(module))
 
 
 def _update(module: Module) -> dict[str, Any]:
-    """Read the Secret, and write what is missing. Raises ApiError with a conflict if it was changed in between."""
+    """Make one attempt at ``update_credentials``, which raises ApiError if the Secret changes meanwhile."""
     params, client = module.params, module.client()
     contexts = Contexts(params)
     observed = read_operator_secret(client, params["operator_namespace"], params["secret"])
@@ -155,8 +179,11 @@ def _update(module: Module) -> dict[str, Any]:
 def _make_entry(
     module: Module, client: Client, entry: Mapping[str, Any], token: str, own_uid: str, recorded: Mapping[str, str]
 ) -> dict[str, Any]:
-    """The entry of one context: its server, CA and a valid token. A new token is only created by the recorded cluster
-    (``recorded``). ``own_uid``: UID of the control plane, in case this data plane is the same cluster."""
+    """Return the ``server``, the ``ca`` and a valid ``token`` of one data plane, and the ``reason`` for a renewal.
+
+    A new token is only created by the cluster that ``recorded`` names. In check mode, a token that would be renewed is
+    "". ``own_uid`` is the UID of the control plane, in case this data plane is the same cluster.
+    """
     params = module.params
     namespace, account = params["operator_namespace"], params["service_account"]
     account_body = client.get(service_account_path(namespace, account))
@@ -186,7 +213,7 @@ def _make_entry(
 
 
 def _require_accepted(client: Client, token: str) -> None:
-    """Raises ModuleError if the API server refuses the token. Proxies such as Rancher's only accept their own."""
+    """Raise ModuleError if the API server refuses the token, as proxies like Rancher's do with all but their own."""
     try:
         read_version(client.with_token(token))
     except CredentialError as problem:
@@ -197,6 +224,7 @@ def _require_accepted(client: Client, token: str) -> None:
 
 
 def _make_token_result(context: str, answer: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the facts about one context's token for the result of the module, without the token itself."""
     claims = parse_token_claims(answer["token"])
     expires = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(claims["exp"])) if claims.get("exp") else ""
     return {

@@ -1,7 +1,7 @@
 # Private to this collection.
-"""RBAC permissions that the operator needs on a data plane, and that the user of the playbooks needs.
+"""List the RBAC permissions that the operator needs in a data plane, and that the user of the playbooks needs.
 
-Source of the operator's table: the call sites of KubeBlocks 1.0.x, tested with exactly these rules.
+The source of the operator's rules are the call sites in KubeBlocks 1.0.x, which was tested with exactly these rules.
 """
 
 from __future__ import annotations
@@ -61,7 +61,10 @@ EXCESSIVE_PERMISSIONS = (
 
 
 def get_operator_rules(line: Line = CURRENT) -> list[Rule]:
-    """Rules of the operator's ClusterRole on a data plane. Lists and watches are cluster-wide."""
+    """Return the rules of the operator's ClusterRole in a data plane, for one release series of KubeBlocks.
+
+    The operator lists and watches in all namespaces.
+    """
     return [
         _make_rule("", ("pods", "services", "configmaps", "secrets", "persistentvolumeclaims"), _ALL_VERBS),
         _make_rule("", ("pods/resize", "pods/status"), ("update",)),
@@ -81,21 +84,28 @@ def get_operator_rules(line: Line = CURRENT) -> list[Rule]:
 
 
 def get_openshift_rules() -> list[Rule]:
-    """What only OpenShift demands, for objects whose owner has an unknown kind, as InstanceSets have on data planes."""
+    """Return the RBAC rule that the operator needs only on OpenShift: to update the finalizers of any resource.
+
+    OpenShift demands it for objects whose owner has an unknown kind, as InstanceSets have in data planes.
+    """
     return [_make_rule("*", ("*/finalizers",), ("update",))]
 
 
 def get_renewal_permission(namespace: str, account: str) -> Permission:
-    """What the operator's token needs to be renewed."""
+    """Return the permission that the operator's ServiceAccount needs to create a new token for itself."""
     return Permission("create", "", "serviceaccounts", "token", account, namespace)
 
 
 def get_pod_rules() -> list[Rule]:
-    """Rules that the Pods of a KubeBlocks 1.0.x database need. Copying the role requires the same permissions."""
+    """Return the RBAC rules that the Pods of a database need with KubeBlocks 1.0.x.
+
+    A user needs the same permissions to copy the ClusterRole of these Pods into a data plane.
+    """
     return [_make_rule("", ("events",), ("create", "get", "update"))]
 
 
 def _make_rule(group: str, resources: Iterable[str], verbs: Iterable[str], names: Iterable[str] = ()) -> Rule:
+    """Return an RBAC rule for one API group, which is limited to the objects in ``names`` if there are any."""
     rule = {"apiGroups": [group], "resources": list(resources), "verbs": list(verbs)}
     if names:
         rule["resourceNames"] = list(names)
@@ -110,9 +120,11 @@ def get_data_plane_permissions(
     may_be_control_plane: bool = False,
     line: Line = CURRENT,
 ) -> list[Permission]:
-    """What the roles need on a data plane.
+    """Return the permissions that the user of the playbooks needs in each data plane.
 
-    RBAC lets users grant only permissions that they have, so with ``manage_access`` the operator's rules are included.
+    ``namespaces`` are those of the databases. ``manage_access`` says that the roles create the operator's
+    ServiceAccount and its rights. Then the operator's rules are included, because RBAC lets users grant only
+    permissions that they have.
     """
     needed = [
         *make_permissions("", "namespaces", ("get", "create", "patch")),
@@ -163,7 +175,11 @@ def _get_keeper_permissions(namespace: str) -> list[Permission]:
 def get_control_plane_permissions(
     namespace: str, cluster_namespaces: Iterable[str], line: Line = CURRENT
 ) -> list[Permission]:
-    """What the roles need on the control plane, besides the permissions of the chart itself."""
+    """Return the permissions that the user of the playbooks needs in the control plane, except for the Helm chart.
+
+    ``namespace`` is that of the operator, and ``cluster_namespaces`` are those of the databases. The permissions for a
+    failover are included.
+    """
     needed = [
         *make_permissions("", "namespaces", ("get", "create", "patch")),
         *make_permissions("", "nodes", ("list",)),
@@ -193,7 +209,11 @@ def get_control_plane_permissions(
 
 
 def get_dependent_permissions(namespaces: Iterable[str], *, in_data_plane: bool) -> list[Permission]:
-    """What a PostgreSQL needs in addition: for its passwords, its files, its proxies, its trial, and to change it."""
+    """Return the further permissions that the user needs for a PostgreSQL, in a data plane or the control plane.
+
+    They are for its passwords, its files, its proxies and its trial, and to change it. ``namespaces`` are those of the
+    databases.
+    """
     verbs = ("get", "list", "create", "patch", "delete")
     needed: list[tuple[str, str, Sequence[str]]] = [("", "secrets", verbs)]
     if in_data_plane:
@@ -206,18 +226,24 @@ def get_dependent_permissions(namespaces: Iterable[str], *, in_data_plane: bool)
 
 
 def get_link_permissions(namespaces: Iterable[str]) -> list[Permission]:
-    """For a PostgreSQL with load balancers, in its namespace and that of its etcd."""
+    """Return the permissions on EndpointSlices that the user needs for the links of a PostgreSQL.
+
+    Only a PostgreSQL with load balancers has links. ``namespaces`` are its namespace and that of its coordinator.
+    """
     kind = ("discovery.k8s.io", "endpointslices", ("list", "create", "patch"))
     return [each for name in namespaces for each in make_permissions(*kind, namespace=name)]
 
 
 def get_storage_class_permissions() -> list[Permission]:
-    """For a data plane with copies."""
+    """Return the permissions that the user needs to copy StorageClasses to other names in a data plane."""
     return make_permissions(_STORAGE_GROUP, "storageclasses", ("get", "create", "patch", "delete"))
 
 
 def get_budget_permissions(namespaces: Iterable[str]) -> list[Permission]:
-    """For a data plane with several members of a database."""
+    """Return the permissions that the user needs to write PodDisruptionBudgets in these namespaces.
+
+    They are needed in a data plane that has several members of one database.
+    """
     verbs = ("get", "create", "patch")
     return [
         each
@@ -227,7 +253,10 @@ def get_budget_permissions(namespaces: Iterable[str]) -> list[Permission]:
 
 
 def get_failover_permissions(namespace: str, line: Line = CURRENT) -> list[Permission]:
-    """What marking a context needs on the control plane in addition. Checked early, not only during a failover."""
+    """Return the further permissions that the user needs in the control plane to mark a context.
+
+    ``namespace`` is that of the operator. These permissions are checked early, and not only during a failover.
+    """
     needed = [
         Permission("get", "", "pods", "proxy", namespace=namespace),
         *make_permissions("coordination.k8s.io", "leases", ("list",), namespace=namespace),
@@ -242,7 +271,10 @@ def get_failover_permissions(namespace: str, line: Line = CURRENT) -> list[Permi
 
 
 def get_load_balancer_permissions(objects: Iterable[Mapping[str, Any]], namespace: str) -> list[Permission]:
-    """What installing and configuring MetalLB needs in a data plane. ``objects``: the objects of its chart."""
+    """Return the permissions that the user needs to install and configure MetalLB in a data plane.
+
+    ``objects`` are the objects of its Helm chart, and ``namespace`` is that of MetalLB.
+    """
     needed = get_chart_permissions(objects, namespace)
     for resource in ("ipaddresspools", "bgppeers", "l2advertisements", "bgpadvertisements"):
         verbs = ("get", "list", "create", "patch", "delete")
@@ -258,7 +290,7 @@ def get_load_balancer_permissions(objects: Iterable[Mapping[str, Any]], namespac
 
 
 def get_load_balancer_check_permissions() -> list[Permission]:
-    """What the checks of load balancers need in a data plane."""
+    """Return the permissions that the user needs in a data plane for the checks of its load balancers."""
     return [
         *make_permissions("cilium.io", "ciliumloadbalancerippools", ("list",)),
         *make_permissions("apps", "deployments", ("list",)),
@@ -267,10 +299,11 @@ def get_load_balancer_check_permissions() -> list[Permission]:
 
 
 def get_mesh_permissions(namespace: str, *, manage: bool, with_job: bool) -> list[Permission]:
-    """What a member of a mesh needs: reading its state, disconnecting dead peers, and with ``manage`` installing
-    Cilium.
+    """Return the permissions that the user needs in a cluster of a Cilium Cluster Mesh.
 
-    ``with_job``: whether Cilium's own Job signs the certificates. Source: the kinds in its charts 1.17 to 1.20.
+    They allow reading the state of the mesh and disconnecting dead peers, and with ``manage`` also installing Cilium in
+    ``namespace``. ``with_job`` says whether Cilium's own Job signs the certificates. The source are the kinds in
+    Cilium's charts 1.17 to 1.20.
     """
     needed = [
         *make_permissions("", "nodes", ("list",)),

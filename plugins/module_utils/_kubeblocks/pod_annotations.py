@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Removes annotations from the template of the members' Pods, which KubeBlocks 1.0 only ever adds to."""
+"""Remove annotations from the template of the members' Pods, to which KubeBlocks 1.0 only ever adds."""
 
 from __future__ import annotations
 
@@ -15,10 +15,11 @@ from .volumes import get_owner_path
 
 
 def remove_pod_annotations(module: Module, database: Database, keys: Collection[str]) -> None:
-    """Remove these annotations from the Cluster and from its InstanceSet. No Pod is replaced for that.
+    """Remove these Pod annotations from the Cluster of a database and from its InstanceSet.
 
-    Call this before the Cluster gets its new settings. A run that is killed meanwhile still finds the old settings,
-    and so it knows the same keys. Raises ApiError, and ModuleError if the operator does not react in time.
+    No Pod is replaced for that. Call this before the Cluster gets its new settings: after a run that is killed
+    meanwhile, the next run still finds the old settings, and so removes the same keys. This writes in check mode too.
+    Raises ApiError, and ModuleError if the operator does not react within the option ``wait_timeout``.
     """
     if not keys:
         return
@@ -32,7 +33,7 @@ def remove_pod_annotations(module: Module, database: Database, keys: Collection[
         is_current = is_seen and not {*body["spec"].get("annotations", {})} & {*keys}
         return [] if is_current else [f"{control.context}: the operator has not read the change of {database.key}"]
 
-    # Until then, the operator would add them again.
+    # As long as the Component has the annotations, the operator would add them to the InstanceSet again.
     if missing := wait_until(find_missing, module.params["wait_timeout"], module.display):
         raise ModuleError(f"{missing[0]}, so its members keep the annotations {', '.join(sorted(keys))}. Run status.")
     template = {"metadata": {"annotations": dict.fromkeys(keys)}}
@@ -40,6 +41,7 @@ def remove_pod_annotations(module: Module, database: Database, keys: Collection[
 
 
 def _remove_from_cluster(control: Client, database: Database, keys: Collection[str]) -> None:
+    """Remove these annotations from the database's component in the spec of its Cluster."""
     path = cluster_path(database.namespace, database.name)
     components = control.get(path, missing_ok=False)["spec"]["componentSpecs"]
     for component in components:

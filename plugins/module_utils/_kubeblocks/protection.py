@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The termination policy DoNotTerminate, which keeps a database when somebody deletes its Cluster."""
+"""Respect the termination policy DoNotTerminate, which keeps a database when somebody deletes its Cluster."""
 
 from __future__ import annotations
 
@@ -15,12 +15,16 @@ _PROTECTED = "DoNotTerminate"
 
 
 def is_protected(cluster: Mapping[str, Any]) -> bool:
-    """Check whether the operator keeps this database running even if its Cluster is deleted."""
+    """Return whether a Cluster has the policy DoNotTerminate, so that its database runs on after a deletion."""
     return bool(cluster["spec"].get("terminationPolicy") == _PROTECTED)
 
 
 def check_protection(cluster: Mapping[str, Any], policy: str) -> list[Finding]:
-    """Somebody may have set it with kubectl, and an inventory that does not know that must not take it away."""
+    """Return a finding if the requested termination policy would take DoNotTerminate away from a Cluster.
+
+    Somebody may have set that policy with kubectl, and an inventory that does not know this must not remove it unless a
+    person accepts the finding.
+    """
     if not is_protected(cluster) or policy == _PROTECTED:
         return []
     key = "{namespace}/{name}".format(**cluster["metadata"])
@@ -37,7 +41,11 @@ def check_protection(cluster: Mapping[str, Any], policy: str) -> list[Finding]:
 
 
 def finish_deletion(module: Module, cluster: Mapping[str, Any]) -> None:
-    """Raises ModuleError if this Cluster has been deleted. Before that, it lifts the policy if that is accepted."""
+    """Raise ModuleError if a Cluster is being deleted, after lifting its protection if a person has accepted that.
+
+    To lift DoNotTerminate, this writes the option ``termination_policy`` to the Cluster, except in check mode. The
+    operator then deletes the database. Nothing happens for a Cluster that is not being deleted.
+    """
     metadata, policy = cluster["metadata"], module.params["termination_policy"]
     if not metadata.get("deletionTimestamp"):
         return

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Finds what somebody has put into a data plane to look like a part of a database. No playbook uses it."""
+"""Find objects that somebody has put into a data plane to look like a part of a database.
+
+No playbook uses such objects.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +24,11 @@ _SECONDS = 30.0
 def list_refused(
     control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any], database: Database
 ) -> list[str]:
-    """A line for each object. ``clients``: of the data planes that respond. ``cluster``: the Cluster in the control
-    plane."""
+    """Return a line for each foreign Service with a database's labels, and each invalid or differing Cluster copy.
+
+    ``clients`` are those of the data planes that respond, and a data plane that fails is skipped. ``cluster`` is the
+    Cluster in the control plane. Raises ApiError for the control plane.
+    """
     owners = read_owners(control, database)
 
     def query(context: str) -> list[str]:

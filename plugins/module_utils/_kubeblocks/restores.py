@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The record of restored databases in the control plane. It is written before any data is replaced."""
+"""Read and write the record of restores, a ConfigMap in the control plane with each database's last restore.
+
+The record is written before any data is replaced.
+"""
 
 from __future__ import annotations
 
@@ -17,35 +20,35 @@ RESTORES_CONFIG_MAP = "kubeblocks-multicluster-restores"
 
 
 class Restore(TypedDict):
-    """``uid``: of the Cluster. ``by`` and ``since``: who started it and when. ``source``: the member or backup with the
-    data. ``revision``: up to which all writes are there. ``token``: of the new etcd. ``is_replacing``: whether members
-    may already have the data of the backup. ``finished``: whether the new etcd works.
+    """Describe the last restore of an etcd, and how far it has got.
 
-    The others exist if the etcd was continued from a member. ``given_up``: the other members, which may return with old
-    data, with their contexts. ``emptied``: those of them that cannot use their old data any more. ``cluster_id``: of
-    the etcd that was given up, and ``new_id``: of the new one. ``voters``: how many the former one had. ``before``: the
-    restore before an interrupted one, if some of its members were not repaired yet."""
+    The optional keys other than ``is_replacing`` exist if the etcd was continued from one of its members.
+    """
 
-    uid: str
-    by: str
-    since: str
-    source: str
-    revision: int
-    token: str
-    finished: bool
-    given_up: NotRequired[dict[str, str]]
-    emptied: NotRequired[list[str]]
-    cluster_id: NotRequired[str]
-    new_id: NotRequired[str]
-    voters: NotRequired[int]
-    is_replacing: NotRequired[bool]
-    before: NotRequired[Restore]
+    uid: str  # the UID of the Cluster
+    by: str  # who started the restore
+    since: str  # when the restore was started
+    source: str  # the member or the backup that has the data
+    revision: int  # the revision up to which all writes are there
+    token: str  # the cluster token of the new etcd
+    finished: bool  # whether the new etcd works
+    given_up: NotRequired[dict[str, str]]  # each other member, which may return with old data → its context
+    emptied: NotRequired[list[str]]  # the members in given_up that can no longer use their old data
+    cluster_id: NotRequired[str]  # the cluster ID of the etcd that was given up
+    new_id: NotRequired[str]  # the cluster ID of the new etcd
+    voters: NotRequired[int]  # how many voters the etcd had that was given up
+    is_replacing: NotRequired[bool]  # whether members may already have the data of the backup
+    before: NotRequired[Restore]  # the restore before an interrupted one, if some of its members are not repaired yet
 
 
 Restores = dict[str, Restore]  # database → its last restore
 
 
 def read_restores(client: Client, namespace: str) -> Restores:
+    """Return the last restore of each database by its key, from the record in the operator's namespace.
+
+    The result is empty without a record of restores. Raises ApiError, and ModuleError if the content is invalid.
+    """
     config_map = client.get(f"/api/v1/namespaces/{namespace}/configmaps/{RESTORES_CONFIG_MAP}")
     try:
         restores: Restores = json.loads(((config_map or {}).get("data") or {}).get("restores", "{}"))
@@ -58,7 +61,10 @@ def read_restores(client: Client, namespace: str) -> Restores:
 
 
 def write_restore(client: Client, namespace: str, database: str, restore: Restore | None) -> None:
-    """Record the restore of a database, or forget it."""
+    """Write the entry of one database into the record of restores, or remove the entry if ``restore`` is None.
+
+    ``database`` is the key of the database. Raises ApiError, and ModuleError if the existing record is invalid.
+    """
     restores = {key: entry for key, entry in read_restores(client, namespace).items() if key != database}
     if restore:
         restores[database] = restore
@@ -72,7 +78,11 @@ def write_restore(client: Client, namespace: str, database: str, restore: Restor
 
 
 def read_restore(client: Client, namespace: str, database: str, uid: str) -> Restore | None:
-    """The last restore of a database. ``uid``: of its Cluster, which may have been deleted and created again since."""
+    """Return the last restore of a database, or None if it has none since its Cluster was created.
+
+    ``uid`` is the UID of the present Cluster, because the Cluster may have been deleted and created again since a
+    restore. Raises ApiError, and ModuleError if the record of restores is invalid.
+    """
     restore = read_restores(client, namespace).get(database)
     return restore if restore and restore["uid"] == uid else None
 
@@ -89,24 +99,34 @@ def _get_cluster_name(key: str) -> str:
 
 
 def _read_clusters(client: Client, restores: Restores) -> dict[str, dict[str, Any] | None]:
+    """Return the Cluster of each restored database by ``namespace/name``, with None if it does not exist."""
     return {name: client.get(cluster_path(*name.split("/"))) for name in map(_get_cluster_name, restores)}
 
 
 def read_present_restores(client: Client, namespace: str) -> Restores:
-    """Return the last restore of each database, unless its Cluster has been deleted since. Raises ApiError."""
+    """Return the last restore of each database, unless its Cluster has been deleted since.
+
+    Raises ApiError, and ModuleError if the record of restores is invalid.
+    """
     restores = read_restores(client, namespace)
     return select_present(restores, _read_clusters(client, restores))
 
 
 def get_finished(restore: Restore | None) -> Restore | None:
-    """The last restore that was finished and has members to repair."""
+    """Return the last finished restore if it has given up members that are not repaired yet, or else None.
+
+    That is ``restore`` itself if it has finished, and otherwise the restore before it.
+    """
     finished = restore if restore is None or restore["finished"] else restore.get("before")
     return finished if finished and finished.get("given_up") else None
 
 
 def list_old_members(restores: Restores) -> dict[tuple[str, str], str]:
-    """Database and Pod of each member that may still start with old data while the database goes on elsewhere, with its
-    context. If a restore was interrupted, theirs may be the only data, so they are not listed."""
+    """Return the members that a finished restore has given up, and that could still start with their old data.
+
+    The result maps the key of the database and the name of the Pod to the member's context. The members that an
+    interrupted restore gives up are not listed, because theirs may be the only data.
+    """
     finished = {database: get_finished(restore) for database, restore in restores.items()}
     return {
         (database, pod): context
@@ -118,12 +138,15 @@ def list_old_members(restores: Restores) -> dict[tuple[str, str], str]:
 
 
 def find_given_up(restores: Restores) -> set[str]:
-    """Contexts with members that were given up, and are not repaired yet."""
+    """Return the contexts with members that the last restore of a database has given up, and that are not repaired."""
     return {context for restore in restores.values() for context in restore.get("given_up", {}).values()}
 
 
 def is_interrupted(restore: Restore | None) -> bool:
-    """Whether a run was interrupted that continues an etcd from one member, which may not use its new data yet."""
+    """Return whether a restore that continues an etcd from one member has begun and has not finished.
+
+    That member may not use its new data yet. For a restore from a backup, the result is always False.
+    """
     return restore is not None and "cluster_id" in restore and not restore["finished"]
 
 
@@ -147,12 +170,13 @@ def describe_unfinished(client: Client, namespace: str) -> list[str]:
 
 
 def _is_halfway(restore: Restore) -> bool:
-    """Check whether this restore may have replaced data, and has not finished."""
+    """Return whether this restore may have replaced data, and has not finished."""
     has_begun = is_interrupted(restore) or restore.get("is_replacing", False)
     return has_begun and not restore["finished"]
 
 
 def make_interruption_error(database: str, restore: Restore) -> ModuleError:
+    """Return the error that tells the user to finish the interrupted restore of a database first."""
     return ModuleError(
         f"{database}: its restore from {restore['source']} was interrupted. Run restore again first, with the same "
         "variables."

@@ -1,7 +1,7 @@
 # Private to this collection.
-"""Gives members new Pods one after the other, in the same way for all engines.
+"""Give the members of a database new Pods one after the other, in the same way for all engines.
 
-All that it knows is in the Pods, so the next run goes on where a killed one has ended.
+All progress of a roll can be read from the Pods, so the next run goes on where a killed run has ended.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ from .rules.database import Database
 from .rules.roll import MOVE_LEADER, REFUSE, WAIT, RollMember, RollView, Step, choose_step
 
 STUCK_SECONDS = 20.0  # a member that only restarts is back sooner
-_LOST_SECONDS = 30.0  # after which the run ends, so that failover can have the Lease
-_MOST_STEPS = 4  # for one member. A change can take two Pods and two moves of the leader
+_LOST_SECONDS = 30.0  # a cluster that is unreachable for so long ends the run, so that failover can take the Lease
+_MOST_STEPS = 4  # the limit for one member. A change can take two Pods and two moves of the leader
 _NO_EFFECT = (
     "new Pods have not changed that. While the operator does not work, a keeper gives a member its old Pod back. Run "
     "status, and then run again"
@@ -29,11 +29,16 @@ _NO_EFFECT = (
 
 
 def get_pod_path(database: Database, pod: str) -> str:
+    """Return the API path of a Pod in the namespace of a database."""
     return f"{collection_path('v1', 'Pod', database.namespace)}/{pod}"
 
 
 class Roll(ABC):
-    """``clients``: of the clusters with members that are not marked. ``lock``: called before each step."""
+    """Replace the outdated Pods of a database one after the other, with the leader last.
+
+    Each engine has a subclass that observes the members and moves the leader. ``clients`` has the clients of the
+    unmarked clusters with members, by context. ``lock`` is called before each step that changes something.
+    """
 
     def __init__(
         self, module: Module, database: Database, clients: Mapping[str, Client], lock: Callable[[], object] = bool
@@ -41,29 +46,44 @@ class Roll(ABC):
         self.module, self.database, self.clients, self.lock = module, database, clients, lock
         self.replaced: list[str] = []
         self.is_new = False  # the database has no clients yet, so nobody waits for a failover
-        self._since: dict[str, float] = {}  # Pod and its UID, or "" for the clusters → since when they do not work
+        self._since: dict[str, float] = {}  # "POD UID", or "" for any cluster → since when it fails (monotonic clock)
 
     @abstractmethod
     def observe(self) -> RollView:
-        """Raises no ApiError for a cluster that does not respond."""
+        """Read and return the present state of the members and their clusters.
+
+        A cluster that does not respond must be reported in the result, and must not cause an ApiError.
+        """
 
     @abstractmethod
     def move_leader(self, member: RollMember) -> None:
-        """All others are done, and all are healthy. Afterwards it does not lead, or needs no new Pod any more."""
+        """Hand the leadership over from this member, which is the last that needs a new Pod.
+
+        All members are healthy when this is called. Afterwards the member must not lead, or must no longer need a new
+        Pod.
+        """
 
     def replace(self, member: RollMember) -> None:
+        """Delete the Pod of a member so that it gets a new one, and add its name to ``replaced``. Do not wait."""
         self.module.display(f"{self.database.key}: replace {self.describe(member)}")
         self.get_client(member.pod).delete(get_pod_path(self.database, member.pod), uid=member.uid)
         self.replaced.append(member.pod)
 
     def get_client(self, pod: str) -> Client:
+        """Return the client of the data plane in which this member runs."""
         return self.clients[self.database.get_context(pod)]
 
     def describe(self, member: RollMember) -> str:
+        """Return the name of a member, its context and the reason why it needs a new Pod, for messages."""
         return f"{member.pod} ({self.database.get_context(member.pod)}): {member.reason}"
 
     def run(self) -> None:
-        """Until no member needs a new Pod, and all work. Raises ApiError and ModuleError."""
+        """Replace Pods and move the leader until no member needs a new Pod and all members work.
+
+        Raises ApiError. Raises ModuleError if a mark forbids a step, if a member is still outdated after four steps, if
+        the database does not work within the option ``wait_timeout``, or if a cluster does not respond for 30 seconds
+        while ``is_new`` is false.
+        """
         counts = Counter[str]()
         while (step := self._await_step()).member:
             member = step.member
@@ -75,6 +95,7 @@ class Roll(ABC):
             (self.move_leader if step.kind == MOVE_LEADER else self.replace)(member)
 
     def _await_step(self) -> Step:
+        """Observe the database until the next step is not to wait, and return that step or raise ModuleError."""
         steps, timeout = list[Step](), self.module.params["wait_timeout"]
 
         def find_missing() -> list[str]:
@@ -99,7 +120,10 @@ class Roll(ABC):
         return steps[0]
 
     def _count_seconds(self, view: RollView) -> Counter[str]:
-        """For how long each Pod has not been healthy. Under "": for how long a cluster has not responded."""
+        """Return for how many seconds each member's present Pod has been unhealthy, and remember when that began.
+
+        The key "" says for how long at least one cluster has not responded.
+        """
         now = time.monotonic()
         failing = [f"{each.pod} {each.uid}" for each in view.members if not each.is_healthy]
         self._since = {key: self._since.get(key, now) for key in [*failing, *([""] if view.unreachable else [])]}

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""A database in which another one elects its leader, as Patroni does in etcd."""
+"""Define how a database gets a user in its coordinator, as the Patroni of a PostgreSQL does in etcd."""
 
 from __future__ import annotations
 
@@ -10,23 +10,27 @@ from .credentials import Credentials
 
 
 class Store(ABC):
-    """The users of a coordinator. ``admin``: None if it has no authentication. All raise ModuleError."""
+    """Manage the users of a coordinator.
+
+    The argument ``admin`` is the user who makes a change, or None if the coordinator has no authentication. All methods
+    raise ModuleError if they fail.
+    """
 
     @abstractmethod
     def has_user(self, user: Credentials) -> bool:
-        """Whether ``add_user`` was completed."""
+        """Return whether the coordinator has this user with its rights, so that ``add_user`` was completed."""
 
     @abstractmethod
     def add_user(self, admin: Credentials | None, user: Credentials, prefix: str) -> None:
-        """It may read and write only the keys with this prefix."""
+        """Create a user in the coordinator that may read and write only the keys with this prefix."""
 
     @abstractmethod
     def set_password(self, admin: Credentials | None, user: Credentials) -> None:
-        """At no moment does neither the old nor the new one work."""
+        """Change the password of a user in one step, so that either the old or the new password always works."""
 
     @abstractmethod
     def delete_user(self, admin: Credentials | None, name: str, prefix: str) -> None:
-        """And the keys with this prefix. It is no error if they do not exist."""
+        """Delete a user of the coordinator and the keys with this prefix. It is no error if they do not exist."""
 
 
-OpenStore = Callable[[str], "Store | None"]  # by namespace/name. None if it does not exist
+OpenStore = Callable[[str], "Store | None"]  # namespace/name → that coordinator, or None if it does not exist

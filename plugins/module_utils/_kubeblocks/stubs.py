@@ -1,7 +1,8 @@
 # Private to this collection.
-"""Keeps a stub of a Cluster in each data plane with a member: an empty object of its name, and a minimal CRD.
+"""Keep a stub of a Cluster in each data plane with a member: an empty object of its name, and a minimal CRD.
 
-The agent of KubeBlocks 0.9 looks for the Cluster in its own data plane. If there is none, it crashes beside the leader.
+The agent of KubeBlocks 0.9 looks for the Cluster in its own data plane. If there is none, the agent beside the leader
+crashes.
 """
 
 from __future__ import annotations
@@ -45,18 +46,31 @@ _SECONDS = 60.0
 
 
 def make_stub(namespace: str, name: str) -> dict[str, Any]:
+    """Return the manifest of a stub: a Cluster object with this name and without a spec."""
     metadata = {"namespace": namespace, "name": name, "labels": OWN_LABELS}
     return {"apiVersion": API, "kind": "Cluster", "metadata": metadata}
 
 
 def has_own_crd(client: Client) -> bool:
-    """A real one that was applied over it can have kept its label. Raises ApiError."""
+    """Return whether a cluster has the minimal CRD of Clusters that this collection creates for stubs.
+
+    The versions are compared too, because a real CRD that was applied over ours can have kept our label. Raises
+    ApiError.
+    """
     crd = client.get(object_path(CRD))
     return bool(crd and is_own_object(crd) and crd["spec"]["versions"] == CRD["spec"]["versions"])
 
 
 def create_stubs(module: Module, database: Database) -> dict[str, Any]:
-    """Not in the control plane's own cluster. Raises ApiError, and ModuleError before anything is written."""
+    """Create the stub of a database's Cluster, and its CRD, in each unmarked data plane with a member.
+
+    This does nothing unless the release series of KubeBlocks needs stubs, and it skips the control plane's own cluster.
+    Returns the result of a module, with ``changed``. In check mode, nothing is written.
+
+    Raises ApiError. Raises ModuleError before anything is written if the CRD or the stub is foreign, or if a new CRD
+    would make Kubernetes delete objects of a real Cluster. Also raises ModuleError if an API server does not serve the
+    CRD in time.
+    """
     if not database.line.needs_stubs:
         return {"changed": False}
     control = module.client()
@@ -71,6 +85,7 @@ def create_stubs(module: Module, database: Database) -> dict[str, Any]:
 
 
 def _plan(module: Module, client: Client, database: Database, clusters: Mapping[str, Any]) -> list[Change]:
+    """Return the changes that give one data plane the CRD and the stub, or raise ModuleError if they are unsafe."""
     desired = [CRD, make_stub(database.namespace, database.name)]
     observed = [client.get(object_path(body)) for body in desired]
     refusal = f"{client.context}: cannot create the stub of Cluster {database.key}, which KubeBlocks 0.9 needs"
@@ -86,7 +101,10 @@ def _plan(module: Module, client: Client, database: Database, clusters: Mapping[
 
 
 def _list_planned(context: str, clusters: Mapping[str, Any]) -> list[str]:
-    """All else belongs to a Component or an InstanceSet, whose kinds stay unknown in a data plane."""
+    """Describe the fields of Clusters for which the operator would create objects here that a Cluster itself owns.
+
+    All other objects belong to a Component or an InstanceSet, whose kinds stay unknown in a data plane.
+    """
     return [
         f"what {field} of Cluster {key} asks for"
         for key, cluster in clusters.items()
@@ -96,6 +114,7 @@ def _list_planned(context: str, clusters: Mapping[str, Any]) -> list[str]:
 
 
 def _list_owned(client: Client) -> list[str]:
+    """Return the kind and the ``namespace/name`` of each object in a data plane whose owner is a Cluster."""
     return [
         "{} {namespace}/{name}".format(kind, **body["metadata"])
         for kind, api in _WRITTEN_BY_OPERATOR.items()
@@ -106,8 +125,12 @@ def _list_owned(client: Client) -> list[str]:
 
 
 def delete_stubs(client: Client, is_deleted: Callable[[str], bool], *, dry_run: bool) -> list[str]:
-    """Those whose Pods are gone, and the CRD with the last. ``is_deleted``: gets namespace/name. Returns what was
-    deleted. Raises ApiError and ModuleError."""
+    """Delete the stubs of deleted Clusters whose Pods are gone in one data plane, and the CRD with the last stub.
+
+    ``is_deleted`` gets the ``namespace/name`` of each stub, and says whether its Cluster is deleted. Returns a
+    description of each deleted object. With ``dry_run``, nothing is deleted, and the Pods are assumed to be gone.
+    Raises ApiError, and ModuleError if the CRD does not disappear in time.
+    """
     if client.line is not OLDER or not has_own_crd(client):
         return []
     stubs = list_clusters(client)
@@ -123,11 +146,13 @@ def delete_stubs(client: Client, is_deleted: Callable[[str], bool], *, dry_run: 
 
 
 def _has_pods(client: Client, namespace: str, name: str) -> bool:
+    """Return whether a data plane has a Pod of the Cluster with this namespace and name."""
     labels = make_selector({"app.kubernetes.io/managed-by": "kubeblocks", "app.kubernetes.io/instance": name})
     return bool(client.list(collection_path("v1", "Pod", namespace), metadata_only=True, labels=labels))
 
 
 def _await(client: Client, verb: str, is_done: Callable[[], object]) -> None:
+    """Wait up to a minute until ``is_done``, or raise ModuleError that the API server does not ``verb`` the CRD."""
     if wait_until(lambda: [] if is_done() else [verb], _SECONDS, pause=0.2):
         name = CRD["metadata"]["name"]
         raise ModuleError(
@@ -136,7 +161,7 @@ def _await(client: Client, verb: str, is_done: Callable[[], object]) -> None:
 
 
 def find_missing_stub(client: Client, database: Database) -> list[str]:
-    """A line for status. Raises ApiError."""
+    """Return a line for status if a database needs a stub and this data plane has none. Raises ApiError."""
     if not database.line.needs_stubs or client.get(object_path(make_stub(database.namespace, database.name))):
         return []
     return [f"{client.context} has no stub of its Cluster, so the agent can crash beside a leader there. Run site"]

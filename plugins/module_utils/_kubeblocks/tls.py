@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Makes and renews the certificates of a database, and changes its CA.
+"""Create, distribute and renew the certificates of a database, and change its CA.
 
-Each step is written to the control plane first, with what is left to do. So the next run goes on where a killed one
-has ended.
+Each step is written to the control plane first, together with what is left to do. So the next run goes on where a
+killed run has ended.
 """
 
 from __future__ import annotations
@@ -37,24 +37,29 @@ from .rules.tls import CERTIFICATE, KEY, PENDING, PUBLISHED, SIGNERS, TRUSTED, C
 from .services import list_client_services, list_peer_services
 
 _SECONDS = 30.0
-_MOST_ADDRESSES = 32  # that one data plane can ask for
-_ASKED = "kubeblocks.multicluster/files-asked"  # annotation, whose change lets the kubelet update the files of a Pod
+_MOST_ADDRESSES = 32  # one data plane can put at most so many addresses into a certificate
+_ASKED = "kubeblocks.multicluster/files-asked"  # a change of this annotation makes the kubelet update a Pod's files
 
 
 def _get_path(database: Database) -> str:
+    """Return the API path of the Secret with all TLS files of a database."""
     return object_path(rules.make_secret(database, rules.get_files_name(database.name), {}))
 
 
 def _parse_files(secret: Mapping[str, Any] | None) -> dict[str, str]:
-    """Empty unless they are whole."""
+    """Return the decoded TLS files in a Secret, or {} if a file is missing or the certificate is unreadable."""
     files = decode_secret(secret)
     is_whole = files.keys() >= {CERTIFICATE, KEY, SIGNERS, TRUSTED, PUBLISHED, PENDING}
     return files if is_whole and certificates.get_fingerprint(files[CERTIFICATE].encode()) else {}
 
 
 def read_files(control: Client, database: Database, clients: Mapping[str, Client] | None = None) -> dict[str, str]:
-    """Those in the control plane. If that is new, those that most members have in ``clients``. Never print them.
-    Raises ModuleError."""
+    """Return the TLS files of a database, which include private keys and must never be printed.
+
+    They come from the Secret in the control plane. If that lacks them, for example because the control plane is new,
+    they come from the data planes in ``clients``: most data planes with members must have the same files. Raises
+    ApiError, and ModuleError if neither has the files.
+    """
     path, places = _get_path(database), {database.get_context(pod) for pod in database.pods}
     if files := _parse_files(control.get(path)):
         return files
@@ -71,13 +76,21 @@ def read_files(control: Client, database: Database, clients: Mapping[str, Client
 
 
 def read_expiry(control: Client, database: Database) -> Expiry:
-    """Return the times of its certificates in the control plane. It is empty without any. Raises ApiError."""
+    """Return when the first certificate of a database in the control plane ``expires``, and is ``overdue``.
+
+    The trusted CAs count too. The times are seconds since the epoch, and the result is empty without certificates.
+    Raises ApiError.
+    """
     files = _parse_files(control.get(_get_path(database)))
     return find_expiry(files[CERTIFICATE] + files[TRUSTED]) if files else {}
 
 
 def plan_writes(client: Client, bodies: Iterable[dict[str, Any]]) -> list[Change]:
-    """In a control plane with members, the operator has put its own labels on one of the copies."""
+    """Return a change for each of these Secrets and ConfigMaps whose data is missing or different in a cluster.
+
+    Raises ApiError, and ModuleError if a foreign object would be overwritten. An object with an owner does not count as
+    foreign: in a control plane with members, the operator has put its own labels on one of the Secrets with TLS files.
+    """
     changes = []
     for body in bodies:
         observed = client.get(object_path(body))
@@ -90,19 +103,29 @@ def plan_writes(client: Client, bodies: Iterable[dict[str, Any]]) -> list[Change
 
 
 def write_all(client: Client, bodies: Iterable[dict[str, Any]]) -> None:
+    """Write those of these Secrets and ConfigMaps whose data is missing or different in a cluster.
+
+    Raises ApiError, and ModuleError before writing if a foreign object would be overwritten.
+    """
     for change in plan_writes(client, bodies):
         client.apply(object_path(change.desired), change.desired)
 
 
 def recover_files(control: Client, clients: Mapping[str, Client], database: Database) -> None:
-    """For a new control plane. Raises ModuleError."""
+    """Copy the TLS files of a database from its data planes into a new control plane that lacks them.
+
+    Raises ApiError, and ModuleError if too few data planes have the same files.
+    """
     files = read_files(control, database, clients)
     write_all(control, [rules.make_secret(database, rules.get_files_name(database.name), files)])
 
 
 def update_copies(module: Module, clients: Iterable[Client], copies: Sequence[Copy]) -> bool:
-    """In clusters that return, whose certificates may have expired meanwhile. Returns whether any was old. Raises
-    ModuleError."""
+    """Write the control plane's present TLS files into the mounted Secrets of clusters that return.
+
+    The certificates there may have expired meanwhile. Returns whether any Secret was missing or outdated. In check
+    mode, nothing is written. Raises ApiError and ModuleError.
+    """
     control, is_changed = module.client(), False
     for client, copy in product(clients, copies):
         if copy.database.members_in(client.context):
@@ -119,7 +142,11 @@ def update_copies(module: Module, clients: Iterable[Client], copies: Sequence[Co
 
 
 def list_addresses(client: Client, database: Database, peer_port: int) -> list[str]:
-    """Of its load balancers in one cluster, and of the nodes of its members if clients use ports of these."""
+    """Return the addresses of a database's load balancers in one data plane, for its certificate.
+
+    If one of its Services has the type NodePort, the addresses of the members' nodes are included. The result is
+    sorted, has at most 32 entries, and is empty for a data plane without a member. Raises ApiError.
+    """
     if not database.members_in(client.context):
         return []
     services = [*list_client_services(client, database).values(), *list_peer_services(client, database, peer_port)]
@@ -132,31 +159,41 @@ def list_addresses(client: Client, database: Database, peer_port: int) -> list[s
 
 @dataclass
 class Renewal:
-    """Of one database. ``clients``: of the data planes that are not marked. ``names``: of its Services. ``copies``: all
-    with its files. ``load_trust``: lets those programs read the trusted CAs that only do so when they start. It gets
-    the files, and whether the database is down until then. ``lock``: takes the Lease."""
+    """Create or renew the certificates of one database, and lead it step by step through a change of its CA."""
 
     module: Module
-    clients: Mapping[str, Client]
+    clients: Mapping[str, Client]  # the clients of the data planes that are not marked, by context
     database: Database
-    names: Sequence[str]
-    copies: Sequence[Copy]
+    names: Sequence[str]  # the DNS names of its Services, which the certificate must have
+    copies: Sequence[Copy]  # all mounted Secrets with its files, including those of other databases
     peer_port: int
-    has_clients: bool
+    has_clients: bool  # whether clients must show a certificate, as in etcd
+    # This makes programs read the trusted CAs if they only do so when they start. It gets the files, and whether the
+    # database is down until then.
     load_trust: Callable[[Files, bool], None]
-    lock: Callable[[], object]
+    lock: Callable[[], object]  # this takes the Lease
     files: dict[str, str] = field(default_factory=dict, init=False)
     _changes: list[Change] = field(default_factory=list, init=False)
 
     def create(self) -> dict[str, Any]:
-        """For a database without members. Raises ModuleError."""
+        """Issue the first certificates of a database without members, and write them to its clusters.
+
+        A CA is created if the control plane has none. Returns ``changed``, ``objects`` and ``diff``. In check mode,
+        nothing is written. Raises ApiError, and ModuleError if the CA or a requested name cannot be used.
+        """
         authority = self._require_authority()
         require_usable(self.module.client(), self.database, authority, self._list_requested())
         self._save(authority.make_files(self._list_requested(), has_clients=self.has_clients))
         return summarize_steps(self._changes)
 
     def update(self) -> dict[str, Any]:
-        """Until the members use certificates of the CA with all their names. Raises ModuleError."""
+        """Take steps until the members use current certificates of the present CA, with all necessary names.
+
+        A CA is created if the control plane has none. A change to another CA waits until a person has accepted it and
+        no cluster is marked, and can restart members. Returns ``changed``, ``objects`` and ``diff``. In check mode,
+        nothing is written. Raises ApiError, and ModuleError if the CA cannot be used, if Pods do not load the files in
+        time, or if a renewal is urgent but not possible.
+        """
         self.files = read_files(self.module.client(), self.database, self.clients)
         authority = self._require_authority()
         names = self._list_requested() | self._list_addresses(authority)
@@ -173,10 +210,12 @@ class Renewal:
 
     @property
     def _has_marked(self) -> bool:
+        """Return whether a member that uses the TLS files is in a data plane that is marked, and so has no client."""
         databases = [self.database, *(each.database for each in self.copies)]
         return any(each.get_context(pod) not in self.clients for each in databases for pod in each.pods)
 
     def _require_authority(self) -> Authority:
+        """Return the CA of the database. If there is none, create it, and save it except in check mode."""
         control = self.module.client()
         authority = read_authority(control, self.database)
         if authority is None:
@@ -188,9 +227,11 @@ class Renewal:
 
     @property
     def _ca_name(self) -> str:
+        """Return the name of the Secret that holds the CA of the database."""
         return rules.get_ca_name(self.database.name)
 
     def _list_requested(self) -> set[str]:
+        """Return the names of the Services and those in the option ``tls_names``, or raise if one is invalid."""
         more = self.module.params.get("tls_names") or []
         if invalid := [repr(name) for name in more if not is_host(name.removeprefix("*."))]:
             raise ModuleError(
@@ -200,7 +241,11 @@ class Renewal:
         return {*map(certificates.normalize_name, [*self.names, *more])}
 
     def _list_addresses(self, authority: Authority) -> set[str]:
-        """A data plane could ask for any name, and a CA that people have brought may be trusted elsewhere too."""
+        """Return the addresses under which the data planes expose the database, for its certificate.
+
+        Raises ModuleError if the CA is the user's and only a data plane asks for a host name. A data plane could ask
+        for any name, and the user's CA may be trusted elsewhere too.
+        """
         found = [list_addresses(client, self.database, self.peer_port) for client in self.clients.values()]
         addresses = {certificates.normalize_name(each) for some in found for each in some}
         is_known = authority.has_signed(self.files) or "tls_names" not in self.module.params
@@ -215,10 +260,11 @@ class Renewal:
 
     @property
     def _names(self) -> set[str]:
+        """Return the host names and addresses in the present certificate of the members."""
         return certificates.read_names(self.files[CERTIFICATE].encode())
 
     def _count_days(self) -> float:
-        """Until the certificate expires, or a CA above it."""
+        """Return the days until the members' certificate or a CA above it expires, whichever is first."""
         used = split_certificates(self.files[CERTIFICATE])
         for trusted in split_certificates(self.files[TRUSTED]):  # each comes before its signer
             if any(certificates.is_signed_by(each.encode(), trusted.encode()) for each in used):
@@ -226,6 +272,7 @@ class Renewal:
         return (certificates.get_seconds_left("".join(used).encode()) or 0) / DAY
 
     def _describe(self, authority: Authority, names: set[str], *, was_loaded: bool) -> rules.Facts:
+        """Return the facts about the present files and the CA from which ``choose_step`` decides."""
         signers, days = split_certificates(self.files[SIGNERS]), self._count_days()
         own_days = certificates.get_days_left(self.files[CERTIFICATE].encode()) or 0
         has_old_chain = split_certificates(self.files[CERTIFICATE])[1:] != authority.intermediates
@@ -241,6 +288,10 @@ class Renewal:
         )
 
     def _take(self, step: str, authority: Authority, names: Collection[str]) -> dict[str, str]:
+        """Return the TLS files as they are after the step TRUST, DISTRUST, ISSUE or REPLACE, without writing them.
+
+        A new certificate keeps the names of the old certificate if this run cannot know all names.
+        """
         files = dict(self.files)
         if step != rules.ISSUE:
             files |= authority.trust(files if step == rules.TRUST else {})
@@ -250,7 +301,11 @@ class Renewal:
         return files | {PENDING: rules.find_pending(step, self.files, files)}
 
     def _load(self) -> dict[str, str]:
-        """While a cluster is marked, a restart would stop writes, and its member would miss it."""
+        """Make the running programs use the present TLS files, and return the files with PENDING updated.
+
+        New trusted CAs stay pending while a cluster is marked: a restart would stop writes, and the member there would
+        miss it. After ALL_NEW they are loaded all the same, because the database is down until then.
+        """
         pending = self.files[PENDING]
         if not self.module.check_mode:
             self.lock()
@@ -261,6 +316,10 @@ class Renewal:
         return self.files | {PENDING: rules.NEW_TRUST if self._has_marked and pending != rules.NEW_FILES else ""}
 
     def _save(self, files: dict[str, str], *, is_locked: bool = False) -> None:
+        """Make these the present files, and write them to the control plane and then to the data planes.
+
+        With ``is_locked``, the Lease is taken before the first write. In check mode, the changes are only noted.
+        """
         control = self.module.client()
         own = rules.make_secret(self.database, rules.get_files_name(self.database.name), files)
         writes = [(control, change) for change in plan_writes(control, [own])]
@@ -276,12 +335,17 @@ class Renewal:
         self.files = files
 
     def _lock(self, control: Client) -> None:
+        """Take the Lease, and raise ModuleError if another run has changed the TLS files since they were read."""
         self.lock()
         if _parse_files(control.get(_get_path(self.database))) not in ({}, self.files):
             raise ModuleError(f"{self.database.key}: another run has just changed its certificates. Run again.")
 
     def _report(self, authority: Authority, names: set[str]) -> None:
-        """Raises ModuleError if the certificates cannot stay as they are."""
+        """Warn of a change of the CA that is not accepted or not finished, and of a CA that expires soon.
+
+        Raises ModuleError if the present CA has not signed the certificates, and they lack a name or expire within 30
+        days.
+        """
         key, secret = self.database.key, f"Secret {self.database.namespace}/{self._ca_name}"
         if not authority.has_signed(self.files):
             is_saved = authority == read_authority(self.module.client(), self.database)
@@ -306,7 +370,11 @@ class Renewal:
 def await_files(
     module: Module, clients: Mapping[str, Client], copies: Sequence[Copy], files: Files, what: str, *, timeout: float
 ) -> None:
-    """Until their readers in these clusters use them. ``what``: they are, in a word. Raises ModuleError."""
+    """Wait until all running containers that mount these Secrets in these clusters use the given files.
+
+    Pods with old files get an annotation, which makes the kubelet update them. ``what`` names the files in the error,
+    such as "certificates" or "passwords". Raises ApiError, and ModuleError after ``timeout`` seconds.
+    """
 
     def find_missing() -> list[str]:
         return [
@@ -326,7 +394,10 @@ def await_files(
 
 
 def _find_old_files(client: Client, copy: Copy, reader: Reader, files: Files) -> list[str]:
-    """Containers that do not run yet get the new files when they start."""
+    """Return a line for each Pod of a reader that does not use the new files yet, and annotate Pods that lack them.
+
+    Containers that do not run are skipped, because they get the new files when they start.
+    """
     namespace, selected = copy.database.namespace, copy.select(files)
     path, lines = collection_path("v1", "Pod", namespace), []
     digests = [hashlib.sha256(text.encode()).hexdigest() for text in selected.values()]

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads how long the operator's tokens are valid, and when they were last renewed."""
+"""Read how long the operator's tokens are valid, and when they were last renewed."""
 
 from __future__ import annotations
 
@@ -14,13 +14,20 @@ from .rules.tokens import RENEWAL
 
 
 def get_token_lifetimes(secret: Mapping[str, str]) -> dict[str, dict[str, float]]:
-    """Context → ``left`` and ``lifetime`` of the operator's token in seconds. ``secret``: its decoded data."""
+    """Map each context to the seconds that are ``left`` of the operator's token, and to its whole ``lifetime``.
+
+    ``secret`` is the decoded data of the operator's Secret. Tokens that do not expire are left out.
+    """
     tokens = {key.removeprefix(TOKEN_KEY): value for key, value in secret.items() if key.startswith(TOKEN_KEY)}
     return {context: lifetime for context, token in tokens.items() if (lifetime := get_token_lifetime(token))}
 
 
 def read_seconds_since_renewal(client: Client, namespace: str) -> float | None:
-    """Seconds since the CronJob that renews the tokens succeeded, or was created. None if it does not exist."""
+    """Return the seconds since the CronJob that renews the operator's tokens last succeeded.
+
+    If it has never succeeded, they count from its creation. Returns None if the CronJob does not exist. Raises
+    ApiError.
+    """
     cron_job: dict[str, Any] | None = client.get(f"/apis/batch/v1/namespaces/{namespace}/cronjobs/{RENEWAL}")
     if cron_job is None:
         return None

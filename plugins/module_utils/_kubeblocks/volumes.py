@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Makes the volumes of members larger, and gives a member a new one. Whether it may lose the old one is not decided
-here."""
+"""Request another size for the volumes of members, and give a member a new, empty volume.
+
+The caller must decide whether a member may lose its old volume.
+"""
 
 from __future__ import annotations
 
@@ -23,55 +25,67 @@ from .rules.cluster_object import get_storage
 from .rules.database import OWNER_KINDS, PLACEMENT_ANNOTATION, Database
 
 _WORKLOAD_LABEL, _KIND_LABEL = "workloads.kubeblocks.io/instance", "workloads.kubeblocks.io/managed-by"
-_REPLACED = "kubeblocks.multicluster/volume-replaced"  # annotation, whose change makes the operator act at once
+_REPLACED = "kubeblocks.multicluster/volume-replaced"  # a change of this annotation makes the operator act at once
 _NODE_SECONDS = 45.0  # longer than a Pod of etcd may take to end
 
 
 def get_claim_path(database: Database, pod: str) -> str:
+    """Return the API path of the PersistentVolumeClaim of a member."""
     return f"{collection_path('v1', 'PersistentVolumeClaim', database.namespace)}/{get_claim_name(pod)}"
 
 
 def get_owner_path(database: Database, kind: str) -> str:
-    """``kind``: Component or InstanceSet, which the operator makes in the control plane."""
+    """Return the API path of a database's Component or InstanceSet, as ``kind`` says.
+
+    The operator creates both objects in the control plane.
+    """
     return f"{collection_path(OWNER_KINDS[kind], kind, database.namespace)}/{database.workload}"
 
 
 def is_smaller(claim: Mapping[str, Any] | None, size: str) -> bool:
-    """Whether this claim, or template of claims, asks for less."""
+    """Return whether a claim, or a template of claims, requests less than ``size``. For None, return False."""
     return claim is not None and parse_size(get_storage(claim["spec"])) < parse_size(size)
 
 
 def _has_smaller_template(control: Client, database: Database, kind: str, size: str) -> bool:
+    """Return whether the Component or InstanceSet of a database exists, and requests volumes below ``size``."""
     owner = control.get(get_owner_path(database, kind))
     return owner is not None and is_smaller(owner["spec"]["volumeClaimTemplates"][0], size)
 
 
 def is_size_new(control: Client, database: Database, size: str) -> bool:
-    """Whether the operator would still make smaller volumes."""
+    """Return whether the operator would still create volumes that are smaller than ``size`` for a database.
+
+    This reads the Component and the InstanceSet in the control plane. Raises ApiError.
+    """
     return any(_has_smaller_template(control, database, kind, size) for kind in OWNER_KINDS)
 
 
 def get_capacity(claim: Mapping[str, Any]) -> int:
-    """In bytes. 0 unless it is bound."""
+    """Return the bytes that the volume of a PersistentVolumeClaim really has, or 0 if the claim is not bound."""
     return parse_size(((claim.get("status") or {}).get("capacity") or {}).get("storage", ""))
 
 
 @dataclass(frozen=True)
 class Volumes:
-    """Those of one database, which are to have ``size``. ``clients``: of the clusters that are not marked.
+    """Replace the volumes of one database's members, and tell the operator which size to request.
 
-    The operator creates no Pod while it tries in vain to enlarge a claim. So it only gets a larger size for the
-    moment in which a claim is missing, and when all claims have that size.
+    The operator creates no Pod while it tries in vain to enlarge a claim. So it only gets a larger size for the moment
+    in which a claim is missing, and when all claims have that size.
     """
 
     module: Module
     control: Client
-    clients: Mapping[str, Client]
+    clients: Mapping[str, Client]  # the clients of the data planes that are not marked, by context
     database: Database
-    size: str
+    size: str  # the size that all volumes are to have in the end, such as "10Gi"
 
     def request(self, size: str) -> None:
-        """Tell the operator. Raises ApiError and ModuleError."""
+        """Tell the operator to request volumes of this size, by patching the Cluster and then its InstanceSet.
+
+        In between, this waits until the Component has the size. Raises ApiError, and ModuleError after the option
+        ``wait_timeout``.
+        """
         database, control = self.database, self.control
         path = cluster_path(database.namespace, database.name)
         names = [each["name"] for each in control.get(path, missing_ok=False)["spec"]["componentSpecs"]]
@@ -86,14 +100,15 @@ class Volumes:
 
         set_size(path, f"/spec/componentSpecs/{names.index(database.component)}")
         await_volume(self.module, database.key, find_missing)
-        set_size(get_owner_path(database, "InstanceSet"), "/spec")  # the operator may not get that far
+        set_size(get_owner_path(database, "InstanceSet"), "/spec")  # the operator may never get to update it
 
     def _read_template(self, kind: str) -> dict[str, Any]:
+        """Return the spec of the first claim template in the database's Component or InstanceSet."""
         owner = self.control.get(get_owner_path(self.database, kind), missing_ok=False)
         return dict(owner["spec"]["volumeClaimTemplates"][0]["spec"])
 
     def _read_claims(self) -> dict[str, Any]:
-        """By Pod. None for those that are missing."""
+        """Map each member in an unmarked data plane to its PersistentVolumeClaim, or to None if that is missing."""
         contexts = {pod: self.database.get_context(pod) for pod in self.database.pods}
         return {
             pod: self.clients[context].get(get_claim_path(self.database, pod))
@@ -102,8 +117,12 @@ class Volumes:
         }
 
     def replace(self, pod: str, *, force: bool) -> None:
-        """With its Pod. ``force``: whether to give up a Pod whose node does not end it. Raises ApiError and
-        ModuleError."""
+        """Delete the Pod and the PersistentVolumeClaim of a member, with its data, and request new ones.
+
+        This waits until the old objects are gone, but not for the new ones. With ``force``, the deletion of the Pod is
+        forced if its node has not ended it after 45 seconds. Raises ApiError, and ModuleError after the option
+        ``wait_timeout``.
+        """
         client = self.clients[self.database.get_context(pod)]
         pod_path, claim_path = get_pod_path(self.database, pod), get_claim_path(self.database, pod)
         old = {path: _read_uid(client, path) for path in (claim_path, pod_path)}
@@ -123,18 +142,22 @@ class Volumes:
         self.request_pods()
 
     def request_pods(self) -> None:
-        """Let the operator create the claims and Pods that are missing. Raises ApiError and ModuleError."""
+        """Make the operator create the claims and the Pods of members that are missing, without waiting for them.
+
+        If other claims are still smaller than ``size`` and none is growing, this creates the missing claims itself, and
+        sets the operator back to the smallest size. Raises ApiError and ModuleError.
+        """
         claims = self._read_claims()
         if size := choose_size([each for each in claims.values() if each], self.size):
             for pod in (pod for pod, claim in claims.items() if claim is None):
                 self._create_claim(pod)
             self.request(size)
-        # It does not notice by itself that a claim is gone.
+        # The operator does not notice by itself that a claim is gone.
         annotations = {_REPLACED: datetime.now(UTC).isoformat()}
         self.control.patch(get_owner_path(self.database, "InstanceSet"), {"metadata": {"annotations": annotations}})
 
     def _create_claim(self, pod: str) -> None:
-        """The operator adopts it."""
+        """Create a member's claim with the desired size, unless it exists, and with labels that the operator adopts."""
         database, context = self.database, self.database.get_context(pod)
         labels = {**database.labels, _WORKLOAD_LABEL: database.workload, _KIND_LABEL: "InstanceSet"}
         metadata = {"name": get_claim_name(pod), "labels": labels, "annotations": {PLACEMENT_ANNOTATION: context}}
@@ -148,8 +171,11 @@ class Volumes:
 
 
 def choose_size(claims: Sequence[Mapping[str, Any]], size: str) -> str:
-    """The smaller size with which the operator can work, or an empty string. It would delete a claim that is just
-    growing beyond that, and create it again."""
+    """Return the smallest request below ``size`` among these claims, with which the operator can create Pods.
+
+    Returns "" if no claim is smaller. Also returns "" while a claim is growing, because the operator would delete a
+    claim that is growing beyond the smaller size, and create it again.
+    """
     if any(0 < get_capacity(each) < parse_size(get_storage(each["spec"])) for each in claims):
         return ""
     return min((get_storage(each["spec"]) for each in claims if is_smaller(each, size)), key=parse_size, default="")
@@ -158,9 +184,15 @@ def choose_size(claims: Sequence[Mapping[str, Any]], size: str) -> str:
 def await_volume(
     module: Module, subject: str, find_missing: Callable[[], list[str]], cure: str = "Check its events"
 ) -> None:
+    """Wait until ``find_missing`` returns nothing, or raise ModuleError that says a volume cannot be changed.
+
+    The option ``wait_timeout`` limits the wait. ``subject`` begins each message, and ``cure`` is the advice in the
+    error.
+    """
     if missing := wait_until(find_missing, module.params["wait_timeout"], module.display, subject=subject):
         raise ModuleError(f"{subject}: cannot change a volume: {missing[0]}. {cure}, then run again.")
 
 
 def _read_uid(client: Client, path: str) -> str:
+    """Return the UID of the object at an API path, or "" if the object does not exist."""
     return str((client.get(path) or {}).get("metadata", {}).get("uid", ""))

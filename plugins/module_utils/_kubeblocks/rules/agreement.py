@@ -1,7 +1,8 @@
 # Private to this collection.
-"""Decides whether something that data planes return may be written to other clusters. Pure functions.
+"""Decide whether something that data planes return may be written to other clusters.
 
-People share data planes with others, and one of them may be broken into. So one data plane alone never decides.
+People share data planes with others, and an attacker may control one of them. So one data plane alone never decides.
+The functions are pure.
 """
 
 from __future__ import annotations
@@ -15,20 +16,27 @@ from typing import Any
 
 @dataclass(frozen=True)
 class Version:
-    """One of the versions that data planes have of the same thing. ``id``: with which a person accepts it."""
+    """Describe one version of something that several data planes hold, and name those that hold it."""
 
-    id: str
+    id: str  # the hash of the content, by which a person accepts this version
     content: Any
     contexts: tuple[str, ...]
 
 
 def make_id(text: str) -> str:
-    """With which a person accepts exactly this. So long that nobody can prepare two texts with the same one."""
+    """Return the first 32 hexadecimal digits of the SHA-256 of a text.
+
+    A person names this id to accept exactly this text. The id is so long that nobody can prepare two texts with the
+    same id.
+    """
     return hashlib.sha256(text.encode()).hexdigest()[:32]
 
 
 def list_versions(contents: Mapping[str, Any]) -> list[Version]:
-    """The different versions, the most common one first. ``contents``: context → what it has."""
+    """Group the contexts by their content, and return the versions with the most common version first.
+
+    ``contents`` maps each context to what it holds, which must be serializable as JSON.
+    """
     found: dict[str, list[str]] = {}
     for context, content in contents.items():
         found.setdefault(json.dumps(content, sort_keys=True), []).append(context)
@@ -37,13 +45,16 @@ def list_versions(contents: Mapping[str, Any]) -> list[Version]:
 
 
 def select_accepted(accept: Iterable[str], risk: str) -> set[str]:
-    """The IDs of the versions that a person has accepted, as ``risk=ID``."""
+    """Return the ids that a person has accepted for one risk, from entries of the form ``risk=ID``."""
     return {each.removeprefix(f"{risk}=") for each in accept if each.startswith(f"{risk}=")}
 
 
 def choose_version(versions: Collection[Version], expected: int, accepted: Collection[str]) -> Version | None:
-    """The version that a person has accepted, or that most data planes have: at least two, and more than half of the
-    ``expected`` ones. None if there is neither."""
+    """Return the version that a person has accepted, or else the version that most data planes hold.
+
+    "Most" means at least two, and more than half of the ``expected`` number of data planes. ``accepted`` has ids of
+    versions. Returns None if no version qualifies.
+    """
     chosen = [version for version in versions if version.id in accepted]
     common = [each for each in versions if len(each.contexts) >= 2 and 2 * len(each.contexts) > expected]
     return next(iter(chosen or common), None)

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""What the Clusters of all engines have in common. Pure functions."""
+"""Read and build the parts of a Cluster object that all engines have in common.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -9,11 +12,14 @@ from typing import Any
 from ..._kube.lines import get_cluster_line
 from .database import PLACEMENT_ANNOTATION, Database, is_unique
 
-ABSENT = "absent"  # in place of a phase
+ABSENT = "absent"  # stands for the phase of a Cluster that does not exist
 
 
 def get_placement(cluster: Mapping[str, Any]) -> list[str]:
-    """The contexts of a Cluster in the order of its members."""
+    """Return the contexts in the placement annotation of a Cluster, in the order of its members.
+
+    The list is empty if the Cluster has no such annotation.
+    """
     return [
         entry
         for entry in (cluster["metadata"].get("annotations") or {}).get(PLACEMENT_ANNOTATION, "").split(",")
@@ -22,6 +28,10 @@ def get_placement(cluster: Mapping[str, Any]) -> list[str]:
 
 
 def parse_database(cluster: Mapping[str, Any], component: str) -> Database:
+    """Return the Database that one component of a Cluster object describes.
+
+    If the Cluster has no such component, the Database has no replicas and no definition.
+    """
     metadata, placement = cluster["metadata"], get_placement(cluster)
     specs = [each for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == component]
     replicas = sum(each.get("replicas", 0) for each in specs)
@@ -42,18 +52,21 @@ def parse_database(cluster: Mapping[str, Any], component: str) -> Database:
 
 
 def get_member_service(cluster: Mapping[str, Any], component: str) -> Mapping[str, Any]:
-    """The entry in the spec by which each member gets a Service. Empty if there is none."""
+    """Return the entry in a component's ``services`` that gives each member a Service, or {} if there is none."""
     specs = [each for each in cluster["spec"]["componentSpecs"] if each["name"] == component]
     return next((service for each in specs for service in each.get("services") or [] if service.get("podService")), {})
 
 
 def get_storage(spec: Mapping[str, Any]) -> str:
-    """What the spec of a claim asks for."""
+    """Return the size that the spec of a PersistentVolumeClaim requests, such as ``10Gi``, or "" if it has none."""
     return str(((spec.get("resources") or {}).get("requests") or {}).get("storage", ""))
 
 
 def make_claim(storage: str, storage_class: str) -> dict[str, Any]:
-    """``storage_class``: empty for the default of each cluster."""
+    """Return the entry ``data`` of a component's ``volumeClaimTemplates``, for a volume of the size ``storage``.
+
+    An empty ``storage_class`` stands for the default StorageClass of each cluster.
+    """
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": storage}}}
     return {"name": "data", "spec": spec | ({"storageClassName": storage_class} if storage_class else {})}
 
@@ -61,6 +74,7 @@ def make_claim(storage: str, storage_class: str) -> dict[str, Any]:
 def make_placed_cluster(
     namespace: str, name: str, placement: Sequence[str], policy: str, component: Mapping[str, Any]
 ) -> dict[str, Any]:
+    """Return the manifest of a Cluster with one component, this placement and this termination policy."""
     return {
         "apiVersion": "apps.kubeblocks.io/v1",
         "kind": "Cluster",

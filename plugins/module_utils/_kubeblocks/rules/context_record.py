@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Checks which cluster each context leads to. A cluster is identified by the UID of its namespace kube-system. Pure
-functions."""
+"""Check that each context still leads to the cluster that was recorded for it.
+
+A cluster is identified by the UID of its namespace kube-system. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -16,25 +18,25 @@ CONTROL_PLANE_ANNOTATION = "kubeblocks.multicluster/control-plane"
 
 @dataclass(frozen=True)
 class ContextIdentity:
-    """The recorded and the observed cluster of a context: ``uid``, ``server``, ``ca_hash``. ``recorded`` is None if it
-    was never recorded. ``observed`` is None if the kubeconfig does not have the context, and its ``uid`` is empty while
-    the cluster is unreachable."""
+    """Hold the recorded and the observed cluster of a context, each as ``uid``, ``server`` and ``ca_hash``."""
 
-    recorded: Mapping[str, str] | None = None
+    recorded: Mapping[str, str] | None = None  # None if the context was never recorded
+    # This is None if the kubeconfig lacks the context. Its ``uid`` is empty while the cluster is unreachable.
     observed: Mapping[str, str] | None = None
 
     @property
     def uid(self) -> str:
-        """UID of the cluster: the observed one, else the recorded one. Empty if unknown."""
+        """Return the observed UID of the cluster, or else the recorded UID, or "" if neither is known."""
         return (self.observed or {}).get("uid") or (self.recorded or {}).get("uid") or ""
 
 
 def check_duplicate_clusters(
     uids: Mapping[str, str], planes: Mapping[str, str], may_be_control_plane: Collection[str] = ()
 ) -> list[Finding]:
-    """Two contexts that lead to the same cluster. ``uids``: name → UID of kube-system.
+    """Return a fatal finding for each cluster to which more than one context leads.
 
-    Only a data plane in ``may_be_control_plane`` may be the control plane's own cluster.
+    ``uids`` maps each name to the UID of kube-system, and ``planes`` maps it to "control" or "data". Only a data plane
+    in ``may_be_control_plane`` may be the control plane's own cluster.
     """
     groups: dict[str, list[str]] = {}
     for name, uid in uids.items():
@@ -65,10 +67,12 @@ def check_recorded_clusters(
     control: str,
     may_be_control_plane: Collection[str] = (),
 ) -> list[Finding]:
-    """Contexts that lead to another cluster than recorded.
+    """Return a fatal finding for each context that leads to another cluster than the record of contexts says.
 
-    ``observed``: name → ``context`` and ``uid``. ``record``: context → ``uid``. ``control``: the control plane's
-    context. ``may_be_control_plane``: data planes that may be that cluster if they were never recorded.
+    This includes a new context that leads to the recorded cluster of another context. ``observed`` maps each name to
+    ``context`` and ``uid``, and entries without a UID are skipped. ``record`` maps each context to an entry with
+    ``uid``. ``control`` is the context of the control plane. A data plane in ``may_be_control_plane`` may be the
+    control plane's own cluster if it was never recorded.
     """
     known = {entry["uid"]: context for context, entry in record.items()}
     findings: list[Finding] = []
@@ -97,10 +101,10 @@ def check_recorded_clusters(
 
 
 def check_control_plane(control_uid: str, named_uids: Mapping[str, str], *, recorded: bool) -> list[Finding]:
-    """Data planes that belong to another control plane.
+    """Return a fatal finding for each data plane that belongs to another control plane.
 
-    ``named_uids``: data plane → UID in the annotation of its namespace, empty if it has none. ``recorded``: whether
-    this control plane has a record of contexts.
+    ``named_uids`` maps each data plane to the UID in the annotation of the operator's namespace there, or to "" if
+    there is no annotation. ``recorded`` says whether this control plane has a record of contexts.
     """
     strangers = {name: uid for name, uid in named_uids.items() if uid and control_uid and uid != control_uid}
     impact = (
@@ -124,11 +128,12 @@ def check_control_plane(control_uid: str, named_uids: Mapping[str, str], *, reco
 
 
 def check_lost_control_plane(lost: str, control_uid: str, own_name: str, named_uids: Mapping[str, str]) -> list[str]:
-    """Why data planes must not be detached from a control plane, a line each.
+    """Return a line for each reason why the data planes must not be detached from a lost control plane.
 
-    ``lost``: the UID that a person has confirmed. ``control_uid``: of the present control plane. ``named_uids``: data
-    plane → UID of the control plane that it belongs to, empty if it belongs to none. ``own_name``: the same for the
-    present control plane.
+    ``lost`` is the UID that a person has confirmed as lost, or "". ``control_uid`` is the UID of the present control
+    plane. ``named_uids`` maps each data plane to the UID of the control plane that it belongs to, or to "" if it
+    belongs to none. ``own_name`` is the UID of the control plane that the present control plane itself belongs to, or
+    "".
     """
     if own_name not in ("", control_uid):
         return [
@@ -150,8 +155,10 @@ def check_lost_control_plane(lost: str, control_uid: str, own_name: str, named_u
 
 
 def check_marked_control_plane(own: str, context: str, marked: Collection[str]) -> list[Finding]:
-    """``own``: name of the data plane that is the control plane's cluster, empty if none is. ``context``: its
-    context."""
+    """Return a fatal finding if the data plane that is the control plane's own cluster is marked.
+
+    ``own`` is the name of that data plane, or "" if there is none, and ``context`` is its context.
+    """
     if not own or context not in marked:
         return []
     return [
@@ -168,8 +175,9 @@ def check_marked_control_plane(own: str, context: str, marked: Collection[str]) 
 def find_identity_doubt(
     recorded: Mapping[str, str] | None, observed: Mapping[str, str] | None, control_uid: str
 ) -> tuple[str, str, str] | None:
-    """Why a context may not be the recorded cluster, or is the control plane itself: message, impact and remediation.
-    None if there is no doubt.
+    """Return why a context may not be the recorded cluster, or that it is the control plane's own cluster.
+
+    The result is the message, the impact and the remediation of a finding, or None if there is no doubt.
 
     Both mappings have ``uid``, ``server`` and ``ca_hash``. ``recorded`` is None if the context was never recorded.
     ``observed`` is None if the kubeconfig does not have the context, and its ``uid`` is empty while the cluster is
@@ -208,14 +216,16 @@ def find_identity_doubt(
 def find_address_doubt(
     identity: ContextIdentity, others: Mapping[str, ContextIdentity], public_cas: Collection[str]
 ) -> tuple[str, str, str] | None:
-    """Why an unreachable context may lead to another cluster than recorded: message, impact and remediation. None if
-    there is no doubt, or if ``find_identity_doubt`` decides.
+    """Return why the CA or the address of an unreachable context suggests another cluster than recorded.
 
-    A cluster can have several addresses, for example a public one and one for a VPN. If its CA is the recorded one,
-    another address is no reason for doubt: this context trusts only API servers with a certificate of this CA, and
-    only the recorded cluster has one. That is not true for ``public_cas``, nor for a CA that another context in
-    ``others`` has too. If a CA signs for clusters that are unknown here, the verdict still protects the recorded one,
-    because Pods query its recorded address.
+    The result is the message, the impact and the remediation of a finding. It is None if there is no doubt, or if the
+    case is one for ``find_identity_doubt``.
+
+    A cluster can have several addresses, for example a public address and an address for a VPN. If its CA is the
+    recorded CA, another address is no reason for doubt: this context trusts only API servers with a certificate of this
+    CA, and only the recorded cluster has such a certificate. That is not true for the hashes in ``public_cas``, nor for
+    a CA that another context in ``others`` has too. If a CA signs for clusters that are unknown here, the verdict still
+    protects the recorded cluster, because Pods query its recorded address.
     """
     recorded, observed = identity.recorded, identity.observed
     if not recorded or not observed or observed["uid"]:
@@ -236,7 +246,10 @@ def find_address_doubt(
 
 
 def find_shared_cas(identities: Mapping[str, ContextIdentity]) -> set[str]:
-    """Hashes of the CAs that are known for more than one cluster. ``identities``: by context."""
+    """Return the hashes of the CAs that are recorded or observed for more than one cluster.
+
+    The keys of ``identities`` are contexts.
+    """
     clusters: dict[str, set[str]] = {}
     for context, identity in identities.items():
         for entry in filter(None, (identity.recorded, identity.observed)):
@@ -245,14 +258,17 @@ def find_shared_cas(identities: Mapping[str, ContextIdentity]) -> set[str]:
 
 
 def list_possible_control_planes(contexts: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Names of the data planes that may be the control plane's own cluster."""
+    """Return the names of the data planes that the inventory allows to be the control plane's own cluster."""
     return [context["name"] for context in contexts if context.get("may_be_control_plane")]
 
 
 def find_control_plane_data_plane(
     contexts: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]
 ) -> str:
-    """Name of the data plane that is the control plane's own cluster. Empty if none is. ``facts``: name → ``uid``."""
+    """Return the name of the data plane that is the control plane's own cluster, or "" if there is none.
+
+    Only a data plane counts for which the inventory allows this. ``facts`` maps each name to an entry with ``uid``.
+    """
     control = next((name for name, context in contexts.items() if context["plane"] == "control"), "")
     uid = facts.get(control, {}).get("uid")
     matching = [
@@ -266,10 +282,11 @@ def find_control_plane_data_plane(
 def get_operator_endpoints(
     contexts: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]
 ) -> dict[str, Mapping[str, str]]:
-    """Context → ``server`` and ``ca`` (base64) through which the operator reaches each data plane that answered.
+    """Return by context the ``server`` and the ``ca`` (base64) with which the operator reaches each data plane.
 
-    ``facts``: name → ``api_endpoint``, and ``in_cluster_endpoint`` for a data plane that may be the control plane's own
-    cluster.
+    ``facts`` maps each name to an entry with ``api_endpoint``. For the control plane's own cluster, its
+    ``in_cluster_endpoint`` is used instead. A data plane that did not answer is left out. So is a data plane that may
+    be the control plane's own cluster, as long as the UID of the control plane is unknown.
     """
     own = find_control_plane_data_plane(contexts, facts)
     is_control_plane_unreachable = not any(

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""A database, its members and their placement."""
+"""Describe a database, the names of its members and their placement."""
 
 from __future__ import annotations
 
@@ -18,67 +18,81 @@ UNIQUE_KEY, UNIQUE = "apps.kubeblocks.io/multi-cluster-service-placement", "uniq
 
 
 def get_pod_of_claim(metadata: Mapping[str, Any], default: str = "data") -> str:
-    """The Pod whose volume a PersistentVolumeClaim is. Its name alone is ambiguous: ``data-b-etcd-0`` could belong to
-    Cluster ``b``, or to ``data-b``. ``default``: its template if it has no labels, because it was made by hand."""
+    """Return the name of the Pod that a PersistentVolumeClaim belongs to, from the metadata of the claim.
+
+    The labels are preferred, because the name alone is ambiguous: ``data-b-etcd-0`` could belong to the Cluster ``b``
+    or to ``data-b``. ``default`` is the name of the claim's template if the claim has no labels, because it was made by
+    hand.
+    """
     labels = metadata.get("labels") or {}
     template = labels.get("apps.kubeblocks.io/vct-name", default)
     return str(labels.get(POD_NAME_LABEL) or metadata["name"].removeprefix(f"{template}-"))
 
 
 def is_unique(service: Mapping[str, Any]) -> bool:
-    """``service``: of a component in the spec of a Cluster. Others exist in all contexts of the placement."""
+    """Return whether an entry in a component's ``services`` gives each member a Service in its own context only.
+
+    All other Services exist in every context of the placement.
+    """
     return bool(service.get("podService")) and (service.get("annotations") or {}).get(UNIQUE_KEY) == UNIQUE
 
 
 @dataclass(frozen=True)
 class Database:
-    """A component of a Cluster: its names, the contexts of its placement, its number of members, the
-    Pods that are offline and whose ordinals are skipped, and whether each member has a Service only in its context.
-    ``definition``: its ComponentDefinition, by which its engine is known. ``line``: of its KubeBlocks."""
+    """Describe one database, which is a component of a Cluster, and derive the names and places of its members."""
 
     namespace: str
-    name: str
+    name: str  # the name of the Cluster
     component: str
-    placement: Sequence[str] = ()
-    replicas: int = 0
-    offline: Sequence[str] = ()
-    has_unique_services: bool = False
-    definition: str = ""
-    line: Line = CURRENT
+    placement: Sequence[str] = ()  # the contexts, in the order of the members
+    replicas: int = 0  # the number of members
+    offline: Sequence[str] = ()  # the Pods that are offline, and whose ordinals are skipped
+    has_unique_services: bool = False  # whether the Service of each member exists only in the member's context
+    definition: str = ""  # the name of its ComponentDefinition, by which its engine is known
+    line: Line = CURRENT  # the release series of its KubeBlocks
 
     @property
     def pods(self) -> list[str]:
+        """Return the names of the members' Pods in the order of their ordinals, without the Pods that are offline."""
         names = [f"{self.name}-{self.component}-{ordinal}" for ordinal in range(self.replicas + len(self.offline))]
         return [name for name in names if name not in self.offline][: self.replicas]
 
     def get_context(self, pod: str) -> str:
-        """The context of a member: the member with ordinal N goes to entry N modulo the length of the placement."""
+        """Return the context in which a member runs, or "" if the database has no placement.
+
+        The member with the ordinal N goes to entry N modulo the length of the placement.
+        """
         return self.placement[int(pod.rpartition("-")[2]) % len(self.placement)] if self.placement else ""
 
     def get_service(self, pod: str) -> str:
-        """The name of the Service that KubeBlocks makes for a member."""
+        """Return the name of the Service that KubeBlocks makes for a member."""
         return pod.replace(self.workload, self.workload + self.line.peer_infix, 1)
 
     def members_in(self, context: str) -> list[str]:
+        """Return the names of the members that the placement puts into this context."""
         return [pod for pod in self.pods if self.get_context(pod) == context]
 
     def is_observable_in(self, context: str) -> bool:
-        """Whether it has members in a context, and others elsewhere that can observe them."""
+        """Return whether the database has members in this context, and also members elsewhere that can observe them."""
         return 0 < len(self.members_in(context)) < self.replicas
 
     def unavailable_members(self, marked: Collection[str]) -> list[str]:
-        """The members in marked contexts."""
+        """Return the names of the members that are in the marked contexts."""
         return [pod for pod in self.pods if self.get_context(pod) in marked]
 
     @property
     def key(self) -> str:
-        """Its name in results, messages and records. The component is left out where this collection has named it."""
+        """Return the name of the database in results, messages and records, such as ``postgresql/db``.
+
+        The form is ``namespace/name``. A space and the component follow, unless the component has a name that this
+        collection gives: etcd or postgresql.
+        """
         name = f"{self.namespace}/{self.name}"
         return name if self.component in ("etcd", "postgresql") else f"{name} {self.component}"
 
     @property
     def labels(self) -> dict[str, str]:
-        """KubeBlocks' labels on all objects of the component."""
+        """Return the labels that KubeBlocks puts on all objects of the database."""
         return {
             "app.kubernetes.io/managed-by": "kubeblocks",
             "app.kubernetes.io/instance": self.name,
@@ -87,5 +101,8 @@ class Database:
 
     @property
     def workload(self) -> str:
-        """Value of this collection's own label, and name of the workload in KubeBlocks."""
+        """Return the name of the database's Component and InstanceSet in KubeBlocks, such as ``db-postgresql``.
+
+        This is also the value of the label by which this collection finds its own objects of the database.
+        """
         return f"{self.name}-{self.component}"

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""What the playbooks need to know from a database engine. CONTRIBUTING.md says how to add one."""
+"""Define what the playbooks need to know about a database engine without asking a cluster.
+
+CONTRIBUTING.md says how to add an engine.
+"""
 
 from __future__ import annotations
 
@@ -21,81 +24,93 @@ Times = dict[str, "float | None"]  # address → milliseconds, None if it was no
 
 @dataclass(frozen=True)
 class RenderSettings:
-    """Names of a database: Cluster, namespace and DNS zone (``serial``: of its SOA record), and the address on which a
-    proxy listens. ``folder``: of the files for TLS, empty if they are not written."""
+    """Hold the names and settings from which the playbook endpoints renders files for the clients of a database."""
 
-    name: str
+    name: str  # the name of the Cluster
     namespace: str
-    zone: str
-    serial: int
-    bind: str
-    folder: str = ""
+    zone: str  # the DNS zone
+    serial: int  # the serial number in the SOA record of the zone
+    bind: str  # the address on which a rendered proxy listens
+    folder: str = ""  # the folder with the TLS files; empty if they are not written
 
     def locate(self, engine: str, file: str) -> str:
+        """Return the path under which clients find a TLS file of an engine. ``file`` is TRUSTED or CLIENT."""
         return posixpath.join(self.folder, get_client_file_name(engine, file))
 
 
-# Makes a file for clients. Each endpoint has member, context, leader, host, port, scheme and reached.
+# A function that renders a file for clients. Each endpoint has member, context, leader, host, port, scheme and reached.
 Render = Callable[[Sequence[Mapping[str, Any]], RenderSettings], str]
 
 
 class EngineRules(ABC):
-    """A kind of database. It has no state, and is called from several threads at once. What a member returns is input
-    from a data plane: check it."""
+    """Define the constants and the pure functions that each engine must provide.
 
-    name: str  # in messages, of its component in a Cluster, and of the container of a member
-    definition: str  # prefix of its ComponentDefinitions
+    An engine has no state, and is called from several threads at once. What a member returns is input from a data
+    plane, so the engine must check it.
+    """
+
+    name: str  # its name in messages, which is also that of its component in a Cluster and of a member's container
+    definition: str  # how the names of its ComponentDefinitions begin
     client_port: int
-    peer_port: int  # by which the Services between members are recognized
-    proxy_ports: Mapping[str, Sequence[int]] = MappingProxyType({})  # for the ingress and the egress of its proxies
-    formats: Mapping[str, Render] = MappingProxyType({})  # by their names in endpoints_render
-    shown_format = ""  # the one that endpoints always prints
+    peer_port: int  # the port by which the Services between members are recognized
+    proxy_ports: Mapping[str, Sequence[int]] = MappingProxyType({})  # "ingress" and "egress" → ports of its proxies
+    formats: Mapping[str, Render] = MappingProxyType({})  # name in endpoints_render → function that renders it
+    shown_format = ""  # the format that the playbook endpoints always prints
     shows_commit_times = False  # whether a commit needs the leader and one more member, and endpoints says so
-    protocol = ""  # that endpoints shows, if it is always the same and cannot be detected like that of HTTP
+    protocol = ""  # the protocol that endpoints shows, if it is always the same and cannot be detected as with HTTP
     is_addon = False  # whether its ComponentDefinition comes from a chart, in which users can rename it
     fills_empty_volumes = False  # whether a member without data copies that of the others by itself
     metrics: Sequence[Source] = ()
 
     @abstractmethod
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
-        """Why the members do not form one working database yet, a line each. ``samples``: also of Pods with an
-        ``error``. ``unavailable``: how many of the ``replicas`` are in marked contexts, and have no sample."""
+        """Return a line for each reason why the members do not form one working database yet.
+
+        ``samples`` includes the Pods with an ``error``. ``unavailable`` says how many of the ``replicas`` are in marked
+        contexts, and so have no sample.
+        """
 
     @abstractmethod
     def find_alarms(self, samples: Sequence[MemberSample]) -> list[str]:
-        """Problems that do not end by themselves, so that nobody waits for that."""
+        """Return a line for each problem of the members that does not end by itself, so that waiting is useless."""
 
     @abstractmethod
     def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
-        """What a person should know although the database works."""
+        """Return a line for each thing that a person should know about the members although the database works."""
 
     @abstractmethod
     def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
-        """A line if site has not finished a change of this Cluster."""
+        """Return lines that say which change of this Cluster the playbook site has not finished, if any."""
 
     @abstractmethod
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
-        """The command with which a member checks, within 4 s, whom it reaches. ``apis``: context → URL of an API server
-        to try. Without these answers, fewer vantages can confirm that a cluster is dead."""
+        """Return the command with which a member checks, within 4 seconds, which members and API servers it reaches.
+
+        ``apis`` maps contexts to the URLs of the API servers to try. Without these answers, fewer vantages can confirm
+        that a cluster is dead.
+        """
 
     @abstractmethod
     def parse_probe(self, text: str) -> MemberView:
-        """The output of that command, which may be incomplete."""
+        """Return what a member observed, from the output of the command of ``make_probe``, which may be incomplete."""
 
     @abstractmethod
     def check_replicas(self, replicas: int) -> list[Finding]:
-        """A number of members that cannot work."""
+        """Return findings if a database of this engine cannot work with this number of members."""
 
     @abstractmethod
     def check_placement(
         self, replicas: int, placement: Sequence[str], data_planes: Sequence[str], domains: Mapping[str, str]
     ) -> list[Finding]:
-        """What the loss of a failure domain would cause. ``placement`` has at least one context, and only valid
-        ones."""
+        """Return findings about what the loss of one failure domain would do to a database with this placement.
+
+        ``placement`` has at least one context, and only valid contexts. ``domains`` maps contexts to their declared
+        failure domains.
+        """
 
     @abstractmethod
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
-        """Like that of a member, for a dry run."""
+        """Return a Pod spec like that of a member, for a dry run that shows whether a cluster admits the Pod."""
 
     def make_proxy_templates(self, name: str, image: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
         """Return the ``metadata`` and the ``spec`` for a dry run of each proxy that a data plane has."""

@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Finds databases that were deleted while a context was marked. That context was not updated, so their members are
-still there. Pure functions."""
+"""Find the databases that were deleted while a context with their members was marked.
+
+The operator did not update that context, so these former members are still there. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +11,7 @@ from typing import Any
 
 from ..._report import WARN, Finding
 
-# On a new Cluster with the name of a deleted one whose members are still in a marked context.
+# A new Cluster gets this annotation if it takes the name of a deleted Cluster that has members in a marked context.
 NAME_ACCEPTED_ANNOTATION = "kubeblocks.multicluster/name-taken-accepted"
 NAME_TAKEN = "mark.name_taken"
 
@@ -17,10 +19,10 @@ NAME_TAKEN = "mark.name_taken"
 def find_former_clusters(
     marks: Mapping[str, Mapping[str, Any]], clusters: Mapping[str, Mapping[str, Any]], contexts: Collection[str]
 ) -> dict[str, list[str]]:
-    """Deleted Clusters, also those whose name another one has now, as namespace/name → the marked contexts in which
-    they had members.
+    """Map each deleted Cluster, as ``namespace/name``, to those of these marked contexts in which it had members.
 
-    ``marks``: the record of marks. ``clusters``: the Clusters of the control plane by namespace/name.
+    A Cluster also counts as deleted if a Cluster with another UID has its name now. ``marks`` is the record of marks,
+    and ``clusters`` has the Clusters of the control plane by ``namespace/name``.
     """
     contexts_by_cluster: dict[str, list[str]] = {}
     for context in contexts:
@@ -32,7 +34,7 @@ def find_former_clusters(
 
 
 def _get_recorded_clusters(entry: Mapping[str, Any]) -> dict[str, str]:
-    """The Clusters that had members in a context when it was marked, with their UIDs."""
+    """Map each Cluster that had members in a context when it was marked to its UID, or to "" if that is unknown."""
     of_databases = {
         key.partition(" ")[0]: (each.get("cluster") or {}).get("uid") or ""  # the name may be followed by a component
         for key, each in entry.get("databases", {}).items()
@@ -43,8 +45,11 @@ def _get_recorded_clusters(entry: Mapping[str, Any]) -> dict[str, str]:
 def check_taken_names(
     names: Mapping[str, str], taken: Mapping[str, list[str]], new_clusters: Collection[str]
 ) -> list[Finding]:
-    """``names``: context → name in the inventory. ``taken``: the result of ``find_former_clusters``. ``new_clusters``:
-    Clusters that will be created, as namespace/name."""
+    """Return a finding for each marked context that has former members under the name of a new Cluster.
+
+    ``names`` maps each context to its name in the inventory. ``taken`` is the result of ``find_former_clusters``.
+    ``new_clusters`` are the Clusters that will be created, as ``namespace/name``.
+    """
     return [
         Finding(
             NAME_TAKEN,
@@ -59,7 +64,10 @@ def check_taken_names(
 
 
 def check_former_pods(name: str, pods: Collection[str]) -> list[Finding]:
-    """``name``: inventory name of the context. ``pods``: Pods of former Clusters that run there, as namespace/name."""
+    """Return a warning that Pods of former members still run in a context, unless ``pods`` is empty.
+
+    ``name`` is the name of the context in the inventory. ``pods`` are given as ``namespace/name``.
+    """
     if not pods:
         return []
     return [

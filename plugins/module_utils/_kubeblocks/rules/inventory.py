@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Checks the inventory. Pure functions."""
+"""Check the hosts and the groups of the Ansible inventory.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +15,12 @@ from ..._report import FatalFinding, Finding
 
 
 def check_inventory(contexts: Sequence[Mapping[str, Any]]) -> list[Finding]:
-    """``contexts``: dictionaries with ``name``, ``context``, ``plane`` (control or data) and optionally
-    ``operator_name`` (the requested name), ``kubeconfig`` and ``kubeconfig_context``."""
+    """Return a fatal finding for each mistake in the groups, names and server addresses of the inventory.
+
+    Each entry of ``contexts`` has ``name`` (the host), ``context`` (its name in KubeBlocks) and ``plane`` ("control" or
+    "data"). It may also have ``operator_name`` (the requested name in KubeBlocks), ``server``, ``kubeconfig`` and
+    ``kubeconfig_context``.
+    """
     control = [context["name"] for context in contexts if context["plane"] == "control"]
     data = [context["name"] for context in contexts if context["plane"] == "data"]
     findings = _check_control_plane(control, data)
@@ -53,7 +60,7 @@ def check_inventory(contexts: Sequence[Mapping[str, Any]]) -> list[Finding]:
 
 
 def _check_control_plane(control: Sequence[str], data: Sequence[str]) -> list[Finding]:
-    """``control`` and ``data``: the hosts of the two groups."""
+    """Return fatal findings unless the group control_plane has exactly one host, which is not in data_plane."""
     findings: list[Finding] = []
     if len(control) != 1:
         listed = ", ".join(control) or "none"
@@ -81,7 +88,7 @@ def _check_control_plane(control: Sequence[str], data: Sequence[str]) -> list[Fi
 
 
 def _check_duplicate(context: Mapping[str, Any], others: Sequence[Mapping[str, Any]]) -> list[Finding]:
-    """A host with the name of another one in KubeBlocks, or with the same context of the same kubeconfig."""
+    """Return a fatal finding if a host shares its name in KubeBlocks, or its kubeconfig context, with another."""
     if any(context["context"] == other["context"] for other in others):
         message = f"another host has the same name {context['context']!r} in KubeBlocks"
         impact = "KubeBlocks identifies clusters by this name"
@@ -96,11 +103,12 @@ def _check_duplicate(context: Mapping[str, Any], others: Sequence[Mapping[str, A
 
 
 def _get_source(context: Mapping[str, Any]) -> tuple[str, str]:
-    """The context's kubeconfig and its name there."""
+    """Return the path of a context's kubeconfig, or "" for the default, and the name of the context there."""
     return context.get("kubeconfig") or "", context.get("kubeconfig_context") or context["context"]
 
 
 def _refuse_requested_name(context: Mapping[str, Any]) -> Finding:
+    """Return the finding for a ``kubeblocks_name`` that is invalid, or is not the name that KubeBlocks uses."""
     requested, used = context["operator_name"], context["context"]
     if not is_valid_name(requested):
         return FatalFinding(

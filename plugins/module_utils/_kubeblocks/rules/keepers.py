@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The objects of the keeper of a database in one data plane. Pure functions. See keeper_pod.py for what it does."""
+"""Build the Kubernetes objects of a database's keeper in one data plane.
+
+keeper_pod.py says what a keeper does. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ from .database import Database
 from .pod_settings import PodSettings
 from .services import DATABASE_LABEL
 
-KEEPER_LABEL = "kubeblocks.multicluster/keeper-of"  # with the name of the Cluster
+KEEPER_LABEL = "kubeblocks.multicluster/keeper-of"  # its value is the name of the Cluster
 # Kind → apiVersion, in the order of deletion. The ConfigMap is the last, because a keeper is found by it.
 KINDS = {
     "Deployment": "apps/v1",
@@ -30,27 +33,32 @@ KINDS = {
 CONTAINER = "keeper"
 RESOURCES = {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"cpu": "500m", "memory": "64Mi"}}
 _PROGRAM, _FOLDER = "keeper.py", "/opt/kubeblocks"
-# An annotation of the Pod. It gives a new program a new Pod, and shows that a setting was removed.
+# This annotation of the Pod is a hash of the program and the settings. So a new program gets a new Pod, and the removal
+# of a setting is noticed.
 _RENDERING = "kubeblocks.multicluster/rendering"
 _NOBODY = 65534
 
 
 def get_keeper_name(database: Database) -> str:
-    """Return the name that all objects of the keeper have."""
+    """Return the name that all objects of a database's keeper have, such as ``db-postgresql-keeper``."""
     return f"{database.workload}-keeper"
 
 
 def parse_keeper(metadata: Mapping[str, Any]) -> Database:
-    """Return the database, with its names only, whose keeper has an object with this metadata."""
+    """Return the database that an object of a keeper belongs to, from the metadata of that object.
+
+    Only the namespace, the name and the component of the database are set.
+    """
     name = metadata["labels"][KEEPER_LABEL]
     component = metadata["name"].removeprefix(f"{name}-").removesuffix("-keeper")
     return Database(metadata["namespace"], name, component)
 
 
 def make_rules(config_map: str = "", members: Sequence[str] = ()) -> list[Rule]:
-    """Return the rights of a keeper. Without names, these are the rights that one needs to grant them.
+    """Return the RBAC rules of a keeper, limited to its ConfigMap and to the Pods and claims of its members.
 
-    Kubernetes cannot limit the creation of Pods to names.
+    Without arguments, the rules name no objects: a user needs these rights to grant a keeper its own. The right to
+    create Pods is never limited, because Kubernetes cannot limit it to names.
     """
     rights = [
         ("pods", ["create"], []),
@@ -65,7 +73,7 @@ def make_rules(config_map: str = "", members: Sequence[str] = ()) -> list[Rule]:
 
 
 def make_pod_spec(image: str) -> dict[str, Any]:
-    """Return the part of the Pod's spec that decides whether a cluster admits it."""
+    """Return the part of a keeper's Pod spec that decides whether a cluster admits the Pod."""
     user = {"runAsUser": _NOBODY, "runAsGroup": _NOBODY, "runAsNonRoot": True}
     rights = {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}}
     container = {"name": CONTAINER, "image": image, "resources": RESOURCES, "securityContext": rights}
@@ -73,7 +81,10 @@ def make_pod_spec(image: str) -> dict[str, Any]:
 
 
 def make_keeper(database: Database, context: str, image: str, settings: PodSettings) -> list[Body]:
-    """Return the objects of the keeper in this context, with the Deployment last. ``image`` must have Python."""
+    """Return the manifests of a database's keeper in one context, with the Deployment last.
+
+    The ConfigMap holds the source code of keeper_pod.py, so ``image`` must have Python.
+    """
     name, members = get_keeper_name(database), database.members_in(context)
     program = inspect.getsource(keeper_pod)
     role = {"apiGroup": RBAC_GROUP, "kind": "Role", "name": name}
@@ -91,12 +102,14 @@ def make_keeper(database: Database, context: str, image: str, settings: PodSetti
 
 
 def _make_selected_labels(database: Database) -> dict[str, str]:
+    """Return the labels by which the Deployment of a keeper selects its Pod."""
     return {DATABASE_LABEL: database.workload, KEEPER_LABEL: database.name}
 
 
 def _make_deployment_spec(
     database: Database, members: Sequence[str], image: str, settings: PodSettings, program: str
 ) -> dict[str, Any]:
+    """Return the spec of the Deployment that runs the keeper's program for these members."""
     name = get_keeper_name(database)
     spec = make_pod_spec(image)
     spec["containers"][0] |= {
@@ -112,6 +125,10 @@ def _make_deployment_spec(
 
 
 def plan_pauses(data: Mapping[str, str], members: Sequence[str], reasons: Mapping[str, str]) -> dict[str, str | None]:
-    """Return a patch for the data of the ConfigMap, after which only the members in ``reasons`` are paused."""
+    """Return a patch for the data of a keeper's ConfigMap that pauses only the members in ``reasons``.
+
+    ``reasons`` maps a member to the reason for its pause. A value of None in the patch ends a pause. The patch is empty
+    if ``data`` is already right for all ``members``.
+    """
     desired = {member + PAUSED: reasons.get(member) for member in members}
     return {key: reason for key, reason in desired.items() if data.get(key) != reason}

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Decides which member should lead a database. Pure functions."""
+"""Decide which member should lead a database.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -11,16 +14,15 @@ MARKED = "its context is marked as unavailable"  # why a member is left out
 
 @dataclass(frozen=True)
 class Candidate:
-    """A member of a database. ``is_leader`` and ``is_voter``: according to etcd. ``is_ready``: whether a linearizable
-    read through it succeeded, so it has all data. ``problem``: why it cannot be asked, empty if it can."""
+    """Describe a member with the facts that decide whether it can become the leader."""
 
     pod: str
     context: str
     id: str = ""
-    is_leader: bool = False
+    is_leader: bool = False  # this and is_voter are what the database itself reports
     is_voter: bool = False
-    is_ready: bool = False
-    problem: str = ""
+    is_ready: bool = False  # whether a linearizable read through it succeeded, so that it has all data
+    problem: str = ""  # why it cannot be asked; empty if it can
 
     def __str__(self) -> str:
         return f"{self.pod} ({self.context})"
@@ -28,19 +30,19 @@ class Candidate:
 
 @dataclass(frozen=True)
 class LeaderChoice:
-    """``leader``: the present leader, None if there is none. ``target``: who should lead, None if nobody can or if the
-    leader may stay. ``problem``: why the leader cannot be moved although it should be, in words."""
+    """Hold the present leader of a database, and the member that should take over or why none can."""
 
-    leader: Candidate | None
-    target: Candidate | None = None
-    problem: str = ""
+    leader: Candidate | None  # None if no leader was found
+    target: Candidate | None = None  # the member that should lead; None if no member can, or if the leader may stay
+    problem: str = ""  # why there is no leader, or why the leader cannot be moved although it should be
 
 
 def choose_leader(candidates: Sequence[Candidate], avoided: Collection[str] = (), requested: str = "") -> LeaderChoice:
-    """``avoided``: contexts in which the leader should not be. ``requested``: the Pod that should lead.
+    """Decide whether the leader of a database must move, and to which member.
 
+    ``avoided`` has the contexts in which the leader should not be, and ``requested`` names the Pod that should lead.
     Without a request, a leader outside the avoided contexts stays. Otherwise the first member that can lead is chosen,
-    so that a repeated run gives the same answer.
+    so that a repeated run gives the same answer. If no move is possible, ``problem`` of the result says why.
     """
     leader = next((candidate for candidate in candidates if candidate.is_leader), None)
     if leader is None:
@@ -70,6 +72,7 @@ def _explain_missing_leader(candidates: Sequence[Candidate]) -> str:
 def _choose_requested(
     leader: Candidate, candidates: Sequence[Candidate], avoided: Collection[str], requested: str
 ) -> LeaderChoice:
+    """Return the choice that makes the requested Pod the leader, or that says why this Pod cannot lead."""
     target = next((candidate for candidate in candidates if candidate.pod == requested), None)
     if target is None:
         names = ", ".join(candidate.pod for candidate in candidates)
@@ -81,7 +84,7 @@ def _choose_requested(
 
 
 def _find_obstacle(candidate: Candidate, avoided: Collection[str]) -> str:
-    """Why a member should not lead. Empty if it may."""
+    """Return why a member should not become the leader, or "" if it may."""
     if candidate.context in avoided:
         return f"{candidate.context} is to be avoided"
     if candidate.problem:

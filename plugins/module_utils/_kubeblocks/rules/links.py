@@ -1,8 +1,9 @@
 # Private to this collection.
-"""Gives a member with a load balancer the same name in all clusters. Pure functions.
+"""Build and check the links, which give a member behind a load balancer the same DNS name in all clusters.
 
-A link is a Service of that name. In the cluster of the member it selects its Pod, and in the others it leads to its
-load balancer. So programs and certificates use the same names as in a mesh, and a new address changes only links.
+A link is a Service of that name. In the cluster of the member it selects the member's Pod, and in the other clusters it
+leads to the member's load balancer. So programs and certificates use the same names as in a mesh, and a new address
+changes only links. The functions are pure.
 """
 
 from __future__ import annotations
@@ -17,8 +18,8 @@ from ..._kube.ownership import FIELD_MANAGER, OWN_LABELS
 from .database import POD_NAME_LABEL, Database
 from .services import LINK_LABEL, get_ports, list_usable_addresses, make_ports
 
-# Of the name of a link, where KubeBlocks makes the load balancer. It looks for a Service with the member's own name in
-# all clusters.
+# The name of a link gets this suffix if KubeBlocks makes the load balancer, because KubeBlocks looks for a Service with
+# the member's own name in all clusters.
 SUFFIX = "-link"
 SLICES = ("discovery.k8s.io/v1", "EndpointSlice")
 _SERVICE_LABEL = "kubernetes.io/service-name"
@@ -28,40 +29,42 @@ Objects = Mapping[str, Mapping[Key, dict[str, Any]]]  # by context
 
 @dataclass(frozen=True)
 class Link:
-    """To ``pod`` of ``database``, whose load balancer is the Service of the same name in ``context``.
-
-    ``labels``: by which it is deleted with that database. ``places``: the data planes that need it, None for all.
-    ``annotations``: of the load balancer if the link in ``context`` is that itself, or else None.
-    """
+    """Describe the link to one member, whose load balancer is the Service with the name of the member's Pod."""
 
     database: Database
     pod: str
-    context: str
+    context: str  # the data plane with the member and its load balancer
     ports: Mapping[str, int]
-    labels: Mapping[str, str]
-    places: Collection[str] | None = None
+    labels: Mapping[str, str]  # the labels by which the link is found and deleted with a database
+    places: Collection[str] | None = None  # the data planes that need the link; None stands for all
+    # If the link in ``context`` is itself the load balancer, these are its annotations. Otherwise this is None.
     annotations: Mapping[str, str] | None = None
 
     @property
     def name(self) -> str:
+        """Return the name of the link's Service: that of the Pod, with SUFFIX if KubeBlocks makes the load balancer."""
         return self.pod + (SUFFIX if self.annotations is None else "")
 
     def is_needed_in(self, context: str) -> bool:
+        """Return whether this data plane must have the link."""
         return self.places is None or context in self.places
 
     def find_balancer(self, objects: Objects) -> Mapping[str, Any]:
-        """Empty if it does not exist, or was not read."""
+        """Return the member's LoadBalancer Service from ``objects``, or {} if it does not exist or was not read."""
         return objects.get(self.context, {}).get(("Service", self.database.namespace, self.pod), {})
 
     def find_address(self, objects: Objects) -> str:
+        """Return the first address of the member's load balancer that other clusters may use, or "" if it has none."""
         return next(iter(list_usable_addresses(self.find_balancer(objects))), "")
 
 
 def get_key(body: Mapping[str, Any]) -> Key:
+    """Return the kind, the namespace and the name of a Kubernetes object."""
     return body["kind"], body["metadata"]["namespace"], body["metadata"]["name"]
 
 
 def _make_service(link: Link, spec: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a Service with this spec, and with the name, the labels and the ports of a link."""
     labels = {**OWN_LABELS, **link.labels, LINK_LABEL: link.database.workload}
     metadata = {"namespace": link.database.namespace, "name": link.name, "labels": labels}
     return {
@@ -73,7 +76,10 @@ def _make_service(link: Link, spec: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def make_local_link(link: Link) -> dict[str, Any]:
-    """In the cluster of the member. The others must reach it before it is ready."""
+    """Return the Service of a link for the member's own cluster, where it selects the member's Pod.
+
+    The Service also leads to a Pod that is not ready, because the other members must reach it before that.
+    """
     selector = {**link.database.labels, POD_NAME_LABEL: link.pod}
     kind = "ClusterIP" if link.annotations is None else "LoadBalancer"
     service = _make_service(link, {"type": kind, "selector": selector, "publishNotReadyAddresses": True})
@@ -82,7 +88,11 @@ def make_local_link(link: Link) -> dict[str, Any]:
 
 
 def make_remote_link(link: Link, address: str) -> list[dict[str, Any]]:
-    """In another cluster, the Service first. The addresses behind a host name change, so DNS resolves it."""
+    """Return the objects of a link for another cluster than the member's, which lead to this address.
+
+    For an IP address, these are a Service and then its EndpointSlice. For a host name, there is only a Service of the
+    type ExternalName: the addresses behind a host name change, so DNS must resolve it.
+    """
     if not is_ip(address):
         return [_make_service(link, {"type": "ExternalName", "externalName": address})]
     labels = {_SERVICE_LABEL: link.name, "endpointslice.kubernetes.io/managed-by": FIELD_MANAGER}
@@ -98,13 +108,20 @@ def make_remote_link(link: Link, address: str) -> list[dict[str, Any]]:
 
 
 def is_intact(observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> bool:
-    """One more key in a selector would lead a Service nowhere."""
+    """Return whether an object of a link exists, has all desired fields, and has exactly the desired selector.
+
+    One more key in the selector would lead a Service nowhere.
+    """
     selectors = [each.get("spec", {}).get("selector") for each in (observed or {}, desired)]
     return contains(observed, desired) and selectors[0] == selectors[1]
 
 
 def find_wrong_links(links: Iterable[Link], objects: Objects) -> list[str]:
-    """A line for each member that not all of these clusters would find."""
+    """Return a line for each member that some cluster would not reach through its link.
+
+    There is also a line for each foreign EndpointSlice that diverts a link. Only the clusters in ``objects`` are
+    checked, and only the links to members in these clusters.
+    """
     lines = []
     for link in (each for each in links if each.context in objects):
         problem = _find_problem(link, objects)
@@ -114,6 +131,8 @@ def find_wrong_links(links: Iterable[Link], objects: Objects) -> list[str]:
 
 
 def _find_problem(link: Link, objects: Objects) -> str:
+    """Return the first fault of a link or its load balancer as the end of a sentence, or "" if there is none."""
+
     def lacks(context: str, bodies: Iterable[Mapping[str, Any]]) -> bool:
         intact = (is_intact(objects[context].get(get_key(body)), body) for body in bodies)
         return link.is_needed_in(context) and not all(intact)
@@ -131,7 +150,7 @@ def _find_problem(link: Link, objects: Objects) -> str:
 
 
 def _find_foreign_targets(link: Link, objects: Objects) -> list[str]:
-    """A line for each EndpointSlice of somebody else that takes a share of the connections to this member."""
+    """Return a line for each foreign EndpointSlice that takes a share of the connections through this link."""
     return [
         f"{context}: the EndpointSlice {namespace}/{name} leads {link.name} to another address. Delete it"
         for context, bodies in objects.items()

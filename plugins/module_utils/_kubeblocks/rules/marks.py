@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Compares the record of marks with the operator's arguments. Pure functions."""
+"""Compare the record of marks with the contexts that the operator's arguments disable.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +22,12 @@ def check_marks(
     disabled: Mapping[str, Sequence[str]],
     names: Mapping[str, str],
 ) -> list[Finding]:
-    """``name``: the control plane's name. ``recorded``: context → its entry in the record of marks. ``disabled``:
-    Deployment → contexts that are disabled in it. ``names``: context → name in the inventory."""
+    """Return a finding that describes each mark, and a warning where the record of marks and the operator disagree.
+
+    ``name`` is the name of the control plane. ``recorded`` maps each context to its entry in the record of marks.
+    ``disabled`` maps each Deployment of the operator to the contexts that are disabled in it. ``names`` maps each
+    context to its name in the inventory.
+    """
     all_disabled = [context for names_of_one in disabled.values() for context in names_of_one]
     contexts = list(dict.fromkeys([*recorded, *all_disabled]))
     findings = [_report_active_mark(names.get(context, context), recorded.get(context, {})) for context in contexts]
@@ -40,15 +47,17 @@ def check_marks(
 
 
 def is_replaced(mark: Mapping[str, Any], recorded: Mapping[str, str] | None) -> bool:
-    """Whether the cluster that was marked is gone for good, and its context belongs to a new one.
+    """Return whether the cluster that was marked is gone for good, so that its context belongs to a new cluster.
 
-    A person confirms that by removing the old cluster from the record of contexts. ``recorded``: the present entry.
+    A person confirms that by removing the old cluster from the record of contexts. ``mark`` is the context's entry in
+    the record of marks, and ``recorded`` is its present entry in the record of contexts, or None.
     """
     marked_uid = (mark.get("identity") or {}).get("uid")
     return bool(marked_uid) and (recorded or {}).get("uid") != marked_uid
 
 
 def _report_active_mark(name: str, entry: Mapping[str, Any]) -> Finding:
+    """Return the finding that says since when, by whom and why a context is marked."""
     words = [f"since {entry['since']}"] if entry.get("since") else []
     author = re.sub(r" \(([^/]*)/.*\)$", r" on \1", entry.get("by", ""))  # earlier versions added the ID of the run
     words += [f"by {author}"] if author else []
@@ -65,6 +74,7 @@ def _report_active_mark(name: str, entry: Mapping[str, Any]) -> Finding:
 
 
 def _report_interrupted_mark(name: str, context: str) -> Finding:
+    """Return the warning that a failover was interrupted before it gave the mark to the operator."""
     return Finding(
         "mark.interrupted",
         name,
@@ -76,6 +86,7 @@ def _report_interrupted_mark(name: str, context: str) -> Finding:
 
 
 def _report_dropped_mark(name: str, context: str, deployments: Sequence[str]) -> Finding:
+    """Return the warning that these Deployments of the operator lack a mark that is recorded."""
     return Finding(
         "mark.dropped",
         name,
@@ -87,6 +98,7 @@ def _report_dropped_mark(name: str, context: str, deployments: Sequence[str]) ->
 
 
 def _report_unrecorded_mark(name: str, context: str) -> Finding:
+    """Return the warning that the operator has a mark that the record of marks lacks."""
     return Finding(
         "mark.unrecorded",
         name,

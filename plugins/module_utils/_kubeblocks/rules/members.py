@@ -1,5 +1,8 @@
 # Private to this collection.
-"""What an engine reports about the members of a database, and the state of their Pods. Pure functions."""
+"""Describe and interpret the state of the members of a database, and of their Pods.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -17,18 +20,18 @@ _AGENT = "kbagent"  # the container that KubeBlocks adds to the Pods of an engin
 
 
 class ListedMember(TypedDict):
-    """An entry of the member list. ``has_other_urls``: whether some were left out, because they are no URLs."""
+    """Describe one entry in the member list of a database."""
 
     id: str
     name: str
     learner: bool
     peer_urls: list[str]
     client_urls: list[str]
-    has_other_urls: NotRequired[bool]
+    has_other_urls: NotRequired[bool]  # whether some URLs were left out, because they are not valid
 
 
 class Space(TypedDict, total=False):
-    """Bytes of a database, and free ones and all in its volume."""
+    """Hold the size of a member's data, and the free space and the capacity of its volume, in bytes."""
 
     size: int
     free: int
@@ -36,50 +39,49 @@ class Space(TypedDict, total=False):
 
 
 class MemberState(TypedDict):
-    """What a member knows. ``leader_id``: 0 if there is none. ``linearizable``: whether a read through this member
-    reached the quorum. ``members``: the member list, from the leader only, because one is enough. ``cluster_version``:
-    the format of the data, which only changes when all members have a new version. ``alarm``: the first active one,
-    because of which writes are refused. ``size`` and ``quota``: of its database in bytes, 0 if unknown. ``free`` and
-    ``capacity``: bytes in its volume. ``role``: in words, if leader or follower is
-    not enough. ``details``: for its engine. ``expires``: when the first of its certificates does, in seconds since the
-    epoch. ``overdue``: when the first of those that we have issued has a quarter of its life left.
-    All IDs are decimal numbers."""
+    """Describe what one member reports about itself and its database.
+
+    All IDs are decimal numbers.
+    """
 
     cluster_id: str
     member_id: str
-    leader_id: str
+    leader_id: str  # "0" if there is no leader
     version: str
-    linearizable: bool
-    members: Sequence[ListedMember]
-    cluster_version: NotRequired[str]
-    alarm: NotRequired[str]
-    size: NotRequired[int]
-    quota: NotRequired[int]
-    free: NotRequired[int]
-    capacity: NotRequired[int]
-    role: NotRequired[str]
-    expires: NotRequired[float]
-    overdue: NotRequired[float]
-    details: NotRequired[Mapping[str, Any]]
+    linearizable: bool  # whether a read through this member reached the quorum
+    members: Sequence[ListedMember]  # the member list; only the leader reports it, because one list is enough
+    cluster_version: NotRequired[str]  # the format of the data, which changes when all members have a new version
+    alarm: NotRequired[str]  # the first active alarm, because of which writes are refused
+    size: NotRequired[int]  # the bytes of its data, 0 if unknown
+    quota: NotRequired[int]  # the bytes that its data may have, 0 if unknown
+    free: NotRequired[int]  # the free bytes in its volume
+    capacity: NotRequired[int]  # all bytes in its volume
+    role: NotRequired[str]  # its role in words, if "leader" or "follower" is not enough
+    expires: NotRequired[float]  # when the first of its certificates expires, in seconds since the epoch
+    overdue: NotRequired[float]  # when the first certificate that we have issued has a quarter of its life left
+    details: NotRequired[Mapping[str, Any]]  # further facts, which only its engine understands
     is_unknown: NotRequired[bool]  # it runs, but has not said in time whether it works
     is_evicted: NotRequired[bool]  # its Pod is being deleted, and it still answers
 
 
 class MemberSample(MemberState):
-    """The state of one member and its Pod. ``phase``: of the Pod. ``error``: why it was not asked or did not
-    respond."""
+    """Describe one member together with its Pod, whether or not the member has responded."""
 
     context: str
     pod: str
-    phase: str
+    phase: str  # the state of the Pod as get_pod_phase gives it, or why the member did not respond
     address: str
     node_address: str
-    error: str
+    error: str  # why the member was not asked or did not respond; empty if it responded
 
 
 def select_members(database: Database, samples: Iterable[MemberSample]) -> tuple[list[MemberSample], list[str]]:
-    """The samples of members, and a line for each other Pod: somebody who may create Pods in a data plane can give them
-    the labels of a member. ``database``: as the control plane has it. Without replicas, nothing is known."""
+    """Separate the samples of real members from those of other Pods that have the labels of a member.
+
+    Returns the samples of the members, and a line that warns of each other Pod. Anybody who may create Pods in a data
+    plane can give them these labels. ``database`` is the database as the control plane has it. If it has no replicas,
+    its members are unknown, and all samples are accepted.
+    """
     members, others = list[MemberSample](), list[str]()
     for sample in samples:
         context, pod = sample["context"], sample["pod"]
@@ -94,15 +96,21 @@ def select_members(database: Database, samples: Iterable[MemberSample]) -> tuple
 
 
 def find_missing_members(samples: Sequence[MemberSample], expected: int) -> list[str]:
-    """Return a line for each member that does not respond, has no Pod, or is about to lose its Pod."""
+    """Return a line for each member that does not respond or is being evicted, and one if Pods are missing.
+
+    ``expected`` is the number of Pods that should exist.
+    """
     problems = [f"{sample['context']} {sample['pod']}: {sample['phase']}" for sample in samples if sample["error"]]
     problems += [f"{sample['context']} {sample['pod']}: {EVICTED}" for sample in samples if sample.get("is_evicted")]
     return problems + ([f"{len(samples)} of {expected} Pods exist"] if len(samples) < expected else [])
 
 
 def discount_strays(samples: Sequence[MemberSample]) -> list[MemberSample]:
-    """A Pod whose member list has none of these Pods has no part in the quorum. On a full volume, etcd gets an empty
-    configuration file, and then leads a new database of its own."""
+    """Return the samples, with ``linearizable`` set to False for each member that has formed its own database.
+
+    The member list of such a member names none of these Pods, so the member has no part in the quorum. This happens on
+    a full volume: etcd gets an empty configuration file, and then leads a new database of its own.
+    """
     pods = {each["pod"] for each in samples}
     return [
         {**each, "linearizable": False}
@@ -113,7 +121,12 @@ def discount_strays(samples: Sequence[MemberSample]) -> list[MemberSample]:
 
 
 def list_voters(database: Database, samples: Sequence[MemberSample]) -> list[Member]:
-    """The members for calculating the quorum: those of the member list, or of the Cluster if nobody returned one."""
+    """Return the members of a database, learners included, in the form that the calculation of the quorum needs.
+
+    They come from the first member list that a member with a quorum has returned. Without such a list, the Pods of the
+    samples and of the Cluster all count as voters. A member is healthy if a linearizable read through it succeeded, and
+    if it has the same cluster ID as the source of the list.
+    """
     samples = discount_strays(samples)
     source = next((sample for sample in samples if sample["members"] and sample["linearizable"]), None)
     healthy = {
@@ -134,13 +147,16 @@ def list_voters(database: Database, samples: Sequence[MemberSample]) -> list[Mem
 
 
 def make_free_script(folder: str) -> str:
-    """Bash commands that print the free space of a volume, and its capacity."""
+    """Return Bash commands that print ``free BYTES`` and ``capacity BYTES`` for the volume of a folder."""
     report = 'echo "free $((free * 1024))" && echo "capacity $(((used + free) * 1024))"'
     return f'{{ read -r && read -r _ _ used free _ && {report}; }} <<<"$(df -Pk {folder} 2>/dev/null)"\n'
 
 
 def parse_sizes(output: str) -> Space:
-    """From the lines ``free BYTES``, ``capacity BYTES`` and ``size BYTES`` of a script."""
+    """Return the sizes in the lines ``free BYTES``, ``capacity BYTES`` and ``size BYTES`` of a script's output.
+
+    A size without such a line is left out.
+    """
     return cast(
         "Space",
         {name: int(value) for name, value in re.findall(r"^(free|capacity|size) (\d{1,20})$", output, re.MULTILINE)},
@@ -148,42 +164,49 @@ def parse_sizes(output: str) -> Space:
 
 
 class Expiry(TypedDict, total=False):
-    """Two times of a MemberState."""
+    """Hold when certificates expire and when their renewal is overdue, as the same keys of MemberState do."""
 
     expires: float
     overdue: float
 
 
 def find_expiry(certificates: str) -> Expiry:
-    """Return the times of the certificates in this text. It is empty if there are none."""
+    """Return when the first certificate in a PEM text expires, and when the first renewal is overdue.
+
+    Both times are seconds since the epoch. ``overdue`` counts only certificates that this collection has issued, and is
+    0 if there are none. The result is empty if the text has no readable certificate.
+    """
     first = find_first_expiry(certificates)
     return {"expires": first, "overdue": find_overdue_time(certificates, OWN_PREFIX)} if first else {}
 
 
 def parse_expiry(output: str) -> Expiry:
-    """Return the times of the certificates in the line ``certificates PEM…`` of a script."""
+    """Return ``expires`` and ``overdue`` for the certificates in the output of a script, as ``find_expiry`` does.
+
+    The certificates are in lines of the form ``certificates PEM…``.
+    """
     return find_expiry(" ".join(re.findall(r"^certificates (.*)$", output, re.MULTILINE)))
 
 
 class MemberView(TypedDict):
-    """What one member observed: ``api`` (context → whether its API server responds), ``peers`` and ``active`` (member →
-    whether it is reachable, by our check and by its own view), ``reads`` (whether a linearizable read succeeded),
-    ``voters`` and ``learners`` (names in the member list), ``listed`` (name → ``id`` and ``peer_url``) and
-    ``by_quorum`` (whether the quorum returned that list, and not this member alone)."""
+    """Describe what one member observed when it probed the API servers and the other members."""
 
-    api: dict[str, bool]
-    peers: dict[str, bool]
-    active: dict[str, bool]
-    reads: bool
-    voters: list[str]
-    learners: list[str]
-    listed: dict[str, dict[str, str]]
-    by_quorum: bool
+    api: dict[str, bool]  # context → whether its API server responds
+    peers: dict[str, bool]  # member → whether our probe reaches it
+    active: dict[str, bool]  # member → whether the observing member itself regards it as reachable
+    reads: bool  # whether a linearizable read succeeded
+    voters: list[str]  # the names of the voters in the member list
+    learners: list[str]  # the names of the learners in the member list
+    listed: dict[str, dict[str, str]]  # name in the member list → ``id`` and ``peer_url``
+    by_quorum: bool  # whether the quorum returned the member list, and not this member alone
     cluster_id: str
 
 
 def is_evicted(pod: Mapping[str, Any], container: str) -> bool:
-    """Check whether this Pod is being deleted, while a hook preStop may keep this container working for minutes."""
+    """Return whether a Pod is being deleted while this container still runs and has a preStop hook.
+
+    The hook may keep the container working for minutes.
+    """
     if not pod["metadata"].get("deletionTimestamp"):
         return False
     statuses, containers = pod["status"].get("containerStatuses", []), pod["spec"]["containers"]
@@ -193,12 +216,16 @@ def is_evicted(pod: Mapping[str, Any], container: str) -> bool:
 
 
 def can_be_asked(pod: Mapping[str, Any], container: str) -> bool:
-    """Check whether the member in this Pod may be working, so that a command in this container is worth a try."""
+    """Return whether the member in a Pod may be working, so that a command in this container is worth a try."""
     return get_pod_phase(pod, container) == "Running" or is_evicted(pod, container)
 
 
 def get_pod_phase(pod: Mapping[str, Any], container: str) -> str:
-    """Why a Pod is waiting, in one word, or Running if the container runs."""
+    """Return "Running" if this container of a Pod runs, or else one word that says why it does not.
+
+    Examples are "Pending" and "CrashLoopBackOff". A Pod that is being deleted is always "Terminating". If the container
+    runs but the agent of KubeBlocks is waiting, the result is the reason of the agent.
+    """
     if pod["metadata"].get("deletionTimestamp"):
         return "Terminating"
     status = pod["status"]

@@ -1,8 +1,9 @@
 # Private to this collection.
-"""Finds objects of a database that a new cluster lacks. Pure functions.
+"""Find the ConfigMaps and Services of a database that a new cluster lacks.
 
 The operator writes ConfigMaps and Services to all clusters when it creates the database. Later it only asks whether one
-of them has the object, so a cluster that replaces another one never gets them, and its members do not start.
+of the clusters has the object. So a cluster that replaces another never gets these objects, and its members do not
+start. The functions are pure.
 """
 
 from __future__ import annotations
@@ -18,8 +19,8 @@ from .services import STAND_IN_LABEL
 
 _OWN_ADDRESSES = ("clusterIP", "clusterIPs", "healthCheckNodePort")
 _HEADLESS = "None"
-_FINALIZER = "kubeblocks.io/"  # in those of the operator; other controllers add their own
-# The operator keeps it up to date only in the first cluster. In the others it stays empty.
+_FINALIZER = "kubeblocks.io/"  # the operator's finalizers contain this; other controllers add their own
+# The operator keeps this variable up to date only in the first cluster. In the other clusters it stays empty.
 _LEADER_VARIABLE = "LEADER_POD_FQDN"
 _RISK = "repair.copy"
 Key = tuple[str, str]  # kind and name
@@ -29,11 +30,15 @@ Objects = Mapping[str, Sequence[Mapping[str, Any]]]  # context → its objects o
 def plan_copies(
     objects: Objects, owners: Collection[str], clusters: int, accept: Iterable[str] = (), *, has_unique_services: bool
 ) -> tuple[list[tuple[str, dict[str, Any]]], dict[Key, str]]:
-    """Context and body of each object to create, and why each of the others is not created.
+    """Decide which objects of a database to copy into the clusters that lack them.
 
-    ``owners``: UIDs of the database's objects in the control plane. ``clusters``: how many have members.
-    ``has_unique_services``: whether the Services of members exist only in their own context. An object is only copied
-    if the operator made it, and if most clusters have the same one or a person has accepted it.
+    An object is only copied if the operator made it, and if most clusters have the same object or a person has accepted
+    it in ``accept``. Returns a list with the context and the manifest of each object to create, and a dictionary that
+    maps the kind and name of each object without such agreement to a message.
+
+    ``owners`` has the UIDs of the database's Component and InstanceSet in the control plane. ``clusters`` is the number
+    of clusters with members. With ``has_unique_services``, the Service of a member exists only in its own context, and
+    is not copied.
     """
     accepted = select_accepted(accept, _RISK)
     by_key = {(context, _get_key(body)): body for context, bodies in objects.items() for body in bodies}
@@ -60,15 +65,21 @@ def plan_copies(
 
 
 def list_needed(database: Database) -> set[Key]:
-    """What members need in every cluster. Only for these does a run stop: anybody could create other objects."""
+    """Return the kind and the name of each ConfigMap and Service that the members need in every cluster.
+
+    A run stops only for doubts about these objects, because anybody could create other objects.
+    """
     services = [] if database.has_unique_services else database.pods
     config_maps = {("ConfigMap", f"{database.workload}-{name}") for name in ("config", "env")}
     return config_maps | {("Service", pod) for pod in services}
 
 
 def find_foreign_services(services: Iterable[Mapping[str, Any]], owners: Collection[str]) -> list[str]:
-    """Those that neither the operator nor this collection created, a line each. ``services``: with the labels of the
-    database, in one data plane."""
+    """Return a line for each Service that was not created by the operator, and is no stand-in Service.
+
+    ``services`` are the Services with the labels of the database in one data plane. ``owners`` has the UIDs of the
+    database's Component and InstanceSet.
+    """
     return [
         f"Service {body['metadata']['name']}: it has the labels of this database, but the operator did not create it. "
         "No playbook uses it. Delete it if clients must not reach the members through it"
@@ -78,6 +89,7 @@ def find_foreign_services(services: Iterable[Mapping[str, Any]], owners: Collect
 
 
 def _describe_doubt(key: Key, version: Version, lacking: Sequence[str]) -> str:
+    """Return the message that shows one version of an object, why it is not copied, and how to accept it."""
     return (
         f"{' '.join(key)} exists in {', '.join(version.contexts)}, but not in {', '.join(lacking)}. It is not copied, "
         "because most clusters do not have it, so somebody could have created it there. If it belongs to the database, "
@@ -86,19 +98,25 @@ def _describe_doubt(key: Key, version: Version, lacking: Sequence[str]) -> str:
 
 
 def _is_of_operator(body: Mapping[str, Any], owners: Collection[str]) -> bool:
+    """Return whether an object has an owner with one of these UIDs, which shows that the operator made it."""
     return any(reference.get("uid") in owners for reference in body["metadata"].get("ownerReferences") or [])
 
 
 def _is_of_member(body: Mapping[str, Any]) -> bool:
+    """Return whether an object is a Service that selects the Pod of one member."""
     return body["kind"] == "Service" and POD_NAME_LABEL in (body["spec"].get("selector") or {})
 
 
 def _get_key(body: Mapping[str, Any]) -> Key:
+    """Return the kind and the name of an object."""
     return body["kind"], body["metadata"]["name"]
 
 
 def _reduce(body: Mapping[str, Any]) -> dict[str, Any]:
-    """What the operator has written. Without addresses and annotations, because other controllers change them."""
+    """Return only what the operator has written into an object, so that its versions in clusters can be compared.
+
+    Addresses, node ports and annotations are left out, because other controllers change them.
+    """
     old = body["metadata"]
     metadata = {key: old[key] for key in ("namespace", "name", "labels", "ownerReferences") if key in old}
     metadata["finalizers"] = [each for each in old.get("finalizers") or [] if _FINALIZER in each]
@@ -116,13 +134,13 @@ def _reduce(body: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _annotate(content: Mapping[str, Any], bodies: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    """The content with the annotations that most of these objects have."""
+    """Return the content of an object with the annotations that more than half of ``bodies`` have."""
     counts = Counter(item for body in bodies for item in (body["metadata"].get("annotations") or {}).items())
     common = {key: value for (key, value), count in counts.items() if 2 * count > len(bodies)}
     return {**content, "metadata": {**content["metadata"], "annotations": common}}
 
 
 def _make_copy(content: Mapping[str, Any], context: str) -> dict[str, Any]:
-    """The object as the operator would write it to this context."""
+    """Return an object with the placement annotation that the operator would give it in this context."""
     annotations = {**content["metadata"]["annotations"], PLACEMENT_ANNOTATION: context}
     return {**content, "metadata": {**content["metadata"], "annotations": annotations}}

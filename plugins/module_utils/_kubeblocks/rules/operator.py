@@ -1,6 +1,8 @@
 # Private to this collection.
-"""The multi-cluster arguments of the operator's Deployments. A mark changes one argument and nothing else. Pure
-functions."""
+"""Build the operator's kubeconfig, and read and change the multi-cluster arguments of its Deployments.
+
+A mark changes one argument and nothing else. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -13,8 +15,11 @@ TOKEN_KEY = "token-"  # noqa: S105 - prefix of the Secret's keys for tokens
 
 
 def render_kubeconfig(servers: Mapping[str, Mapping[str, str]]) -> str:
-    """The operator's kubeconfig. ``servers``: context → ``server``, ``ca`` (base64), and optionally ``tls_name``.
-    Tokens are files in the same directory."""
+    """Return the text of the kubeconfig with which the operator reaches the data planes, as JSON.
+
+    ``servers`` maps each context to ``server``, ``ca`` (base64) and optionally ``tls_name``. The kubeconfig has no
+    tokens, but refers to files in its own directory.
+    """
     names = list(servers)
     clusters = [
         {
@@ -38,6 +43,7 @@ def render_kubeconfig(servers: Mapping[str, Mapping[str, str]]) -> str:
 
 
 def token_key(context: str) -> str:
+    """Return the key of a context's token in the operator's Secret, which is also the name of the mounted file."""
     return f"{TOKEN_KEY}{context}"
 
 
@@ -48,19 +54,22 @@ KubeObject = Mapping[str, Any]
 
 
 def split_names(text: str) -> list[str]:
-    """Names separated by commas, as KubeBlocks writes them."""
+    """Return the names in a text that separates them by commas, as KubeBlocks does. Empty names are left out."""
     return [name for name in text.split(",") if name]
 
 
 def get_arguments(deployment: KubeObject, names: Collection[str] | None = None) -> list[str]:
-    """The arguments of all containers, or of those with these names."""
+    """Return the arguments of all containers of a Deployment, or only of the containers in ``names``."""
     containers = deployment["spec"]["template"]["spec"]["containers"]
     selected = [container for container in containers if names is None or container["name"] in names]
     return [argument for container in selected for argument in container.get("args") or []]
 
 
 def get_flag(arguments: Sequence[str], name: str) -> list[str]:
-    """The names that a flag lists. Empty if it is missing."""
+    """Return the comma-separated values of a flag in these arguments, or an empty list if the flag is missing.
+
+    ``name`` includes the equals sign, as CONTEXTS_FLAG does.
+    """
     return [
         entry
         for argument in arguments
@@ -70,23 +79,28 @@ def get_flag(arguments: Sequence[str], name: str) -> list[str]:
 
 
 def has_contexts_flag(deployment: KubeObject) -> bool:
-    """Whether this is one of the operator's Deployments with multi-cluster arguments."""
+    """Return whether an object is a Deployment with the operator's argument ``--multi-cluster-contexts``."""
     return deployment.get("kind") == "Deployment" and any(
         word.startswith(CONTEXTS_FLAG) for word in get_arguments(deployment)
     )
 
 
 def replace_disabled_contexts(arguments: Sequence[str], marked: Sequence[str]) -> list[str]:
-    """The arguments with these contexts disabled, in the order in which the chart writes them."""
+    """Return the operator's arguments with exactly the ``marked`` contexts disabled.
+
+    The flag is put where the Helm chart writes it, after the flag with all contexts, which must exist. Without marked
+    contexts, the flag is left out.
+    """
     others = [argument for argument in arguments if not argument.startswith(DISABLED_FLAG)]
     position = max(index for index, argument in enumerate(others) if argument.startswith(CONTEXTS_FLAG)) + 1
     return [*others[:position], *([DISABLED_FLAG + ",".join(marked)] if marked else []), *others[position:]]
 
 
 def find_unexpected_change(before: Sequence[KubeObject], after: Sequence[KubeObject], marked: Sequence[str]) -> str:
-    """D3.9: why more would change than the list of disabled contexts in both Deployments. Empty if that is all.
+    """Return why a Helm upgrade would not change exactly the operator's list of disabled contexts, or "".
 
-    ``before`` and ``after``: the objects of the release as recorded, and as rendered with ``marked``.
+    A mark must reach both Deployments of the operator, and must change nothing else. ``before`` has the objects of the
+    release as Helm has recorded them, and ``after`` has them as rendered with the ``marked`` contexts.
     """
     old, new = ({_get_object_key(body): body for body in objects} for objects in (before, after))
     if old.keys() != new.keys():
@@ -104,7 +118,11 @@ def find_unexpected_change(before: Sequence[KubeObject], after: Sequence[KubeObj
 
 
 def find_manual_change(recorded: Sequence[KubeObject], live: Sequence[KubeObject]) -> str:
-    """What Helm would revert because somebody changed it by hand. Empty if nothing."""
+    """Return a sentence about a manual change of the operator's Deployments that Helm would revert, or "".
+
+    ``recorded`` has the objects of the Helm release, and ``live`` has the Deployments in the cluster. Only replicas,
+    images and arguments are compared, except for the list of disabled contexts.
+    """
     recorded_deployments = {body["metadata"]["name"]: body for body in recorded if has_contexts_flag(body)}
     for body in live:
         name = body["metadata"]["name"]
@@ -119,10 +137,12 @@ def find_manual_change(recorded: Sequence[KubeObject], live: Sequence[KubeObject
 
 
 def _get_images(deployment: KubeObject) -> list[str]:
+    """Return the images of the containers of a Deployment."""
     return [str(container.get("image")) for container in deployment["spec"]["template"]["spec"]["containers"]]
 
 
 def _get_other_arguments(deployment: KubeObject) -> list[str]:
+    """Return the arguments of a Deployment without the flag that lists the disabled contexts."""
     return [word for word in get_arguments(deployment) if not word.startswith(DISABLED_FLAG)]
 
 
@@ -135,11 +155,13 @@ _MANUAL_CHANGES: Mapping[str, Callable[[KubeObject], Any]] = {
 
 
 def _get_object_key(body: KubeObject) -> tuple[str, str, str, str]:
+    """Return the apiVersion, the kind, the namespace and the name of an object."""
     metadata = body["metadata"]
     return str(body["apiVersion"]), str(body["kind"]), str(metadata.get("namespace", "")), str(metadata["name"])
 
 
 def _without_disabled_contexts(deployment: KubeObject) -> dict[str, Any]:
+    """Return a copy of a Deployment without the flag that lists the disabled contexts."""
     body = copy.deepcopy(dict(deployment))
     for container in body["spec"]["template"]["spec"]["containers"]:
         container["args"] = [word for word in container.get("args") or [] if not word.startswith(DISABLED_FLAG)]
@@ -147,7 +169,7 @@ def _without_disabled_contexts(deployment: KubeObject) -> dict[str, Any]:
 
 
 def get_pull_secrets(values: Mapping[str, Any]) -> list[str]:
-    """The imagePullSecrets in the values of the operator's chart."""
+    """Return the names in ``image.imagePullSecrets`` of the values for the operator's Helm chart."""
     image = values.get("image")
     secrets = image.get("imagePullSecrets") if isinstance(image, Mapping) else None
     return [entry["name"] for entry in secrets or [] if isinstance(entry, Mapping) and "name" in entry]

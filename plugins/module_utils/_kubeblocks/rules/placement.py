@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Placements that KubeBlocks cannot carry out for any database. Pure functions."""
+"""Refuse placements, and changes of placements, that KubeBlocks cannot carry out for any database.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -11,8 +14,11 @@ from ..._report import FatalFinding, Finding, shorten_list
 def check_placement_names(
     placement: Sequence[str], data_planes: Sequence[str], marked: Sequence[str] = (), engine: str = "etcd"
 ) -> list[Finding]:
-    """``placement``: contexts in member order. ``data_planes``: their contexts. ``marked``: contexts that are marked as
-    unavailable, if the Cluster does not exist yet."""
+    """Return a fatal finding for each context in a placement that is no data plane, is repeated, or is marked.
+
+    ``placement`` and ``data_planes`` list contexts. Pass ``marked`` only if the Cluster does not exist yet. ``engine``
+    selects the variable that the findings name, such as ``etcd_placement``.
+    """
     findings: list[Finding] = [
         FatalFinding(
             "placement.unknown",
@@ -49,7 +55,10 @@ def check_placement_names(
 
 
 def check_placement_change(existing: Sequence[str], requested: Sequence[str], engine: str = "etcd") -> list[Finding]:
-    """A placement that differs from that of the existing Cluster."""
+    """Return a fatal finding if the requested placement differs from that of the existing Cluster, even in order.
+
+    ``existing`` is empty if there is no Cluster.
+    """
     if not existing or list(existing) == list(requested):
         return []
     return [
@@ -64,7 +73,10 @@ def check_placement_change(existing: Sequence[str], requested: Sequence[str], en
 
 
 def check_replicas_change(existing: int | None, requested: int) -> list[Finding]:
-    """A number of members that differs from that of the existing Cluster. ``existing`` is None if there is none."""
+    """Return a fatal finding if the requested number of etcd members differs from that of the existing Cluster.
+
+    ``existing`` is None if there is no Cluster.
+    """
     if existing is None or existing == requested:
         return []
     return [
@@ -81,8 +93,11 @@ def check_replicas_change(existing: int | None, requested: int) -> list[Finding]
 def check_dropped_contexts(
     operator_contexts: Sequence[str], data_planes: Sequence[str], placements: Mapping[str, Sequence[str]]
 ) -> list[Finding]:
-    """Contexts that the running operator manages but that are no longer in the inventory. ``placements``: of all
-    Clusters, by namespace/name."""
+    """Return a finding for each context that the running operator manages but the inventory no longer has.
+
+    The finding is fatal if a Cluster has members there, and can otherwise be accepted. ``placements`` has the placement
+    of each Cluster by ``namespace/name``.
+    """
     findings = list[Finding]()
     impact, cure = "site would remove it from the operator", "Add it to the group data_plane again"
     for context in [each for each in operator_contexts if each not in data_planes]:

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""What a Pod needs to be admitted, and to get a node and its images. Pure functions."""
+"""Build and check the settings that a Pod needs to be admitted, to get a node and to pull its images.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,7 @@ _RESERVED_KEY = re.compile(r"(.*\.)?kubeblocks\.(io|multicluster)/.*|app\.kubern
 
 
 def copy_pod_settings(spec: Mapping[str, Any]) -> PodSettings:
-    """The fields of a Pod's spec that decide whether its images can be pulled, and which nodes it can use.
+    """Return the fields of a Pod's spec that decide whether it can pull images, and which nodes it can use.
 
     Affinity to other Pods is left out: it may keep a Pod away from the only node, because the operator is there.
     """
@@ -45,13 +48,19 @@ def copy_pod_settings(spec: Mapping[str, Any]) -> PodSettings:
 
 
 def make_settings_from_values(values: Mapping[str, Any]) -> PodSettings:
-    """The settings of the operator's Pods before it is installed. ``values``: the user's, for the operator's chart."""
+    """Return the Pod settings that the operator will have, from the user's values for its Helm chart.
+
+    This is for the time before the operator is installed.
+    """
     spec = {field: values.get(field) for field in ("affinity", "nodeSelector", "tolerations")}
     return copy_pod_settings({**spec, "imagePullSecrets": _make_references(get_pull_secrets(values))})
 
 
 def make_pod_settings(options: Mapping[str, Any]) -> PodSettings:
-    """For a Pod in a data plane. ``options``: with POD_OPTIONS."""
+    """Return the settings of a Pod in a data plane, from the module options that POD_OPTIONS lists.
+
+    Settings that are empty are left out.
+    """
     settings = {
         METADATA: make_pod_metadata(options["pod_labels"], options["pod_annotations"]),
         "imagePullSecrets": _make_references(options["pull_secrets"]),
@@ -63,7 +72,10 @@ def make_pod_settings(options: Mapping[str, Any]) -> PodSettings:
 
 
 def make_pod_metadata(labels: Mapping[str, Any], annotations: Mapping[str, Any]) -> dict[str, dict[str, str]]:
-    """Return the setting METADATA, which is empty if the user has set nothing."""
+    """Return the Pod setting METADATA: the user's ``labels`` and ``annotations``, with strings as values.
+
+    Each of the two keys is left out if the user has set no such entry.
+    """
     kinds = {"labels": labels, "annotations": annotations}
     return {kind: _format_values(entries) for kind, entries in kinds.items() if entries}
 
@@ -71,7 +83,12 @@ def make_pod_metadata(labels: Mapping[str, Any], annotations: Mapping[str, Any])
 def adapt_pod_settings(
     operator: Mapping[str, Any], options: Mapping[str, Any], *, in_control_plane: bool
 ) -> PodSettings:
-    """For a temporary Pod, from the settings of the operator's Pods and from POD_OPTIONS."""
+    """Return the settings of a temporary Pod, by merging the operator's Pod settings with the user's.
+
+    ``options`` has the user's POD_OPTIONS, which are meant for data planes. In the control plane the Pod gets all
+    settings of the operator, and in a data plane all of the user. The other side adds only pull Secrets, tolerations
+    and metadata. Where both set a field, the user's value wins, except that tolerations are joined.
+    """
     own = make_pod_settings(options)
     adapted = {**operator, **_select_portable(own)} if in_control_plane else _select_portable(operator) | own
     inherited = [each for each in operator.get("tolerations", []) if each not in own.get("tolerations", [])]
@@ -79,27 +96,32 @@ def adapt_pod_settings(
 
 
 def _select_portable(settings: Mapping[str, Any]) -> PodSettings:
+    """Return only those Pod settings that are also valid in another cluster."""
     return {field: value for field, value in settings.items() if field in _PORTABLE_FIELDS}
 
 
 def _format_values(entries: Mapping[str, object]) -> dict[str, str]:
-    """Make texts of all values, because YAML makes other types of true and 1."""
+    """Convert all keys and values to strings, because YAML reads true and 1 as other types."""
     return {str(key): str(value).lower() if isinstance(value, bool) else str(value) for key, value in entries.items()}
 
 
 def _make_references(secrets: Sequence[str]) -> list[dict[str, str]]:
+    """Return the ``imagePullSecrets`` of a Pod for these names of Secrets."""
     return [{"name": secret} for secret in secrets]
 
 
 def changes_members(settings: Mapping[str, Any]) -> bool:
-    """Return whether a Cluster must carry some of these settings. The operator adds the pull Secrets by itself."""
+    """Return whether any of these Pod settings must be written into the Cluster of a database.
+
+    Only pull Secrets need not be, because the operator adds them by itself.
+    """
     return any(field != "imagePullSecrets" for field in settings)
 
 
 def check_pod_metadata(context: str, options: Mapping[str, Any]) -> list[Finding]:
-    """Check the labels and annotations in POD_OPTIONS.
+    """Return a fatal finding for each invalid or reserved Pod label or annotation in the module options.
 
-    A Cluster takes any text, and Kubernetes would only refuse the new Pod of a member when the old one is gone.
+    A Cluster takes any text, and Kubernetes would only refuse the new Pod of a member when the old Pod is gone.
     """
     findings: list[Finding] = []
     for option in ("pod_labels", "pod_annotations"):
@@ -116,7 +138,7 @@ def _find_cure(key: str, value: object, *, is_label: bool) -> str:
         return "Use a key such as team or example.com/team"
     if _RESERVED_KEY.fullmatch(key):
         return "Remove it, because KubeBlocks or this collection sets that key"
-    if not isinstance(value, (str, int)):  # YAML makes 1.1 of 1.10
+    if not isinstance(value, (str, int)):  # YAML reads an unquoted 1.10 as 1.1
         return "Put its value in quotes"
     if is_label and not _LABEL_VALUE.fullmatch(str(value)):
         return "Use a value of at most 63 letters and digits, with dots, dashes and underscores only between them"

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""How Prometheus finds the metrics and the alerts: as objects of its operator, and as plain files. Pure functions."""
+"""Build the scrape configuration and the rules for Prometheus, as plain files and as objects of its operator.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -24,28 +27,33 @@ Body = dict[str, Any]
 
 @dataclass(frozen=True)
 class Source:
-    """A program with metrics. ``port``: its name. ``component``: if it runs in a member. ``label``: of its Pods, with
-    the name of the database. ``number``: of a port that only Prometheus may reach, because each request costs the
-    database memory or a session. It is scraped instead, and the Pod need not declare it."""
+    """Describe a program whose metrics Prometheus scrapes."""
 
     name: str
-    port: str
-    component: str = ""
-    label: str = _INSTANCE
+    port: str  # the name of the port in the Pod
+    component: str = ""  # the component in the Cluster, if the program runs in a member
+    label: str = _INSTANCE  # the label of its Pods whose value is the name of the database
     has_tls: bool = False
+    # If this is not 0, it is the number of a port that only Prometheus may reach, because each request costs the
+    # database memory or a session. It is scraped in place of ``port``, and the Pod need not declare it.
     number: int = 0
 
     @property
     def selected(self) -> dict[str, str]:
+        """Return the label that selects the Pods of the component, or nothing if the program runs in no member."""
         return {COMPONENT_LABEL: self.component} if self.component else {}
 
 
 def _get_meta(name: str) -> str:
+    """Return the name of a meta label of Prometheus' discovery, such as ``__meta_kubernetes_pod_name``."""
     return f"__meta_kubernetes_{re.sub(r'[^a-zA-Z0-9]', '_', name)}"
 
 
 def _list_relabelings(source: Source) -> list[Body]:
-    """With the keys of Prometheus itself."""
+    """Return the relabelings that add the label of the database, and set the port if the source has a number.
+
+    The keys are spelled as in a file of Prometheus, and not as in a PodMonitor.
+    """
     names = [_get_meta("namespace"), _get_meta(f"pod_label_{source.label}")]
     steps: list[Body] = [{"source_labels": names, "separator": "/", "target_label": _DATABASE}]
     if source.number:
@@ -55,12 +63,16 @@ def _list_relabelings(source: Source) -> list[Body]:
 
 
 def make_scrape_configs(sources: Sequence[Source], namespaces: Sequence[str]) -> Body:
-    """The content of a file for ``scrape_config_files``. Nothing secret is sent, so certificates are not verified: an
-    expired one must not end its own alert."""
+    """Return the content of a file for Prometheus' ``scrape_config_files``, with one job for each source.
+
+    ``namespaces`` are those of the databases. Certificates are not verified, because an expired certificate must not
+    end its own alert, and nothing secret is sent.
+    """
     return {"scrape_configs": [_make_job(source, namespaces) for source in sources]}
 
 
 def _make_job(source: Source, namespaces: Sequence[str]) -> Body:
+    """Return the scrape job that finds the running Pods of one source in these namespaces."""
     patterns = {f"pod_label_{name}": value for name, value in {source.label: ".+", **source.selected}.items()}
     patterns |= {"pod_container_port_name": source.port, "pod_phase": "Running"}
     steps: list[Body] = [
@@ -78,7 +90,7 @@ def _make_job(source: Source, namespaces: Sequence[str]) -> Body:
 
 
 def make_policy(database: Database, source: Source, namespace: str) -> Body:
-    """Lets the Pods of this namespace reach ``source.number``."""
+    """Return a NetworkPolicy that lets the Pods in ``namespace`` reach the metrics port ``source.number``."""
     peer = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}}}
     spec = {
         "podSelector": {"matchLabels": {source.label: database.name, **source.selected}},
@@ -96,10 +108,11 @@ def make_policy(database: Database, source: Source, namespace: str) -> Body:
 
 
 def make_rules(alerts: Sequence[Mapping[str, Any]], page: str, overdue: Mapping[str, float]) -> Body:
-    """Return the content of a file of rules.
+    """Return the content of a rule file for Prometheus, with the alerts and the times when certificates are overdue.
 
-    ``page``: the URL of the one that has a section for each alert. ``overdue``: for each database and for the mesh,
-    when one of its certificates has a quarter of its life left, in seconds since the epoch. 0 stands for none.
+    ``page`` is the URL of the runbook, which has a section for each alert. ``overdue`` says for each database and for
+    the mesh when one of its certificates has a quarter of its life left, in seconds since the epoch. An entry of 0 gets
+    no rule.
     """
     rules: list[Body] = [
         {"record": _OVERDUE, "expr": f"vector({seconds:.0f})", "labels": {"issued_for": name}}
@@ -116,7 +129,11 @@ def make_rules(alerts: Sequence[Mapping[str, Any]], page: str, overdue: Mapping[
 def make_objects(
     namespace: str, sources: Sequence[Source], namespaces: Sequence[str], rules: Body, labels: Mapping[str, Any]
 ) -> list[Body]:
-    """The same for the Prometheus Operator, in this namespace. ``namespaces``: of the databases."""
+    """Return a PodMonitor for each source and one PrometheusRule, for the Prometheus Operator.
+
+    The objects are in ``namespace``, and get the user's ``labels``. ``namespaces`` are those of the databases, and
+    ``rules`` is the result of ``make_rules``.
+    """
 
     def make(kind: str, name: str, spec: Body) -> Body:
         texts = {key: str(value) for key, value in labels.items()}
@@ -128,6 +145,7 @@ def make_objects(
 
 
 def _make_monitor(source: Source, namespaces: Sequence[str]) -> Body:
+    """Return the spec of a PodMonitor that scrapes one source in these namespaces."""
     keys = {"source_labels": "sourceLabels", "target_label": "targetLabel"}
     steps = [{keys.get(key, key): value for key, value in each.items()} for each in _list_relabelings(source)]
     endpoint: Body = {"port": source.port, "interval": _INTERVAL, "relabelings": steps}

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Calculates voters, quorum and spare members of a database, now and after further failures. Pure functions."""
+"""Calculate the voters, the quorum and the spare of a database, now and after further failures.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -12,52 +15,50 @@ SAFE, NO_SPARE, LOST = "SAFE", "NO_SPARE", "LOST"
 
 
 class Member(TypedDict):
-    """A member in the member list. ``domain``: its context, empty if unknown. ``voter``: False for a learner.
-    ``healthy``: whether a linearizable read through it succeeded. ``by_quorum``: whether the quorum returned the
-    list."""
+    """Describe one member of the member list with the facts that the calculation of the quorum needs."""
 
     name: str
-    domain: str
-    voter: bool
-    healthy: bool
-    by_quorum: NotRequired[bool]
+    domain: str  # its context; empty if that is unknown
+    voter: bool  # False for a learner
+    healthy: bool  # whether a linearizable read through this member succeeded
+    by_quorum: NotRequired[bool]  # whether the quorum returned the member list
     id: NotRequired[str]
     peer_url: NotRequired[str]
 
 
 def quorum(voters: int) -> int:
-    """How many voters must agree: more than half."""
+    """Return how many of this number of voters must agree, which is more than half of them."""
     return voters // 2 + 1
 
 
 def get_failure_domain(context: str, declared: Mapping[str, str]) -> str:
-    """A context without a declared failure domain is its own domain."""
+    """Return the failure domain that is declared for a context, or else the name of the context itself."""
     return declared.get(context, context)
 
 
 @dataclass(frozen=True)
 class QuorumState:
-    """The state of a database if some contexts are lost. ``spare``: healthy voters above the quorum, negative if there
-    are too few. ``spare_after_next``: failure domain → spare if that domain is lost too."""
+    """Describe the quorum of a database on the assumption that some contexts are lost."""
 
     voters: int
     learners: int
     quorum: int
-    voters_by_domain: Mapping[str, int]
-    healthy_by_domain: Mapping[str, int]
-    healthy_outside: int
-    spare_now: int
-    spare: int
-    spare_after_next: Mapping[str, int]
-    verdict: str
+    voters_by_domain: Mapping[str, int]  # context → number of its voters
+    healthy_by_domain: Mapping[str, int]  # context → number of its healthy voters
+    healthy_outside: int  # the healthy voters in known contexts that are not lost
+    spare_now: int  # the healthy voters above the quorum, including those in the lost contexts
+    spare: int  # the healthy voters above the quorum without the lost contexts; negative if there are too few
+    spare_after_next: Mapping[str, int]  # failure domain → the spare if that domain is lost too
+    verdict: str  # SAFE, NO_SPARE or LOST
     message: str
 
     def as_dict(self) -> dict[str, Any]:
+        """Return all fields as a dictionary, for the result of a module."""
         return asdict(self)
 
 
 def assume_lost(member: Member, domains: Collection[str]) -> Member:
-    """The member as it would be if these domains were lost."""
+    """Return a copy of a member that is not healthy if its context is one of the lost ``domains``."""
     lost = member.copy()
     lost["healthy"] = member["healthy"] and member["domain"] not in domains
     return lost
@@ -66,9 +67,10 @@ def assume_lost(member: Member, domains: Collection[str]) -> Member:
 def calculate_quorum(
     members: Sequence[Member], lost: Collection[str], failure_domains: Mapping[str, str] | None = None
 ) -> QuorumState:
-    """The state of a database without the contexts in ``lost``. ``failure_domains``: context → declared failure domain.
+    """Return the quorum and the spare that a database has without the contexts in ``lost``.
 
-    A voter in an unknown context is assumed to be lost.
+    A voter in an unknown context is assumed to be lost. ``failure_domains`` maps contexts to their declared failure
+    domains.
     """
     voters = [member for member in members if member["voter"]]
     required = quorum(len(voters))
@@ -94,7 +96,11 @@ def calculate_quorum(
 
 
 def add_coordinator(own: QuorumState, key: str, other: QuorumState) -> QuorumState:
-    """The state of a database that also needs the database ``key``, whose state is ``other``."""
+    """Return the quorum state of a database with the lower spare of the database and of its coordinator.
+
+    ``key`` names the coordinator, and ``other`` is its state. The verdict and the message cover both databases, while
+    the counts of members stay those of ``own``.
+    """
     domains = sorted({*own.spare_after_next, *other.spare_after_next})
     after_next = {name: min(each.spare_after_next.get(name, each.spare) for each in (own, other)) for name in domains}
     weaker = min(own, other, key=lambda each: each.spare)
@@ -107,11 +113,13 @@ def add_coordinator(own: QuorumState, key: str, other: QuorumState) -> QuorumSta
 
 
 def _describe_quorum(voters: int, required: int, remaining: int, spare_after_next: Mapping[str, int]) -> str:
+    """Return a sentence that says how many members vote, and which further failure would stop writes."""
     summary = _describe_next(remaining - required, spare_after_next)
     return f"{remaining} of {voters} members vote: {summary}"
 
 
 def _describe_next(left: int, spare_after_next: Mapping[str, int]) -> str:
+    """Say in words whether writes are possible with the spare ``left``, and which further loss would stop them."""
     if left < 0:
         return "no writes are possible"
     fatal = [domain for domain, spare in spare_after_next.items() if spare < 0]

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Which member gets a new Pod next. Pure functions."""
+"""Decide which member gets a new Pod next in a roll.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -12,45 +15,51 @@ DONE, WAIT, REPLACE, MOVE_LEADER, REFUSE = "done", "wait", "replace", "move lead
 
 @dataclass(frozen=True)
 class RollMember:
-    """``uid``: of its Pod, empty if it has none or that is ending. ``reason``: why it needs a new one, or empty.
-    ``is_healthy``: it leads, or could take over. ``is_down``: its server certainly does not run."""
+    """Describe one member with the facts that decide when a roll replaces its Pod."""
 
     pod: str
-    uid: str = ""
-    reason: str = ""
-    is_healthy: bool = False
-    is_down: bool = False
+    uid: str = ""  # the UID of its Pod; empty if it has no Pod, or if the Pod is terminating
+    reason: str = ""  # why it needs a new Pod; empty if it needs none
+    is_healthy: bool = False  # it leads, or could take over
+    is_down: bool = False  # its server certainly does not run
     is_leader: bool = False
 
 
 @dataclass(frozen=True)
 class RollView:
-    """``members``: all but those in ``marked`` clusters. ``problems``: why they are not one healthy database.
-    ``unreachable``: clusters that do not respond. ``obstacles``: why else a new Pod could not be had now."""
+    """Describe a database and its clusters at one moment of a roll."""
 
-    members: Sequence[RollMember]
-    problems: Sequence[str] = ()
-    marked: Sequence[str] = ()
-    unreachable: Sequence[str] = ()
-    obstacles: Sequence[str] = ()
+    members: Sequence[RollMember]  # all members except those in marked clusters
+    problems: Sequence[str] = ()  # why the members are not one healthy database
+    marked: Sequence[str] = ()  # the clusters that are marked
+    unreachable: Sequence[str] = ()  # the clusters that do not respond
+    obstacles: Sequence[str] = ()  # other reasons why a member could not get the right Pod now
 
 
 class Step(NamedTuple):
-    """``missing``: why it waits or refuses."""
+    """Describe the next step of a roll, and the member that it concerns."""
 
-    kind: str
+    kind: str  # DONE, WAIT, REPLACE, MOVE_LEADER or REFUSE
     member: RollMember | None = None
-    missing: Sequence[str] = ()
+    missing: Sequence[str] = ()  # why the roll waits or refuses
 
 
 def choose_step(view: RollView, stuck: Collection[str]) -> Step:
-    """``stuck``: the members that have not been healthy for a while. The others may be about to return."""
+    """Decide whether a roll replaces a Pod next, moves the leader, waits, refuses or is done.
+
+    Outdated members are replaced while all members are healthy, and the leader is the last. The roll refuses to replace
+    a healthy member while a cluster is marked. It always waits while a cluster is unreachable or there is an obstacle.
+
+    ``stuck`` names the members that have not been healthy for a while; other unhealthy members may be about to return.
+    An outdated member that is stuck is replaced first if it is certainly down. The same holds if it is the only broken
+    member, no cluster is marked, and another member leads or no other member exists.
+    """
     if view.unreachable or view.obstacles:  # the operator would not create the Pod, or not the right one
         return Step(WAIT, missing=[*view.unreachable, *view.obstacles])
     outdated = sorted((each for each in view.members if each.reason and each.uid), key=lambda each: each.is_leader)
     broken = [each for each in view.members if not each.is_healthy]
     for member in outdated:
-        # One that only does not answer may be the leader.
+        # A member that merely does not answer may be the leader.
         may_lead = len(view.members) > 1 and not any(each.is_leader for each in view.members if each != member)
         is_only_one = broken == [member] and not view.marked and not may_lead
         if member.pod in stuck and not member.is_healthy and (member.is_down or is_only_one):

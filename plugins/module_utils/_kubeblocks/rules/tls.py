@@ -1,7 +1,8 @@
 # Private to this collection.
-"""The certificates of a database, who has copies of them, and what is done with them next. Pure functions.
+"""Describe the certificates of a database and their copies, and decide the next step of a renewal.
 
-Each database has a CA of its own. etcd lets in whatever its CA has signed, and cannot tell its clients apart.
+Each database has a CA of its own, because etcd lets in whatever its CA has signed, and cannot tell its clients apart.
+The functions are pure.
 """
 
 from __future__ import annotations
@@ -16,16 +17,17 @@ from .database import Database
 from .services import DATABASE_LABEL
 
 Files = Mapping[str, str]  # the data of the Secret NAME-tls, with these keys:
-CERTIFICATE, KEY = "cert.pem", "key.pem"  # of all members
+CERTIFICATE, KEY = "cert.pem", "key.pem"  # all members share this certificate and this key
 CLIENT = "client.pem"  # certificate and key for the clients of an etcd
-SIGNERS = "signers.pem"  # the CA. While it is changed, also the earlier one
-TRUSTED = "ca.pem"  # the same with the CAs above them, which OpenSSL needs
-PUBLISHED = "published.pem"  # the same for clients, who get a new CA before anybody uses it
+SIGNERS = "signers.pem"  # the certificate of the CA, and during a change of the CA also that of the earlier CA
+TRUSTED = "ca.pem"  # the signers together with the CAs above them, which OpenSSL needs
+PUBLISHED = "published.pem"  # the trusted CAs for clients, who get a new CA before anybody uses it
 PENDING = "pending"  # empty, or what the running programs may not have yet:
-NEW_FILES, NEW_TRUST, ALL_NEW = "files", "trust", "all"  # after the last, they cannot work with what they have
+NEW_FILES, NEW_TRUST, ALL_NEW = "files", "trust", "all"  # after ALL_NEW, their old files no longer work
 
-OWN_PREFIX = "kubeblocks.multicluster"  # of the common names of our CAs and members
+OWN_PREFIX = "kubeblocks.multicluster"  # begins the common names of our CAs and members
 MEMBER_NAME = f"{OWN_PREFIX}/member"  # the common name that only members have
+# The lifetime of a certificate, the days left when it is renewed, and the days left when a run fails that cannot renew.
 DAYS, RENEWAL_DAYS, WARNING_DAYS = 730, 365, 30
 REPLACE, LOAD, ISSUE, TRUST, DISTRUST = (
     "replace its certificates",
@@ -38,22 +40,25 @@ REPLACE, LOAD, ISSUE, TRUST, DISTRUST = (
 
 @dataclass(frozen=True)
 class Facts:
-    """``is_signer``: the CA has signed the certificates. ``is_trusted``: it is among SIGNERS. ``trusts_others``: also
-    an earlier certificate of this CA, or of one above it. ``is_accepted``: a person has said that the clients have it.
-    ``is_outdated``: a name is missing, or renewal is due."""
+    """Hold the facts about the certificates and the CA of a database that decide the next step of a renewal."""
 
-    is_signer: bool
-    is_trusted: bool
-    trusts_others: bool
-    is_accepted: bool
-    is_outdated: bool
+    is_signer: bool  # the present CA has signed the certificates
+    is_trusted: bool  # the present CA is among SIGNERS
+    trusts_others: bool  # another CA is trusted too, or an earlier certificate of this CA or of a CA above it
+    is_accepted: bool  # a person has confirmed that the clients have the present CA
+    is_outdated: bool  # a name is missing, the chain of CAs has changed, or the renewal is due
     is_expired: bool
-    is_pending: bool
-    has_marked: bool
+    is_pending: bool  # the running programs may not have loaded the files yet
+    has_marked: bool  # a member that uses the files is in a marked cluster
 
 
 def choose_step(facts: Facts) -> str:
-    """Empty if there is none. Programs before and after a step work together, unless the certificates have expired."""
+    """Return the next step in the renewal of certificates or the change of a CA, or "" if none is possible or due.
+
+    The step is REPLACE, LOAD, ISSUE, TRUST or DISTRUST. Programs with the files from before a step and programs with
+    the files from after it work together, unless the certificates have expired. A change of the CA does not advance
+    while a cluster is marked.
+    """
     may_sign = facts.is_signer or facts.is_accepted
     if facts.is_expired and may_sign:
         return REPLACE
@@ -69,7 +74,11 @@ def choose_step(facts: Facts) -> str:
 
 
 def find_pending(step: str, before: Files, after: Files) -> str:
-    """What is left to do after this step has changed the files."""
+    """Return what the running programs must still load after a step has changed the TLS files.
+
+    The result is the new value of PENDING. It is NEW_FILES if the trusted CAs are the same and no earlier change of
+    them is pending. Otherwise it is ALL_NEW after the step REPLACE, and NEW_TRUST after any other step.
+    """
     has_same_trust = all(before[name] == after[name] for name in (SIGNERS, TRUSTED))
     if has_same_trust and before[PENDING] in ("", NEW_FILES):
         return NEW_FILES
@@ -78,67 +87,83 @@ def find_pending(step: str, before: Files, after: Files) -> str:
 
 @dataclass(frozen=True)
 class Reader:
-    """A container with the files of a copy. ``labels``: of its Pods. ``prefix``: of their names, unless they are the
-    members. ``check``: a command that fails until its programs use these files."""
+    """Describe a container that mounts the files of a Secret, and how to find its Pods."""
 
     container: str
-    labels: Mapping[str, str]
-    prefix: str = ""
-    check: Sequence[str] = ()
+    labels: Mapping[str, str]  # the labels of its Pods
+    prefix: str = ""  # how the names of its Pods begin; empty if the Pods are the members
+    check: Sequence[str] = ()  # a command that fails until its programs use the mounted files
 
 
 @dataclass(frozen=True)
 class Copy:
-    """A Secret beside each member of ``database``, with files of the database ``source`` (namespace/name).
+    """Describe a Secret that holds files of one database, and that exists beside each member of a database.
 
-    ``keys``: its key → that in the files. ``folder``: where ``readers`` mount it.
+    The two databases can differ: the members of a PostgreSQL also mount TLS files of their coordinator.
     """
 
-    source: str
-    database: Database
-    name: str
-    keys: Mapping[str, str]
-    folder: str
+    source: str  # the database that the files belong to, as namespace/name
+    database: Database  # the database whose Pods mount the Secret
+    name: str  # the name of the Secret
+    keys: Mapping[str, str]  # key in this Secret → key in the files of the source
+    folder: str  # where the readers mount the Secret
     readers: Sequence[Reader]
 
     def select(self, files: Files) -> dict[str, str]:
+        """Return those files of the source that the readers mount, under the keys that they have in this Secret."""
         return {key: files[name] for key, name in self.keys.items()}
 
     def make_secret(self, files: Files) -> dict[str, Any]:
+        """Return the manifest of this Secret with the selected files, or with all files if it is ``NAME-tls``."""
         is_whole = self.name == get_files_name(self.database.name)
         return make_secret(self.database, self.name, files if is_whole else self.select(files))
 
 
 def get_ca_name(name: str) -> str:
-    """Of the Secret with the CA in the control plane, and of the ConfigMap for clients in each data plane."""
+    """Return the name of the Secret that holds the CA of a database in the control plane.
+
+    The ConfigMap that gives clients the CA in each data plane has the same name.
+    """
     return f"{name}-ca"
 
 
 def get_files_name(name: str) -> str:
+    """Return the name of the Secret that holds all TLS files of a database, such as ``db-tls``."""
     return f"{name}-tls"
 
 
 def get_client_file_name(engine: str, file: str) -> str:
-    """In the folder of endpoints. ``file``: TRUSTED or CLIENT."""
+    """Return the name under which the playbook endpoints writes a TLS file, such as ``etcd-ca.pem``.
+
+    ``file`` is TRUSTED or CLIENT.
+    """
     return f"{engine}-{file}"
 
 
 def get_ca_risk(fingerprint: str) -> str:
+    """Return the id of the risk that a person accepts to let a database change to the CA with this fingerprint."""
     return f"tls.new_ca={fingerprint[:16]}"
 
 
 def make_labels(database: Database) -> dict[str, str]:
+    """Return the labels that show that an object belongs to this collection and to this database."""
     return {**OWN_LABELS, DATABASE_LABEL: database.workload}
 
 
 def make_secret(database: Database, name: str, files: Files) -> dict[str, Any]:
+    """Return the manifest of a Secret with these files, in the namespace and with the labels of a database."""
     metadata = {"namespace": database.namespace, "name": name, "labels": make_labels(database)}
     data = {key: base64.b64encode(text.encode()).decode() for key, text in files.items()}
     return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}
 
 
 def make_objects(database: Database, copies: Iterable[Copy], files: Files, context: str) -> list[dict[str, Any]]:
-    """In one data plane. Only those with a member get a key. A new control plane finds all files there."""
+    """Return the ConfigMap and the Secrets with the TLS files of a database that one data plane must have.
+
+    Each data plane gets the ConfigMap with the CAs for clients, but only a data plane with a member gets a private key.
+    A data plane with a member of ``database`` gets all files, so that a new control plane finds them there. Each of the
+    ``copies`` goes where its own database has a member.
+    """
     metadata = {"namespace": database.namespace, "name": get_ca_name(database.name), "labels": make_labels(database)}
     for_clients = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {TRUSTED: files[PUBLISHED]}}
     whole = [make_secret(database, get_files_name(database.name), files)] if database.members_in(context) else []
@@ -147,6 +172,9 @@ def make_objects(database: Database, copies: Iterable[Copy], files: Files, conte
 
 
 def list_service_names(namespace: str, services: Iterable[str]) -> list[str]:
-    """Under which Pods reach these Services, and programs their own Pod."""
+    """Return the DNS names under which Pods reach these Services, followed by ``localhost`` and ``127.0.0.1``.
+
+    Programs reach their own Pod under the last two.
+    """
     suffixes = ("", f".{namespace}", f".{namespace}.svc", f".{namespace}.svc.cluster.local")
     return [*(service + suffix for service in services for suffix in suffixes), "localhost", "127.0.0.1"]

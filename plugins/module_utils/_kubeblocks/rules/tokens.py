@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Whether the operator's tokens for the data planes are renewed in time. Pure functions."""
+"""Check that the operator's tokens for the data planes are renewed in time.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -14,9 +17,10 @@ _INTERVAL = 600  # seconds between its runs
 
 
 def check_operator_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Collection[str]) -> list[Finding]:
-    """Tokens that should have been renewed twice since half of their lifetime was over.
+    """Return a finding for each token of the operator whose renewal the CronJob has missed twice.
 
-    ``tokens``: context → ``left`` and ``lifetime`` in seconds. ``marked``: contexts that are marked as unavailable.
+    A token is due for renewal when half of its lifetime is over. ``tokens`` maps each context to ``left`` and
+    ``lifetime`` in seconds. The finding is a warning, or only information if the context is ``marked``.
     """
     return [
         Finding(
@@ -33,9 +37,11 @@ def check_operator_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Col
 
 
 def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Collection[str]) -> list[str]:
-    """Return a line for status for each token with less than a quarter of its life left. The arguments are as above.
+    """Return a line for status for each token of the operator with less than a quarter of its life left.
 
-    The token of a marked context cannot be renewed, and one of an hour can get so old between two runs of the CronJob.
+    ``tokens`` maps each context to ``left`` and ``lifetime`` in seconds. ``marked`` contexts are skipped, because their
+    tokens cannot be renewed. The CronJob must also have missed the token twice, because a token that lasts an hour can
+    get so old between two of its runs.
     """
     return [
         f"the operator's token for {context} {describe_end(token['left'])}. Run site, which renews it"
@@ -50,8 +56,11 @@ def _find_late(token: Mapping[str, float]) -> float:
 
 
 def check_token_renewal(name: str, seconds: float | None) -> list[Finding]:
-    """``name``: the control plane's name. ``seconds``: since the CronJob last succeeded, or since it was created. None
-    if it does not exist yet."""
+    """Return a warning if the CronJob that renews the operator's tokens has not succeeded for 30 minutes.
+
+    ``name`` is the name of the control plane. ``seconds`` is the time since the CronJob last succeeded, or since it was
+    created. It is None if the CronJob does not exist yet, which causes no warning.
+    """
     if seconds is None or seconds <= 3 * _INTERVAL:
         return []
     return [
@@ -68,8 +77,12 @@ def check_token_renewal(name: str, seconds: float | None) -> list[Finding]:
 
 
 def check_renewal_permission(name: str, operator: Mapping[str, Any] | None) -> list[Finding]:
-    """``operator``: the ServiceAccount that the user manages (``account``, ``denied_renewal``: the permission that it
-    lacks, in words). None if the roles manage it."""
+    """Return a warning if the operator's ServiceAccount in a data plane may not renew its own token.
+
+    ``name`` is the name of the data plane. ``operator`` describes a ServiceAccount that the user manages: ``account``
+    is its name, and ``denied_renewal`` is the permission that it lacks, in words. ``operator`` is None if the roles
+    manage the ServiceAccount.
+    """
     if operator is None or not operator["denied_renewal"]:
         return []
     account, permission = f"ServiceAccount {operator['account']}", operator["denied_renewal"]

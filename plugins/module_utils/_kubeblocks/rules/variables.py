@@ -1,7 +1,7 @@
 # Private to this collection.
-"""Checks the names and the values of the variables that a person has set. Pure functions.
+"""Check the names and the values of the Ansible variables that a person has set.
 
-No message has a value, because that could be a password.
+No message shows the value of a variable, because that could be a password. The functions are pure.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from ansible.module_utils.common import validation
 from ..._kube.quantities import is_quantity, is_size
 from ..._report import FAIL, MIN_SECRET, WARN, Finding
 
-# Those of the roles, and those of the playbooks that use the role failover.
+# The variables of the roles, and of the playbooks that use the role failover, begin with these prefixes.
 PREFIXES = (
     *("backup_", "cluster_mesh_", "control_plane_", "data_plane_", "endpoints_", "etcd_", "failover_", "kubeblocks_"),
     *("load_balancer_", "metrics_", "postgresql_", "preflight_", "repair_", "report_", "restore_", "switchover_"),
@@ -31,7 +31,7 @@ OTHER_NAMES = {
     *("cluster_mesh_connectivity_result", "failover_drill_result", "failover_peers_result", "report_mesh"),
     *("drill_mode", "drill_consent", "kubeblocks_in_process"),
 }
-_NEAR, _NEAR_WITHOUT_PREFIX = 0.8, 0.9  # see _compare
+_NEAR, _NEAR_WITHOUT_PREFIX = 0.8, 0.9  # the similarity (see _compare) from which a name counts as misspelled
 _TYPES: dict[str, tuple[Callable[[Any], Any], str, str]] = {
     "int": (validation.check_type_int, "a whole number", "3"),
     "float": (validation.check_type_float, "a number", "14"),
@@ -53,11 +53,12 @@ _OWN_WORDS = "postgresql kubeblocks password database"
 
 
 def _get_shared_prefix(name: str, known: str) -> str:
+    """Return the entry of PREFIXES with which both names of variables begin, or "" if there is none."""
     return next((each for each in PREFIXES if name.startswith(each) and known.startswith(each)), "")
 
 
 def _compare(name: str, known: str) -> float:
-    """Return from 0 to 1 how similar two names are. A prefix that both have does not count."""
+    """Return how similar the names of two variables are, from 0 to 1. A prefix that both have does not count."""
     shared = _get_shared_prefix(name, known)
     first, second = name.removeprefix(shared), known.removeprefix(shared)
     if shared and sorted(first) == sorted(second):  # letters or words have changed places
@@ -69,9 +70,12 @@ def _compare(name: str, known: str) -> float:
 
 
 def check_name(name: str, known: Collection[str], *, is_given: bool, is_strict: bool) -> Finding | None:
-    """Return what is wrong with the name of a variable, or None if it is known or has nothing to do with ours.
+    """Return a finding that suggests the nearest known name if the name of a variable seems to be misspelled.
 
-    ``is_given``: it comes from the command line. ``is_strict``: the playbook creates or deletes databases.
+    Returns None if the name is known, or has nothing to do with the variables of this collection. The finding stops the
+    run if the variable comes from the command line (``is_given``). In a playbook that creates or deletes databases
+    (``is_strict``), it also stops the run if the name has one of our prefixes and is near a known name. Otherwise it is
+    a warning.
     """
     if name in known or name in OTHER_NAMES or name.startswith(("_", "ansible_")):
         return None
@@ -95,9 +99,10 @@ def check_name(name: str, known: Collection[str], *, is_given: bool, is_strict: 
 
 
 def find_unreadable(name: str, value: object, options: Mapping[str, Any], shown: str = "") -> Iterator[str]:
-    """Yield a message for each part of this value that cannot be read.
+    """Yield a message for each part of a variable's value that has a wrong type or form, or is a weak password.
 
-    ``options``: the argument spec of each variable. ``shown``: how the message calls it, by default ``name``.
+    ``options`` maps each variable to its argument spec. ``shown`` is what the messages call the variable, by default
+    ``name``. A value of None is always accepted.
     """
     shown, option = shown or name, options[name]
     if value is None:
@@ -116,7 +121,10 @@ def find_unreadable(name: str, value: object, options: Mapping[str, Any], shown:
 
 
 def _find_unreadable_keys(name: str, entry: Mapping[str, Any], options: Mapping[str, Any]) -> Iterator[str]:
-    """Each key in an entry of the list ``name`` stands for a variable of the same role."""
+    """Yield a message for each invalid value in one entry of a list such as ``etcd_clusters``.
+
+    Each key of the entry stands for a variable of the same role.
+    """
     for key, value in entry.items():
         variable = f"{name.removesuffix('clusters')}{key}"
         if variable in options:
@@ -124,7 +132,7 @@ def _find_unreadable_keys(name: str, entry: Mapping[str, Any], options: Mapping[
 
 
 def _find_wrong_form(name: str, value: object, option: Mapping[str, Any]) -> str:
-    """Return the form that this value should have, or an empty string if it has it."""
+    """Return in words the type that a value should have, such as "a list", or "" if the value has that type."""
     if option["type"] not in _TYPES:
         return ""
     convert, form, _example = _TYPES[option["type"]]
@@ -142,6 +150,7 @@ def _find_wrong_form(name: str, value: object, option: Mapping[str, Any]) -> str
 
 
 def _find_wrong_quantities(shown: str, resources: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a message for each request or limit in ``resources`` that is not a quantity of Kubernetes."""
     for section in (each for each in resources.values() if isinstance(each, Mapping)):
         for resource, quantity in section.items():
             if not is_quantity(quantity):
@@ -150,8 +159,9 @@ def _find_wrong_quantities(shown: str, resources: Mapping[str, Any]) -> Iterator
 
 
 def _find_wrong_password(shown: str, user: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a message if a user's password is not a string, or is a part of words that occur in our messages."""
     password, start = user.get("password"), f"The password of {user.get('name')} in {shown}"
-    if isinstance(password, (int, float, list, Mapping)):  # YAML makes 342391 of 01234567
+    if isinstance(password, (int, float, list, Mapping)):  # YAML reads an unquoted 01234567 as 342391
         yield f'{start} is not a text. Put it in quotes, like this: password: "0123"'
     elif isinstance(password, str) and len(password) >= MIN_SECRET and password in f"{_OWN_WORDS} {user.get('name')}":
         yield f"{start} is easy to guess, and could not be kept out of messages. Choose another one, or leave it out"
