@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Tests from where the client addresses of a database are reachable, and how fast: from this host, from members' Pods,
-and from probe Pods."""
+"""Test from where the client addresses of a database are reachable, and how fast.
+
+The vantages are this host, the Pods of members, and probe Pods in clusters without a running member.
+"""
 
 from __future__ import annotations
 
@@ -43,9 +45,13 @@ _DEADLINE_MARGIN = 0.3  # seconds of the deadline reserved for deleting the Job
 def probe_addresses(
     module: Module, contexts: Contexts, clusters: Mapping[str, Mapping[str, Any]], members: Sequence[rules.Member]
 ) -> tuple[dict[str, dict[str, str]], dict[str, str]]:
-    """Test all addresses from this host and from inside every cluster that answered, all at once.
+    """Test all addresses of the members from this host and from inside every cluster that answered, all at once.
 
-    Stores the times in the members' addresses. Returns vantage → ``method`` and ``reason``, and address → protocol.
+    The times are saved in ``reached`` of each address, in milliseconds. ``clusters`` has what was read from each
+    context before. A cluster without a running member may get a temporary probe Pod.
+
+    Returns two dictionaries. The first has the ``method`` by which each vantage was queried, and the ``reason`` if that
+    was not possible. The second has the protocol that this host detected at each ``host:port``.
     """
     addresses = [address for member in members for address in member["addresses"]]
     targets = list({format_host_port(address): address for address in addresses}.values())
@@ -87,7 +93,11 @@ def _probe_from_cluster(
     pod_settings: PodSettings,
     targets: Sequence[Target],
 ) -> tuple[str, str, Times]:
-    """How the cluster was queried, why not, and the times. Empty times if it could not be queried."""
+    """Measure the connection times from a member's Pod in one cluster, or else from a new probe Pod there.
+
+    Returns the method, the reason why the cluster could not be queried or "", and the times, which are empty if there
+    is such a reason.
+    """
     params = module.params
     running = [sample["pod"] for sample in cluster.get("samples", []) if not sample["error"]]
     try:
@@ -103,8 +113,10 @@ def _probe_from_cluster(
 
 
 def _find_reason_for_no_pod(module: Module, cluster: Mapping[str, Any], recorded: Mapping[str, str]) -> str:
-    """Why no Pod may be created. It is created only on request, and only in the cluster that was recorded for this
-    context."""
+    """Return why no probe Pod may be created in a cluster, or "" if it may be created.
+
+    A Pod is only created on request, not in check mode, and only in the cluster that was recorded for this context.
+    """
     if module.params["in_cluster"] != "always":
         return "it has no running member, and creating Pods is disabled"
     if module.check_mode:
@@ -117,9 +129,14 @@ _PLAIN, _TLS = "plain", "tls"
 
 
 def probe_from_host(targets: Sequence[Target], timeout: float, deadline: float) -> tuple[Times, dict[str, str]]:
-    """Milliseconds of a TCP connection to each address, and its protocol: ``plain`` or ``tls, N days left``.
+    """Connect to each address from this host, and return the connection times and the detected protocols.
 
-    A name that does not resolve delays the result only until the deadline.
+    Both dictionaries have ``host:port`` as keys. A time is the median of three TCP connections in milliseconds, or None
+    if the address was not reached. A protocol is ``plain``, ``tls`` or ``tls, N days left``, and is missing if it is
+    unknown.
+
+    ``timeout`` limits each connection and ``deadline`` the whole test, both in seconds. So a name that does not resolve
+    delays the result only until the deadline.
     """
     by_name = {format_host_port(target): target for target in targets}
     answers, _timed_out = query_all(
@@ -130,6 +147,7 @@ def probe_from_host(targets: Sequence[Target], timeout: float, deadline: float) 
 
 
 def _connect(host: str, port: int, timeout: float) -> tuple[float | None, str]:
+    """Return the median milliseconds of three TCP connections and the server's protocol, or None and "" on failure."""
     times: list[float] = []
     try:
         while len(times) < _ATTEMPTS:
@@ -142,7 +160,10 @@ def _connect(host: str, port: int, timeout: float) -> tuple[float | None, str]:
 
 
 def _detect_protocol(host: str, port: int, timeout: float) -> str:
-    """Whether the server speaks TLS, with the expiry of its certificate, or plain HTTP. Nothing is verified or sent."""
+    """Try a TLS handshake, and return ``tls`` with the certificate's remaining days, ``plain``, or "" if unknown.
+
+    The certificate is not verified, and nothing but the handshake is sent.
+    """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     try:
@@ -158,6 +179,7 @@ def _detect_protocol(host: str, port: int, timeout: float) -> str:
 
 
 def _describe_expiry(certificate: bytes) -> str:
+    """Return ``, N days left`` for a certificate in DER format, or "" if the certificate cannot be read."""
     try:
         end = x509.load_der_x509_certificate(certificate).not_valid_after_utc
     except (NameError, AttributeError, ValueError):
@@ -166,13 +188,16 @@ def _describe_expiry(certificate: bytes) -> str:
 
 
 def _probe_from_pod(client: Client, probe: ProbePod, targets: Sequence[Target], timeout: float) -> Times:
-    """Times from a short-lived Pod in a cluster without members. Raises ProbeError or ApiError."""
+    """Return the connection times from a short-lived Pod, for a cluster without running members.
+
+    Raises ProbeError or ApiError.
+    """
     pod = replace(probe, command=["bash", "-c", CONNECT_COMMAND], environment=_make_environment(targets))
     return _parse_times(run_probe(client, pod, timeout), targets)
 
 
 def _probe_from_member(module: Module, engine: Engine, client: Client, pod: str, targets: Sequence[Target]) -> Times:
-    """Return the times from the Pod of a member. Raises ApiError if that does not answer before the deadline."""
+    """Return the connection times from the Pod of a member, or raise ApiError if it does not answer in time."""
     namespace, seconds = module.params["namespace"], module.params["deadline"] - _DEADLINE_MARGIN
     if engine.parts.time_addresses and (times := engine.parts.time_addresses(client, namespace, pod, targets, seconds)):
         return times
@@ -181,11 +206,13 @@ def _probe_from_member(module: Module, engine: Engine, client: Client, pod: str,
 
 
 def _make_environment(targets: Sequence[Target]) -> dict[str, str]:
+    """Return the environment variables that give the connection script its targets, named by their positions."""
     addresses = {str(number): (str(target["host"]), int(target["port"])) for number, target in enumerate(targets)}
     return make_connect_environment(addresses, tries=_ATTEMPTS, limit=1)
 
 
 def _parse_times(output: str, targets: Sequence[Target]) -> Times:
+    """Parse the connection script's output into median milliseconds by ``host:port``, with None if not reached."""
     times = parse_connect_times(output, [str(number) for number in range(len(targets))]).values()
     return {
         format_host_port(target): statistics.median(own) if own else None
@@ -194,10 +221,14 @@ def _parse_times(output: str, targets: Sequence[Target]) -> Times:
 
 
 def get_probe_reason(problem: Exception) -> str:
-    """Why a vantage gave no result."""
+    """Return the reason why a vantage gave no result, from the exception that its query raised."""
     return str(problem) if isinstance(problem, ProbeError) else getattr(problem, "reason", str(problem))
 
 
 def get_protocol(protocols: Mapping[str, str], target: str, scheme: str) -> str:
-    """The protocol of an address: as detected from here, else as etcd advertises it."""
+    """Return the protocol that was detected at an address, or else the one that its advertised scheme implies.
+
+    ``target`` is the address as ``host:port``. A protocol that was not detected is ``tls, as advertised`` or ``plain,
+    as advertised``.
+    """
     return protocols.get(target) or (f"{_TLS}, as advertised" if scheme == "https" else f"{_PLAIN}, as advertised")

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Makes the files for clients, unless they would lead nowhere."""
+"""Render the configuration files for clients of a database, unless those files would lead nowhere."""
 
 from __future__ import annotations
 
@@ -25,8 +25,12 @@ def render_formats(
     result: Mapping[str, Any],
     unanswered: Sequence[str] = (),
 ) -> dict[str, str]:
-    """Configuration for clients. Raises ModuleError if it would lead nowhere, or if addresses are unknown, so that
-    clients keep what they have. ``unanswered``: contexts that did not respond and are not marked."""
+    """Return the configuration for clients in each format of the option ``render``, as text by format.
+
+    No file is written. ``unanswered`` names the contexts that did not respond and are not marked. Raises ModuleError,
+    with ``result`` attached, if an option is invalid, if the configuration would lead nowhere, or if addresses are
+    unknown. Clients then keep the files that they have.
+    """
     if not params["render"]:
         return {}
     problem = _find_render_problem(params, endpoints, unanswered)
@@ -48,6 +52,10 @@ def render_formats(
 
 
 def make_render_settings(params: Mapping[str, Any]) -> RenderSettings:
+    """Return the settings for rendering client files, from the module's options.
+
+    The current time becomes the serial of a DNS zone, and the directory is made absolute.
+    """
     folder = str(Path(params["directory"]).absolute()) if params.get("directory") else ""
     return RenderSettings(params["name"], params["namespace"], params["zone"], int(time.time()), params["bind"], folder)
 
@@ -55,7 +63,7 @@ def make_render_settings(params: Mapping[str, Any]) -> RenderSettings:
 def _find_render_problem(
     params: Mapping[str, Any], endpoints: Sequence[Mapping[str, Any]], unanswered: Sequence[str]
 ) -> str:
-    """Why the endpoints cannot be rendered, and what to do. Empty if they can."""
+    """Return why the endpoints cannot be rendered and what to do about it, or "" if they can be rendered."""
     vantages = [rules.HOST, *(context["context"] for context in params["contexts"])]
     if params["vantage"] and params["vantage"] not in vantages:
         return f"vantage {params['vantage']!r} does not exist. Use one of {', '.join(vantages)}."
@@ -77,7 +85,10 @@ def _find_render_problem(
 
 
 def render_zone(render: Render, earlier: str, endpoints: Sequence[Mapping[str, Any]], settings: RenderSettings) -> str:
-    """The zone file. Keeps the serial of the earlier one if nothing else differs, and increases it otherwise."""
+    """Return the text of a DNS zone file for the endpoints, with a serial that only grows if the zone changes.
+
+    ``earlier`` is the text of the previous zone file, or "". Its serial is kept if nothing else differs.
+    """
     match = _SERIAL.search(earlier)
     if match is None:
         return render(endpoints, settings)

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Applies the admission policy that protects databases while a context is marked."""
+"""Apply the admission policy that protects databases while a context is marked."""
 
 from __future__ import annotations
 
@@ -12,16 +12,19 @@ from .rules.admission_policy import API_VERSION, make_policy
 
 
 def is_supported(client: Client) -> bool:
-    """Whether this API server supports ValidatingAdmissionPolicy, which Kubernetes does from 1.30 on."""
+    """Return whether the API server supports ValidatingAdmissionPolicy, which Kubernetes does from 1.30 on."""
     return {body["kind"] for body in make_policy((), ())} <= client.read_kinds(API_VERSION)
 
 
 def plan_policy(
     client: Client, marked: Sequence[str], affected: Sequence[str], former: Sequence[str] = ()
 ) -> list[Change | Removal]:
-    """The steps that update the policy for these marked contexts, the Clusters (namespace/name) with members there, and
-    deleted ones that had members there. Without a marked context the policy is removed. Raises ModuleError if somebody
-    else made an object of this name."""
+    """Return the steps that update the admission policy and its binding for the marked contexts.
+
+    ``affected`` names the Clusters with members in those contexts, and ``former`` the deleted Clusters that had members
+    there, both as ``namespace/name``. Without a marked context, the steps remove the policy. Nothing is written. Raises
+    ModuleError if the policy is needed and somebody else has made an object of its name.
+    """
     desired = make_policy(marked, affected, former, client.line)
     observed = [client.get(object_path(body)) for body in desired]
     if not marked:
@@ -32,8 +35,11 @@ def plan_policy(
 
 
 def apply_steps(client: Client, steps: Iterable[Change | Removal], *, dry_run: bool = False) -> None:
-    """Apply the steps. An API server needs a moment until they take effect. A dry run raises ApiError if it would not
-    accept a change."""
+    """Write or delete the admission policy and its binding, as the steps from ``plan_policy`` say.
+
+    An API server needs a moment until the changes take effect. A dry run changes nothing, and raises ApiError if the
+    API server would not accept a change.
+    """
     for step in steps:
         if isinstance(step, Change):
             client.apply(object_path(step.desired), step.desired, dry_run=dry_run)
@@ -42,6 +48,10 @@ def apply_steps(client: Client, steps: Iterable[Change | Removal], *, dry_run: b
 
 
 def update_policy(client: Client, marked: Sequence[str], affected: Sequence[str], former: Sequence[str] = ()) -> None:
-    """Plan and apply at once, if the API server supports policies."""
+    """Create, update or remove the admission policy in the control plane, so that it fits the marked contexts.
+
+    The arguments and errors are those of ``plan_policy``. Nothing happens if the API server does not support admission
+    policies.
+    """
     if is_supported(client):
         apply_steps(client, plan_policy(client, marked, affected, former))

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Moves the leaders of etcds away from contexts that are about to be marked for maintenance."""
+"""Move the leaders of databases away from contexts that are about to be marked for maintenance."""
 
 from __future__ import annotations
 
@@ -14,10 +14,13 @@ _SECONDS = 120.0  # for all databases, which are queried at once
 
 
 def move_leaders(plan: FailoverPlan) -> list[str]:
-    """A line for each leader that was moved or could not be. In check mode nothing is moved.
+    """Move the leader of each database out of the contexts that are about to be marked for maintenance.
 
-    A failure does not prevent the mark: the database then elects a new leader itself when the cluster stops, which
-    takes about two seconds. Whether it can was checked before.
+    Returns a line for each leader that was moved, or could not be moved. Check mode only says what would move. Nothing
+    happens for another purpose than maintenance, or in a simulation.
+
+    A failure is a warning and does not prevent the mark. The database then elects a new leader itself when the cluster
+    stops, which takes an etcd about two seconds. Whether it can do so was checked before.
     """
     params = plan.module.params
     if params["purpose"] != MAINTENANCE or params["simulate"] or not plan.to_mark:
@@ -40,7 +43,10 @@ def move_leaders(plan: FailoverPlan) -> list[str]:
 
 
 def _move_leader(plan: FailoverPlan, database: Database) -> str:
-    """What was done. Empty if the leader may stay. Raises ApiError or ModuleError if it has to move and cannot."""
+    """Move the leader of one database out of the marked contexts, and return a line about it, or "" if it may stay.
+
+    Raises ApiError or ModuleError if the leader has to move and cannot.
+    """
     move = get_engine(database.definition).leader_move(
         plan.clients, database, plan.state.marked, avoided=plan.marked_after
     )

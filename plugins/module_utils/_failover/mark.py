@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Marks contexts as unavailable, in the steps of docs/reference/playbooks.md. The next run finishes a killed one."""
+"""Mark contexts as unavailable, in the steps that docs/reference/playbooks.md describes for ``failover``.
+
+If a run is killed, the next run finishes its work.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +55,14 @@ _NO_POLICY = (
 
 
 def mark_contexts(module: Module) -> dict[str, Any]:
-    """Mark the requested contexts, or all dead ones. Raises ModuleError with all refusals that were not accepted."""
+    """Mark the requested contexts as unavailable, or all dead contexts if none is named.
+
+    After the health check and the refusals, this writes the record of marks, the admission policy and the stand-in
+    Services, updates the operator, and waits until the operator works. Check mode and simulations only report. Returns
+    the result of the module ``context_mark``.
+
+    Raises ModuleError with all refusals that were not accepted, or if the operator does not work afterwards.
+    """
     require_valid_options(module)
     is_reconnected = connect_survivors(module)
     health = collect_health(module)
@@ -76,7 +86,10 @@ def mark_contexts(module: Module) -> dict[str, Any]:
 
 
 def _require_verdicts(plan: FailoverPlan) -> None:
-    """If this host can ask no member at all, "no cluster is dead" would only mean that nothing is known."""
+    """Raise ModuleError if dead clusters are to be found, but this host could not check any data plane.
+
+    If this host can ask no member at all, "no cluster is dead" would only mean that nothing is known.
+    """
     problems, verdicts = plan.health.samples[-1]["problems"], plan.health.verdicts
     is_blind = all(verdict.verdict == UNKNOWN and context in problems for context, verdict in verdicts.items())
     if verdicts and is_blind and not plan.module.params["names"]:
@@ -89,7 +102,10 @@ def _require_verdicts(plan: FailoverPlan) -> None:
 
 
 def list_undecided(plan: FailoverPlan) -> list[str]:
-    """A line for each context that may be dead, if this run was to find out which are."""
+    """Return a line for each context that stays unmarked although its verdict leaves open whether it is dead.
+
+    The list is empty if the user has named the contexts, because the run then does not look for dead ones.
+    """
     return [
         f"{context}: {verdict.verdict}: {verdict.message}"
         for context, verdict in plan.health.verdicts.items()
@@ -99,7 +115,10 @@ def list_undecided(plan: FailoverPlan) -> list[str]:
 
 
 def _warn_of_unverified(plan: FailoverPlan, lines: Sequence[str]) -> None:
-    """Check mode never queries a Pod of the control plane, so it does not warn of that."""
+    """Warn of each thing that could not be checked, if a context gets a new mark.
+
+    Check mode never queries a Pod of the control plane, so it does not warn of that.
+    """
     expected = plan.health.no_pod_reason if plan.module.check_mode else ""
     for line in lines if plan.to_mark else ():
         if not expected or not line.endswith(expected):
@@ -108,18 +127,20 @@ def _warn_of_unverified(plan: FailoverPlan, lines: Sequence[str]) -> None:
 
 @dataclass(frozen=True)
 class _Update:
-    """What must be written besides the operator's arguments. ``pod_order``: patches of InstanceSets. ``is_needed``:
-    whether anything must be written at all."""
+    """Hold what a failover must write besides the operator's arguments."""
 
     stand_ins: StandInPlan
     policy_steps: Sequence[Change | Removal]
     is_policy_supported: bool
-    pod_order: Mapping[str, Mapping[str, Any]]
-    is_needed: bool
+    pod_order: Mapping[str, Mapping[str, Any]]  # the patches of InstanceSets, by path
+    is_needed: bool  # whether anything must be written at all
 
 
 def _choose_method(plan: FailoverPlan) -> tuple[UpdateMethod, str]:
-    """How to update the operator, and why that is impossible (D3.9). If it is up to date, the recorded method."""
+    """Return how to update the operator, and the reason why that is impossible, or "" if it is possible.
+
+    If the operator is up to date, the method is the one in the record of marks.
+    """
     if plan.state.is_applied(plan.marked_after) or not plan.marked_after:
         record = plan.state.marks.get(plan.marked_after[0], {}) if plan.marked_after else {}
         return UpdateMethod(str(record.get("engine", HELM)), str(record.get("behind", "")), {}, {}), ""
@@ -130,6 +151,7 @@ def _choose_method(plan: FailoverPlan) -> tuple[UpdateMethod, str]:
 
 
 def _check(plan: FailoverPlan, method_problem: str) -> list[Finding]:
+    """Collect the facts for a planned failover and return its refusals, including the accepted risks."""
     if not plan.marked_after:
         return []
     may_be_control_plane = Contexts(plan.module.params).may_be_control_plane
@@ -144,6 +166,7 @@ def _check(plan: FailoverPlan, method_problem: str) -> list[Finding]:
 
 
 def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: Mapping[str, Any]) -> None:
+    """Raise ModuleError with the module's result if there is a refusal that the user has not accepted."""
     refused = select_blocking(refusals, plan.module.params["accept"])
     if refused:
         names = ", ".join(plan.to_mark or plan.marked_after)
@@ -153,6 +176,7 @@ def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: M
 
 
 def _plan_update(plan: FailoverPlan) -> _Update:
+    """Plan the stand-in Services, the admission policy and the patches of InstanceSets that the marks need."""
     client, marked = plan.control_plane, plan.marked_after
     reachable = select_reachable(plan.clients, [name for name in plan.state.contexts if name not in marked])
     stand_ins = plan_stand_ins(reachable, plan.health.databases, marked, plan.health.members)
@@ -168,6 +192,7 @@ def _plan_update(plan: FailoverPlan) -> _Update:
 
 
 def _describe_update(plan: FailoverPlan, update: _Update, result: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the keys ``changed``, ``stand_ins``, ``unverified`` and ``diff`` of the module's result."""
     unsupported = [] if update.is_policy_supported else [_NO_POLICY]
     return {
         "changed": update.is_needed and not plan.module.params["simulate"],
@@ -178,7 +203,10 @@ def _describe_update(plan: FailoverPlan, update: _Update, result: Mapping[str, A
 
 
 def _apply(plan: FailoverPlan, method: UpdateMethod, update: _Update, marks: Marks) -> None:
-    """First record the intent, then protect the databases, then update the operator."""
+    """Write the marks: first record the intent, then protect the databases, then update the operator.
+
+    If one of these steps fails, the state from before this run is restored.
+    """
     # With very many databases these objects can be too large. Then nothing must be written.
     write_marks(plan.control_plane, plan.release.namespace, marks, dry_run=True)
     admission_policy.apply_steps(plan.control_plane, update.policy_steps, dry_run=True)
@@ -193,8 +221,11 @@ def _apply(plan: FailoverPlan, method: UpdateMethod, update: _Update, marks: Mar
 
 
 def _require_unreachable(plan: FailoverPlan) -> None:
-    """Query the contexts once more: they may have returned since the health check, because Helm's dry run and the
-    stand-ins can take minutes. Raises ModuleError if one responds."""
+    """Raise ModuleError if a context to mark responds again, after it did not during the health check.
+
+    A context may have returned since then, because Helm's dry run and the stand-in Services can take minutes. Nothing
+    is checked for maintenance.
+    """
     if plan.module.params["purpose"] == MAINTENANCE:
         return
     unreachable = [name for name in plan.to_mark if name in plan.health.unreachable_from_host]
@@ -208,7 +239,11 @@ def _require_unreachable(plan: FailoverPlan) -> None:
 
 
 def _wait_and_record(plan: FailoverPlan, marks: Marks) -> dict[str, Any]:
-    """D3.11: wait until the operator works. If it does not, remove the marks of this run."""
+    """Wait until the operator works, record the marks as complete, and return the report of the rollout.
+
+    If the operator does not work, ``undo_failed_rollout`` raises ModuleError, and as a rule removes the marks of this
+    run.
+    """
     rollout = wait_for_operator(plan, plan.marked_after)
     if not rollout.succeeded:
         undo_failed_rollout(plan, rollout, _ADVICE)
@@ -218,7 +253,7 @@ def _wait_and_record(plan: FailoverPlan, marks: Marks) -> dict[str, Any]:
 
 
 def _report(plan: FailoverPlan, refusals: Sequence[Finding], method: UpdateMethod) -> dict[str, Any]:
-    """Show and return the verdicts, what is left of each etcd, and the refusals."""
+    """Display the verdicts, the remaining quorum of each database and the refusals, and return them as a result."""
     health, marked = plan.health, plan.marked_after
     quorums = {key: state.as_dict() for key in health.members if (state := health.quorum_without(key, marked))}
     lines = format_verdicts(health.verdicts)
@@ -248,7 +283,7 @@ def _report(plan: FailoverPlan, refusals: Sequence[Finding], method: UpdateMetho
 def _list_blockers(
     plan: FailoverPlan, refusals: Sequence[Finding], quorums: Mapping[str, Mapping[str, Any]], method: UpdateMethod
 ) -> list[str]:
-    """What would get in the way of a real failover, in words."""
+    """Return a line for each thing that would get in the way of a real failover, or could not be checked."""
     lines = [str(refusal) for refusal in refusals]
     lines += [f"{key}: {quorum['message']}" for key, quorum in quorums.items() if quorum["verdict"] != SAFE]
     lines += [f"Helm cannot write the mark: {method.reason}"] if method.reason else []

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Makes the entries of the record of marks: who, when, why, the evidence, and what was in the context."""
+"""Make the entries of the record of marks: who marked a context, when and why, and what the context had."""
 
 from __future__ import annotations
 
@@ -19,7 +19,12 @@ from .plan import FailoverPlan
 def make_marks(
     plan: FailoverPlan, method: UpdateMethod, stand_ins: Sequence[Mapping[str, str]], refusals: Sequence[Finding]
 ) -> Marks:
-    """The record with an entry for each context that will be marked. Those of marked contexts keep their content."""
+    """Return the content of the record of marks, with an entry for each context that will be marked.
+
+    A context that is already marked keeps the author, the time and the evidence of its entry. An entry has the state
+    ``STATE_MARKING`` unless its mark was completed before. It also has the method of the update, the accepted risks
+    among ``refusals``, and the stand-in Services of the context's members. Nothing is written.
+    """
     marks = dict(plan.state.marks)
     accepted = sorted({refusal.id for refusal in refusals if refusal.acceptable})
     for context in plan.marked_after:
@@ -41,12 +46,13 @@ def make_marks(
 
 
 def _list_members(plan: FailoverPlan, context: str) -> set[str]:
-    """The Pods of all members in a context, as namespace/name."""
+    """Return the ``namespace/name`` of the Pod of each member in a context."""
     databases = plan.health.databases.with_members_in(context)
     return {f"{database.namespace}/{pod}" for database in databases for pod in database.members_in(context)}
 
 
 def _make_entry(plan: FailoverPlan, context: str) -> dict[str, Any]:
+    """Return a new entry for the record of marks: author, time, reason, evidence, and the context's databases."""
     health = plan.health
     verdict, clusters = health.verdicts.get(context), health.databases.clusters or {}
     return {
@@ -60,7 +66,7 @@ def _make_entry(plan: FailoverPlan, context: str) -> dict[str, Any]:
         "evidence": hash_samples([sample["views"] for sample in health.samples]),
         "previous": plan.state.marked,
         "identity": plan.state.record.get(context, {}),
-        # All Clusters there. The databases do not include shards.
+        # All Clusters in the context are listed separately, because "databases" does not include shards.
         "clusters": {name: clusters[name]["metadata"]["uid"] for name in plan.get_affected_clusters([context])},
         "databases": {
             database.key: _describe_database(plan, database, context)
@@ -70,7 +76,10 @@ def _make_entry(plan: FailoverPlan, context: str) -> dict[str, Any]:
 
 
 def _describe_database(plan: FailoverPlan, database: Database, context: str) -> dict[str, Any]:
-    """The objects of a database in a context, named as KubeBlocks names them, and its current members."""
+    """Describe a database for the record of marks: its Pods and volumes in a context, and its member list.
+
+    The names of the objects are derived as KubeBlocks derives them, and are not read from the context.
+    """
     databases, pods = plan.health.databases, database.members_in(context)
     cluster = (databases.clusters or {}).get(f"{database.namespace}/{database.name}") or {"metadata": {}}
     return {

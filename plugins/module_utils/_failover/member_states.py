@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Finds out what happened to members while their context was marked, and to their Clusters in the control plane."""
+"""Find out what happened to members while their context was marked, and to their Clusters."""
 
 from __future__ import annotations
 
@@ -18,7 +18,12 @@ from .rules.unmark import BEHIND, EMPTY, NEVER_MADE, STATE_UNKNOWN, MemberState,
 
 
 def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[MemberState], dict[str, int]]:
-    """The state of each member that belongs to a context, and the number of voters of each of their databases."""
+    """Return the state of each member in a returned context, and the number of voters of each of their databases.
+
+    For a member that is not a healthy voter, its Pod and its volumes are read. Its state is unknown if that fails. If
+    an engine fills empty volumes by itself, as PostgreSQL does, an empty disk counts as ``NEVER_MADE`` and an unknown
+    state as ``BEHIND``, which users can accept.
+    """
     members, voters = [], {}
     restores = read_restores(plan.control_plane, plan.release.namespace)
     old_members = list_old_members(restores)
@@ -43,7 +48,7 @@ def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[MemberSta
 
 
 def _read_traces(plan: FailoverPlan, context: str, database: Database, pod: str) -> MemberTraces:
-    """What exists of a member in its context. Raises ApiError if the context does not respond."""
+    """Read what exists of a member's Pod and volumes, or raise ApiError if its context does not respond."""
     if context not in plan.clients:
         raise ApiError(context, "get", f"Pod {database.namespace}/{pod}", "the kubeconfig does not have this context")
     client, namespace_path = plan.clients[context], f"/api/v1/namespaces/{database.namespace}"
@@ -55,7 +60,7 @@ def _read_traces(plan: FailoverPlan, context: str, database: Database, pod: str)
     return MemberTraces(
         pod="" if pod_body is None else "ended" if has_ended(pod_body) else "there",
         claims=["" if claim is None else str(claim["status"].get("phase")) for claim in claims],
-        # Without a record it is unknown, so the member is assumed to have existed. In a new cluster it never did.
+        # If the mark does not list the database, the member is assumed to have existed. In a new cluster it never did.
         was_recorded=not plan.state.is_replaced(context) and (recorded is None or pod in recorded.get("pods", [])),
         is_former=_is_former(plan, context, database),
         last_message=returning.read_start_failure(client, pod_body) if pod_body and returning else "",
@@ -63,14 +68,16 @@ def _read_traces(plan: FailoverPlan, context: str, database: Database, pod: str)
 
 
 def _is_former(plan: FailoverPlan, context: str, database: Database) -> bool:
-    """Whether the Cluster was deleted and created again since the context was marked. Then the objects there belong to
-    the former one."""
+    """Return whether the Cluster of a database was deleted and created again since the context was marked.
+
+    The objects in that context then belong to the deleted Cluster.
+    """
     names = find_former_clusters(plan.state.marks, plan.health.databases.clusters or {}, [context])
     return f"{database.namespace}/{database.name}" in names
 
 
 def remove_ended_pods(plan: FailoverPlan, context: str) -> None:
-    """Delete ended Pods of members in a context, so that KubeBlocks creates new ones."""
+    """Delete the Pods of members in a context that have ended for good, so that KubeBlocks creates new ones."""
     client = plan.clients[context]
     for database in plan.health.databases.supported:
         for pod in database.members_in(context):
@@ -81,7 +88,10 @@ def remove_ended_pods(plan: FailoverPlan, context: str) -> None:
 
 
 def describe_changes_while_marked(plan: FailoverPlan, context: str) -> list[str]:
-    """What changed in the databases of a context since it was marked, a line each."""
+    """Return a line for each database of a context that was deleted, created again or changed since the mark.
+
+    The UID and the generation of each Cluster are compared with those in the record of marks.
+    """
     recorded: dict[str, Any] = plan.state.marks.get(context, {}).get("databases", {})
     clusters = plan.health.databases.clusters or {}
     lines = []

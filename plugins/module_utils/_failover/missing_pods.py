@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Finds the databases that have no quorum only because Pods are missing."""
+"""Find the databases that have no quorum only because Pods are missing."""
 
 from __future__ import annotations
 
@@ -18,7 +18,11 @@ from .rules.missing_pods import Survivors, is_restored_by_mark
 
 
 def list_restored_by_mark(health: HealthReport, clients: Mapping[str, Client], marked: Sequence[str]) -> list[str]:
-    """Return the keys of the databases that cannot write now, and will when these contexts are marked."""
+    """Return the keys of the databases that cannot write now, and will when these contexts are marked.
+
+    Such a database, or its coordinator, has members with a volume but without a Pod. The operator creates those Pods as
+    soon as the marks let it work again.
+    """
     databases = {each.key: each for each in health.databases.supported}
     clusters = health.databases.clusters or {}
     restored = []
@@ -39,6 +43,7 @@ def list_restored_by_mark(health: HealthReport, clients: Mapping[str, Client], m
 def _count_survivors(
     health: HealthReport, clients: Mapping[str, Client], database: Database, marked: Sequence[str]
 ) -> Survivors:
+    """Count the members of a database that run, or only lack a Pod, in the reachable and unmarked clusters."""
     views = health.samples[-1]["members"].get(database.key, {})
     away = {*marked, *health.unreachable}
     pods = [pod for pod in database.pods if database.get_context(pod) in clients.keys() - away]
@@ -49,7 +54,7 @@ def _count_survivors(
 
 
 def _lacks_only_pod(clients: Mapping[str, Client], database: Database, pod: str) -> bool:
-    """Check that this member has its volume and no Pod. It does not count if its cluster does not answer."""
+    """Return whether a member has an intact volume and no Pod, or False if its cluster does not answer."""
     client = clients[database.get_context(pod)]
     with suppress(ApiError):
         claim = client.get(get_claim_path(database, pod))

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The state of the operator: its Deployments, credentials and operations, and the records of contexts and marks."""
+"""Read the operator's Deployments, credentials and operations, and the records of contexts and marks."""
 
 from __future__ import annotations
 
@@ -28,51 +28,55 @@ _UID_TIMEOUT = 6.0
 
 @dataclass(frozen=True)
 class OperatorState:
-    """``deployments``: the operator's. ``record`` and ``marks``: the records of contexts and marks. ``secret``: the
-    operator's kubeconfig and tokens, never for output. ``operations``: running OpsRequests by namespace/name of the
-    Cluster. ``uids``: context → current UID, of those that respond. ``servers``: context → address and CA in the
-    kubeconfig. ``public_cas``: hashes of those CAs that sign for anybody."""
+    """Hold what the control plane says about the operator and its contexts, and the identity of each cluster."""
 
-    control: str
-    deployments: Sequence[Mapping[str, Any]]
-    record: ContextRecord
-    marks: Marks
-    secret: Mapping[str, str]
-    operations: Mapping[str, Sequence[str]]
-    uids: Mapping[str, str]
-    servers: Mapping[str, Mapping[str, str]]
-    public_cas: Collection[str]
+    control: str  # the context of the control plane
+    deployments: Sequence[Mapping[str, Any]]  # the Deployments of the operator
+    record: ContextRecord  # the record of contexts
+    marks: Marks  # the record of marks
+    secret: Mapping[str, str]  # the operator's kubeconfig and tokens, which must never be shown
+    operations: Mapping[str, Sequence[str]]  # namespace/name of a Cluster → its running OpsRequests
+    uids: Mapping[str, str]  # context → the current UID of its cluster, if that responds
+    servers: Mapping[str, Mapping[str, str]]  # context → its address and CA in the kubeconfig of this host
+    public_cas: Collection[str]  # the hashes of those CAs that sign for anybody
 
     @property
     def contexts(self) -> list[str]:
+        """Return the contexts in the operator's arguments, in their order, or none if it has no Deployment."""
         return get_operator_contexts(self.deployments[0]) if self.deployments else []
 
     @property
     def marked(self) -> list[str]:
-        """The contexts to treat as marked: those in the record, and those disabled in one of the Deployments.
+        """Return the contexts that count as marked: those in the record of marks or disabled in a Deployment.
 
-        They differ if a run was killed, or if somebody ran Helm without the mark. A failover that was killed before it
-        changed the operator does not count, so that the next one checks the context again. Neither does a context that
-        was removed from the operator.
+        The two sources differ if a run was killed, or if somebody ran Helm without the mark. A failover that was killed
+        before it changed the operator does not count, so that the next failover checks the context again. Neither does
+        a context that was removed from the operator.
         """
         marked = get_contexts_to_disable(self.marks, self.deployments)
         return [name for name in self.contexts if name in marked]
 
     def is_applied(self, marked: Sequence[str]) -> bool:
-        """Whether exactly these contexts are disabled in every Deployment, in this order."""
+        """Return whether every Deployment of the operator has exactly these contexts disabled, in this order."""
         return all(get_disabled_contexts(body) == list(marked) for body in self.deployments)
 
     @property
     def recorded_uids(self) -> dict[str, str]:
+        """Return the UID of each context's cluster according to the record of contexts."""
         return {context: entry["uid"] for context, entry in self.record.items()}
 
     def get_identity(self, context: str) -> ContextIdentity:
+        """Return the recorded and the observed UID, address and CA of a context."""
         observed = {**self.servers[context], "uid": self.uids.get(context, "")} if context in self.servers else None
         return ContextIdentity(self.record.get(context), observed)
 
     def get_identity_when_marked(self, context: str) -> ContextIdentity:
-        """The same, compared with the identity when the context was marked. Its recorded address may have changed
-        since, and site may have confirmed another CA. If the cluster was replaced, the new one counts."""
+        """Return the observed identity of a context, paired with the identity that it had when it was marked.
+
+        The record of contexts may have another address by now. The CA is nevertheless taken from that record, because
+        ``site`` may have confirmed another CA. If the cluster was replaced, or the mark has no identity, the whole
+        entry in the record of contexts counts.
+        """
         identity = self.get_identity(context)
         marked = self.marks.get(context, {}).get("identity")
         if self.is_replaced(context) or not marked:
@@ -80,14 +84,17 @@ class OperatorState:
         return replace(identity, recorded={**marked, "ca_hash": self.record[context]["ca_hash"]})
 
     def is_replaced(self, context: str) -> bool:
-        """Whether a marked context belongs to a new cluster now."""
+        """Return whether the record of contexts no longer has the cluster that was marked under this context."""
         return is_replaced(self.marks.get(context, {}), self.record.get(context))
 
 
 def read_operator_state(
     client: Client, params: Mapping[str, Any], clients: Mapping[str, Client], unreachable: Collection[str]
 ) -> OperatorState:
-    """``unreachable`` contexts are not queried. Raises ApiError if the control plane does not respond."""
+    """Read the state of the operator from the control plane, and the UID of each cluster that responds.
+
+    The contexts in ``unreachable`` are not queried. Raises ApiError if the control plane does not respond.
+    """
     namespace, reachable = params["operator_namespace"], [context for context in clients if context not in unreachable]
     uids = _read_uids(clients, reachable)
     secret = client.get(f"/api/v1/namespaces/{namespace}/secrets/{params['secret']}")
@@ -112,7 +119,11 @@ def make_facts(
     release_problem: str,
     may_be_control_plane: Sequence[str],
 ) -> MarkFacts:
-    """The facts for ``rules/mark.py``. ``release_problem``: see D3.9."""
+    """Combine the operator's state and the health report into the facts that ``check_mark`` decides on.
+
+    ``marked_after`` names all contexts that will be marked in the end. ``release_problem`` says why an update of the
+    operator would change more than the list of marked contexts, or is "".
+    """
     databases = [
         _make_affected_database(state, health, database, marked_after)
         for database in [*health.databases.supported, *health.databases.others]
@@ -134,12 +145,14 @@ def make_facts(
 
 
 def _responds(identity: ContextIdentity) -> bool:
+    """Return whether the UID of a context's cluster could be read in this run."""
     return bool((identity.observed or {}).get("uid"))
 
 
 def _make_affected_database(
     state: OperatorState, health: HealthReport, database: Database, marked_after: Sequence[str]
 ) -> AffectedDatabase:
+    """Describe a database's contexts, its running operations, and its quorum without the marked contexts."""
     name = f"{database.namespace}/{database.name}"
     quorum = health.quorum_without(database.key, marked_after)
     cluster = (health.databases.clusters or {}).get(name) or {"metadata": {}}
@@ -156,13 +169,15 @@ def _make_affected_database(
 
 
 def _get_kubeconfig_contexts(secret: Mapping[str, str]) -> list[str]:
+    """Return the names of the contexts in the operator's kubeconfig, or none if it is missing or invalid."""
     try:
         return [entry["name"] for entry in json.loads(secret.get("kubeconfig") or "{}").get("contexts", [])]
     except (ValueError, KeyError, TypeError, AttributeError):
-        return []  # check_mark reports the missing entries (D3.1)
+        return []  # check_mark reports the missing entries
 
 
 def _read_running_operations(client: Client) -> dict[str, list[str]]:
+    """Return the unfinished OpsRequests, each as ``name (type)``, by the ``namespace/name`` of their Cluster."""
     operations: dict[str, list[str]] = {}
     for body in client.list(_OPERATIONS):
         spec, metadata = body["spec"], body["metadata"]
@@ -173,11 +188,14 @@ def _read_running_operations(client: Client) -> dict[str, list[str]]:
 
 
 def select_reachable(clients: Mapping[str, Client], contexts: Sequence[str]) -> dict[str, Client]:
-    """Clients of the contexts that respond now."""
+    """Query the named contexts in parallel, and return the clients of those whose API server responds now."""
     return {context: clients[context] for context in _read_uids(clients, contexts)}
 
 
 def _read_uids(clients: Mapping[str, Client], contexts: Sequence[str]) -> dict[str, str]:
-    """UIDs of the contexts that respond. One slow response must not look like a dead context, so there is a retry."""
+    """Return the cluster UID of each named context that responds.
+
+    One slow response must not look like a dead context, so a failed query is repeated.
+    """
     known = [context for context in contexts if context in clients]
     return query_with_retry(known, lambda context: read_cluster_uid(clients[context]), _UID_TIMEOUT)

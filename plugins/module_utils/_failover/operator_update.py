@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Updates the list of disabled contexts in the operator's Deployments: by Helm from the release's own record, or by
-patching both.
+"""Update the list of disabled contexts in the operator's Deployments, with Helm or with a patch.
 
-Neither needs a chart repository, an image, a hook, DNS, or access to a dead cluster.
+Helm works from its own record of the release. Neither method needs a chart repository, an image, a hook, DNS, or access
+to a dead cluster.
 """
 
 from __future__ import annotations
@@ -33,27 +33,30 @@ HELM, PATCH, AUTO = "helm", "patch", "auto"
 
 @dataclass(frozen=True)
 class UpdateMethod:
-    """How a mark will be written. ``reason``: why Helm is not used. ``record``: Helm's record of the release, if there
-    is one."""
+    """Describe how the marks will be written to the operator: with Helm, or by patching its Deployments."""
 
-    name: str
-    reason: str
-    record: Mapping[str, Any]
-    values: Mapping[str, Any]
+    name: str  # HELM or PATCH
+    reason: str  # why Helm is not used, or ""
+    record: Mapping[str, Any]  # Helm's record of the release, empty if there is none
+    values: Mapping[str, Any]  # the values of the release, with the new list of disabled contexts
 
 
 @dataclass(frozen=True)
 class OperatorRelease:
-    """The operator's Helm release in a control plane, and the helm program."""
+    """Change the disabled contexts of the operator's Helm release in one control plane."""
 
     client: Client
     namespace: str
     release: str
-    helm: str
+    helm: str  # the name or path of the helm program
 
     def choose_method(self, requested: str, marked: Sequence[str]) -> UpdateMethod:
-        """Helm if it can be used and would change only the list of disabled contexts, else a patch. Raises ModuleError
-        if Helm was requested and cannot be used."""
+        """Choose whether Helm or a patch of the Deployments writes the list of marked contexts to the operator.
+
+        ``requested`` is ``auto``, ``helm`` or ``patch``. Unless a patch is requested, Helm is chosen if a dry run shows
+        that it works and would change only that list. Nothing is written. Raises ModuleError if Helm was requested and
+        cannot be used.
+        """
         record, reason = self._read_record()
         values = set_disabled_in_values(record.get("config") or {}, marked)
         if not reason and requested != PATCH:
@@ -68,7 +71,11 @@ class OperatorRelease:
         return UpdateMethod(PATCH if reason else HELM, reason, record, values)
 
     def set_disabled_contexts(self, method: UpdateMethod, marked: Sequence[str]) -> None:
-        """Change the list of disabled contexts and nothing else. Raises ModuleError or ApiError."""
+        """Set the list of disabled contexts in the operator's Deployments, and change nothing else.
+
+        This restarts the operator, and does not wait for it. With Helm, the list comes from the values in ``method``,
+        which must have been chosen for the same ``marked``. Raises ModuleError or ApiError.
+        """
         if method.name == HELM:
             self._require_unchanged(method.record)
             self._run_helm_upgrade(method.record, method.values, ["--description", _describe_marks(marked)])
@@ -84,7 +91,10 @@ class OperatorRelease:
             self.client.patch(path, body, STRATEGIC_MERGE_PATCH)
 
     def _require_unchanged(self, record: Mapping[str, Any]) -> None:
-        """Helm writes the chart and the values of the record that was checked, which would undo a later upgrade."""
+        """Raise ModuleError if Helm's newest record of the release is no longer the record that was checked.
+
+        Helm would write the chart and the values of the checked record, and so undo a later upgrade.
+        """
         newest, _reason = self._read_record()
         if newest != record:
             raise ModuleError(
@@ -94,7 +104,7 @@ class OperatorRelease:
             )
 
     def _read_record(self) -> tuple[Mapping[str, Any], str]:
-        """The newest record of the release, and why Helm cannot work from it."""
+        """Return Helm's newest record of the release, and why Helm cannot upgrade from it, or "" if Helm can."""
         releases = [each for each in list_releases(self.client, self.namespace) if each["name"] == self.release]
         if not releases:
             return {}, "it has no record in the cluster"
@@ -106,6 +116,10 @@ class OperatorRelease:
         return record, ""
 
     def _find_obstacle(self, record: Mapping[str, Any], values: Mapping[str, Any], marked: Sequence[str]) -> str:
+        """Run Helm's upgrade as a dry run, and return why it must not write the marks, or "" if it may.
+
+        Helm must not be used if it fails, would undo a manual change, or would change more than the disabled contexts.
+        """
         try:
             output = self._run_helm_upgrade(record, values, ["--dry-run=server", "--output", "json"])
             rendered = parse_yaml(json.loads(output)["manifest"])
@@ -116,6 +130,7 @@ class OperatorRelease:
         return find_manual_change(recorded, deployments) or find_unexpected_change(recorded, rendered, marked)
 
     def _run_helm_upgrade(self, record: Mapping[str, Any], values: Mapping[str, Any], options: Sequence[str]) -> str:
+        """Run ``helm upgrade`` without hooks, with the chart from Helm's record, and return its output."""
         with tempfile.TemporaryDirectory(prefix="kubeblocks.multicluster.") as folder:
             unpack_chart(record["chart"], Path(folder))
             command = [self.helm, "upgrade", self.release, folder, "--namespace", self.namespace, "--values", "-"]
@@ -123,11 +138,12 @@ class OperatorRelease:
 
 
 def set_disabled_in_values(values: Mapping[str, Any], marked: Sequence[str]) -> dict[str, Any]:
-    """The release's values with these contexts disabled."""
+    """Return a copy of the operator's Helm values in which exactly these contexts are disabled."""
     changed = copy.deepcopy(dict(values))
     changed["multiCluster"] = {**(changed.get("multiCluster") or {}), "contextsDisabled": ",".join(marked)}
     return changed
 
 
 def _describe_marks(marked: Sequence[str]) -> str:
+    """Return the description of a Helm revision, which names the marked contexts."""
     return f"marked as unavailable: {', '.join(marked)}" if marked else "no context is marked as unavailable"

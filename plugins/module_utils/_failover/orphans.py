@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Lists, adopts and deletes orphans: objects in a returned context whose Cluster no longer has them."""
+"""List, adopt and delete orphans: objects in a returned context that their Cluster no longer has."""
 
 from __future__ import annotations
 
@@ -24,8 +24,11 @@ _ATTEMPTS = 5
 
 
 def list_kubeblocks_objects(client: Client) -> list[dict[str, Any]]:
-    """Objects that KubeBlocks created for databases in a context: only metadata, except for Services, whose selectors
-    are needed."""
+    """Return the objects that KubeBlocks has created for databases in one cluster, from all namespaces.
+
+    Each has ``apiVersion``, ``kind`` and ``metadata``. Only Services are read whole, because their selectors are
+    needed. Raises ApiError.
+    """
     others = f"{make_selector(INSTANCE_SET_LABEL)},app.kubernetes.io/managed-by!=kubeblocks"
     queries = [*((kind, make_selector(KUBEBLOCKS_LABEL)) for kind in KINDS), ("Service", others), ("ConfigMap", others)]
     return [
@@ -36,8 +39,11 @@ def list_kubeblocks_objects(client: Client) -> list[dict[str, Any]]:
 
 
 def read_clusters(control: Client) -> dict[str, Cluster]:
-    """The Clusters of the control plane by namespace/name. Read them after the objects, so that a Cluster that was just
-    created is included. Raises ModuleError if the API server does not have this kind."""
+    """Return the placement and the components of each Cluster in the control plane, by ``namespace/name``.
+
+    Call this after listing the objects of a data plane, so that a Cluster that was just created is included. Raises
+    ModuleError if the API server does not have the kinds of KubeBlocks.
+    """
     clusters, components = (_list_all(control, path) for path in (CLUSTERS, _COMPONENTS))
     return {
         f"{body['metadata']['namespace']}/{body['metadata']['name']}": _make_cluster(body, components)
@@ -46,6 +52,7 @@ def read_clusters(control: Client) -> dict[str, Cluster]:
 
 
 def _list_all(control: Client, path: str) -> list[dict[str, Any]]:
+    """Return all objects of a kind, or raise ModuleError if the API server does not have that kind."""
     response = control.get(path)
     if response is None:
         raise ModuleError(
@@ -57,7 +64,10 @@ def _list_all(control: Client, path: str) -> list[dict[str, Any]]:
 
 
 def _make_cluster(cluster: Mapping[str, Any], components: Iterable[Mapping[str, Any]]) -> Cluster:
-    """The components of the Cluster's spec, and existing Components, which include shards and those being deleted."""
+    """Describe a Cluster by its placement, the components in its spec, and its existing Component objects.
+
+    The Component objects add shards, and components that are being deleted.
+    """
     namespace, name = cluster["metadata"]["namespace"], cluster["metadata"]["name"]
     placement = parse_database(cluster, "").placement
     components_by_name = {}
@@ -76,14 +86,17 @@ def _make_cluster(cluster: Mapping[str, Any], components: Iterable[Mapping[str, 
 
 
 def _count_ordinals(spec: Mapping[str, Any]) -> int:
-    """How many ordinals the members of a component can have. An offline member keeps its ordinal."""
+    """Return how many ordinals the members of a component can have, including those of offline members."""
     if spec.get("flatInstanceOrdinal") or spec.get("ordinals"):  # the user chooses ordinals, from KubeBlocks 1.1 on
         return _UNLIMITED
     return int(spec.get("replicas", 0)) + len(spec.get("offlineInstances") or [])
 
 
 def adopt_orphans(client: Client, orphans: Sequence[Orphan]) -> dict[str, Any]:
-    """Label them, so that they are not reported as orphans again."""
+    """Label orphans as adopted, so that they are kept and are not reported as orphans again.
+
+    Returns ``changed``, ``objects`` and, if there are orphans, ``diff`` for a module's result. Raises ApiError.
+    """
     changes = [_make_adoption(orphan) for orphan in orphans]
     for change in changes:
         retry_on_conflict(client, change.desired, _add_label)
@@ -91,20 +104,28 @@ def adopt_orphans(client: Client, orphans: Sequence[Orphan]) -> dict[str, Any]:
 
 
 def _make_adoption(orphan: Orphan) -> Change:
+    """Return the change that adds the label of adoption to an orphan."""
     body = _make_body(orphan)
     return Change(body, {**body, "metadata": {**body["metadata"], "labels": dict(ADOPTED_LABEL)}})
 
 
 def plan_removals(orphans: Iterable[Orphan], claims: Collection[str]) -> list[Removal]:
-    """The deletions, one kind after the other. PersistentVolumeClaims only if they are named in ``claims``
-    (namespace/name)."""
+    """Return the steps that delete orphans, with addresses first and data last.
+
+    A PersistentVolumeClaim is only included if ``claims`` names it as ``namespace/name``.
+    """
     order = list(KINDS)
     chosen = [orphan for orphan in orphans if orphan.kind != CLAIM_KIND or orphan.key in claims]
     return [Removal(_make_body(orphan)) for orphan in sorted(chosen, key=lambda orphan: order.index(orphan.kind))]
 
 
 def delete_orphans(client: Client, orphans: Iterable[Orphan], claims: Collection[str]) -> dict[str, Any]:
-    """Delete them. Objects that are gone or were created again are skipped."""
+    """Delete orphans in one cluster, and remove the finalizers of KubeBlocks from them.
+
+    A PersistentVolumeClaim is only deleted if ``claims`` names it as ``namespace/name``. Objects that are gone or were
+    created again are skipped. Returns ``changed``, ``objects`` and, if there is something to delete, ``diff`` for a
+    module's result. Raises ApiError.
+    """
     steps = plan_removals(orphans, claims)
     for step in steps:
         retry_on_conflict(client, step.observed, _delete_object)
@@ -112,6 +133,7 @@ def delete_orphans(client: Client, orphans: Iterable[Orphan], claims: Collection
 
 
 def _make_body(orphan: Orphan) -> dict[str, Any]:
+    """Return a minimal Kubernetes object with the kind, namespace, name and UID of an orphan."""
     metadata = {"namespace": orphan.namespace, "name": orphan.name, "uid": orphan.uid}
     return {"apiVersion": KINDS[orphan.kind], "kind": orphan.kind, "metadata": metadata}
 
@@ -119,8 +141,11 @@ def _make_body(orphan: Orphan) -> dict[str, Any]:
 def retry_on_conflict(
     client: Client, body: Mapping[str, Any], action: Callable[[Client, str, Mapping[str, Any]], None]
 ) -> None:
-    """Apply an action to the current state of an object, and retry if it was changed at the same time. Nothing happens
-    if it is gone."""
+    """Apply an action to the current state of an object, and try again if the object changes at the same time.
+
+    ``action`` gets the client, the path of the object and its current metadata. Nothing happens if the object is gone,
+    or another object has its name. Raises ApiError after the fifth conflict, and at once for other errors.
+    """
     for attempts_left in reversed(range(_ATTEMPTS)):
         metadata = _read_metadata(client, body)
         if metadata is None:
@@ -134,8 +159,10 @@ def retry_on_conflict(
 
 
 def _read_metadata(client: Client, body: Mapping[str, Any]) -> Mapping[str, Any] | None:
-    """None if the object is gone or another one has its name. Read as a list, which returns only metadata and so no
-    secrets."""
+    """Return the current metadata of an object, or None if it is gone or another object has its name.
+
+    The object is read with a list request, which returns only metadata and so no secrets.
+    """
     expected = body["metadata"]
     path = collection_path(body["apiVersion"], body["kind"], expected["namespace"])
     objects = client.list(path, metadata_only=True, fields=f"metadata.name={expected['name']}")
@@ -144,10 +171,15 @@ def _read_metadata(client: Client, body: Mapping[str, Any]) -> Mapping[str, Any]
 
 
 def _add_label(client: Client, path: str, metadata: Mapping[str, Any]) -> None:
+    """Label an object as adopted, unless it has changed since its metadata was read."""
     client.patch(path, {"metadata": {**_make_precondition(metadata), "labels": dict(ADOPTED_LABEL)}})
 
 
 def _delete_object(client: Client, path: str, metadata: Mapping[str, Any]) -> None:
+    """Remove the finalizers of KubeBlocks from an object and delete it.
+
+    The Pod of a member is first allowed to stop without waiting for its turn.
+    """
     if path.endswith(f"/pods/{metadata['name']}"):
         dismiss_member(client, metadata)
     remove_finalizers(client, path, metadata)
@@ -155,7 +187,10 @@ def _delete_object(client: Client, path: str, metadata: Mapping[str, Any]) -> No
 
 
 def remove_finalizers(client: Client, path: str, metadata: Mapping[str, Any]) -> None:
-    """Those of KubeBlocks, where no operator would remove them."""
+    """Remove the finalizers of KubeBlocks from an object, for cases in which no operator would remove them.
+
+    Other finalizers stay. Raises ApiError with a conflict if the object has changed since ``metadata`` was read.
+    """
     finalizers = metadata.get("finalizers") or []
     kept = [finalizer for finalizer in finalizers if not finalizer.endswith(_FINALIZER)]
     if kept != finalizers:
@@ -163,5 +198,5 @@ def remove_finalizers(client: Client, path: str, metadata: Mapping[str, Any]) ->
 
 
 def _make_precondition(metadata: Mapping[str, Any]) -> dict[str, Any]:
-    """Makes a patch fail with a conflict if the object has changed."""
+    """Return the metadata fields that make a patch fail with a conflict if the object has changed."""
     return {key: metadata[key] for key in ("uid", "resourceVersion")}

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""What marking and unmarking have in common: the health report, the plan, and waiting for the operator."""
+"""Provide the steps that ``failover`` and ``failback`` share: check health, plan, and wait for the operator."""
 
 from __future__ import annotations
 
@@ -35,8 +35,7 @@ _MAX_HEALTH_AGE = 60.0  # seconds after which a health report is too old for a d
 
 @dataclass(frozen=True)
 class FailoverPlan:
-    """What is known, and what will be marked and unmarked. ``marked_after``: all contexts that will be marked in the
-    end, in the operator's order."""
+    """Hold what one run of ``failover`` or ``failback`` knows, and which contexts it will mark or unmark."""
 
     module: Module
     control_plane: Client
@@ -44,36 +43,44 @@ class FailoverPlan:
     release: OperatorRelease
     state: OperatorState
     health: HealthReport
-    marked_after: Sequence[str]
+    marked_after: Sequence[str]  # all contexts that will be marked in the end, in the operator's order
     to_mark: Sequence[str]
     to_unmark: Sequence[str]
 
     @property
     def marked_before(self) -> list[str]:
-        """The contexts to mark again if this run fails."""
+        """Return the contexts that were marked before this run, and must be marked again if the run fails."""
         return list(dict.fromkeys([*self.state.marked, *self.half_unmarked]))
 
     @property
     def half_unmarked(self) -> list[str]:
-        """The contexts to unmark whose mark an interrupted run may have removed from the operator already."""
+        """Return the contexts to unmark whose mark an interrupted run may already have removed from the operator."""
         return [name for name in self.to_unmark if self.state.marks.get(name, {}).get("state") == STATE_UNMARKING]
 
     def get_affected_clusters(self, contexts: Sequence[str]) -> list[str]:
-        """Clusters with members in one of these contexts, as namespace/name."""
+        """Return the ``namespace/name`` of each Cluster that has members in one of these contexts."""
         return find_clusters_in(self.health.databases.clusters or {}, contexts)
 
     def get_former_clusters(self, contexts: Sequence[str]) -> list[str]:
-        """Clusters that were deleted while they had members in one of these marked contexts, as namespace/name."""
+        """Return the ``namespace/name`` of each Cluster that was deleted with members in these marked contexts."""
         return sorted(find_former_clusters(self.state.marks, self.health.databases.clusters or {}, contexts))
 
 
 def make_control_plane_client(module: Module) -> Client:
-    """A client with a long timeout. Health samples use a short one, but here one slow response would end the run."""
+    """Return a client for the control plane whose requests may take at least 15 seconds.
+
+    Health samples use a short timeout, but here one slow response would end the run.
+    """
     return module.client(at_least=_REQUEST_TIMEOUT)
 
 
 def collect_health(module: Module) -> HealthReport:
-    """The health of all contexts. One sample is enough if the contexts are already marked, or assumed to be dead."""
+    """Observe all contexts and return the health report on which a failover or a failback decides.
+
+    If the named contexts are already marked, or are assumed to be dead in a simulation, one sample is enough, and the
+    options ``window`` and ``samples`` of the module are overwritten for that. Raises ModuleError for invalid options,
+    and ApiError if the control plane does not respond.
+    """
     require_valid_options(module)
     params, client = module.params, make_control_plane_client(module)
     marked = read_contexts_to_disable(client, params["operator_namespace"])
@@ -86,9 +93,11 @@ def collect_health(module: Module) -> HealthReport:
 
 @contextmanager
 def open_plan(module: Module, health: HealthReport) -> Iterator[FailoverPlan]:
-    """Make a plan from the current state. The Lease keeps other runs from changing that state while the block runs.
+    """Take the Lease in the control plane, and yield a plan of the marks that is made from the current state.
 
-    Check mode and simulations do not need the Lease.
+    The Lease keeps other runs from changing that state while the block runs. Check mode and simulations do not take it.
+    Raises ModuleError if the health report is more than a minute old once the Lease is held, if that report lacks the
+    Clusters, or if a context to unmark is no data plane of the inventory.
     """
     params, client = module.params, make_control_plane_client(module)
     with ExitStack() as stack:
@@ -99,6 +108,7 @@ def open_plan(module: Module, health: HealthReport) -> Iterator[FailoverPlan]:
 
 
 def _make_plan(module: Module, client: Client, health: HealthReport) -> FailoverPlan:
+    """Read the state of the operator, and determine which contexts this run marks or unmarks."""
     params = module.params
     clients = Contexts(params).clients()
     # Contexts that did not respond are not queried again, because each timeout would delay the failover.
@@ -127,6 +137,7 @@ def _make_plan(module: Module, client: Client, health: HealthReport) -> Failover
 
 
 def _require_recent(client: Client, age: float) -> None:
+    """Raise ModuleError if a health report that is ``age`` seconds old is too old for a decision."""
     if age > _MAX_HEALTH_AGE:
         raise ModuleError(
             f"{client.context}: cannot decide with a health report that is {age:.0f} s old: another run held the Lease "
@@ -135,6 +146,7 @@ def _require_recent(client: Client, age: float) -> None:
 
 
 def _require_data_planes(client: Client, names: Sequence[str], health: HealthReport) -> None:
+    """Raise ModuleError if one of the contexts to unmark is not a data plane of the inventory."""
     unknown = [name for name in names if name not in health.verdicts]
     if unknown:
         raise ModuleError(
@@ -144,7 +156,7 @@ def _require_data_planes(client: Client, names: Sequence[str], health: HealthRep
 
 
 def _select_contexts(state: str, operator_state: OperatorState, health: HealthReport) -> list[str]:
-    """The default if no context was named: all dead ones to mark, or all marked ones to unmark."""
+    """Return the contexts to use if the user names none: all dead ones to mark, or all marked ones to unmark."""
     if state == UNMARKED:
         recorded = [name for name in operator_state.marks if name in operator_state.contexts]
         return list(dict.fromkeys([*operator_state.marked, *recorded]))
@@ -152,6 +164,10 @@ def _select_contexts(state: str, operator_state: OperatorState, health: HealthRe
 
 
 def wait_for_operator(plan: FailoverPlan, marked: Sequence[str]) -> RolloutStatus:
+    """Wait until the operator works with these contexts marked, for at most ``watch_timeout`` seconds.
+
+    A timeout raises no error: the returned status says whether the operator works, and what is missing.
+    """
     params = plan.module.params
     limits = {"watch": params["watch_timeout"], "sync": params["sync_timeout"]}
     release = (plan.release.namespace, plan.release.release)
@@ -159,7 +175,12 @@ def wait_for_operator(plan: FailoverPlan, marked: Sequence[str]) -> RolloutStatu
 
 
 def report_rollout(plan: FailoverPlan, rollout: RolloutStatus) -> dict[str, Any]:
-    """The module's result of the rollout. Times are in seconds since the health report was completed."""
+    """Display whether the operator works after its update, and return that part of the module's result.
+
+    ``seconds`` has the time of each step and the ``total``, counted from the completion of the health report.
+    ``weak_evidence`` is a sentence if no metrics have confirmed that the operator works, and otherwise "".
+    ``operator_problems`` lists what was still missing.
+    """
     weak_evidence = (
         "the operator leads and has not restarted, but its metrics cannot be read, so it is not certain that it works"
         if rollout.is_weak
@@ -174,7 +195,10 @@ def report_rollout(plan: FailoverPlan, rollout: RolloutStatus) -> dict[str, Any]
 
 
 def list_unverified(health: HealthReport, marked: Sequence[str]) -> list[str]:
-    """What could not be checked, in words."""
+    """Return a line for each thing that the health check could not verify, such as the quorum of a database.
+
+    Databases without an engine in this collection are only mentioned if they have members in the contexts ``marked``.
+    """
     lines = [f"no Pod of the control plane was queried: {health.no_pod_reason}"] if health.no_pod_reason else []
     lines += [
         f"{database.key}: it is not an etcd, so its quorum was not checked"
@@ -190,8 +214,11 @@ def list_unverified(health: HealthReport, marked: Sequence[str]) -> list[str]:
 
 
 def require_valid_options(module: Module) -> None:
-    """Raises ModuleError for a simulation without contexts, for an observation that is too short, and for ids in
-    ``accept`` that are not in RISKS (D8)."""
+    """Raise ModuleError if the options of a failover or a failback are invalid.
+
+    That is the case for an observation that is too short, for a simulation that names no contexts to mark, and for an
+    id in ``accept`` that is neither in ``RISKS`` nor the risk of a held Lease.
+    """
     params = module.params
     require_long_observation(params)
     if params["simulate"] and (params["state"] != MARKED or not params["names"]):
@@ -203,21 +230,25 @@ def require_valid_options(module: Module) -> None:
 
 
 def report_refusals(module: Module, refusals: Sequence[Finding]) -> str:
-    """Show the next command. Returns a line for each refusal, and that command."""
-    is_drill = module.params["simulate"] or module.params["drill"]  # nobody would undo a real failover
+    """Display the command to run after a refusal, and return the refusals and that command as indented text.
+
+    No command is suggested in a simulation or a drill.
+    """
+    # In a drill, the suggested command would start a real failover, which nobody would undo.
+    is_drill = module.params["simulate"] or module.params["drill"]
     advice = [] if is_drill else suggest_command(module.params, refusals, is_check=module.check_mode)
     module.display(*advice)
     return "\n".join(f"  {line}" for line in [*refusals, *advice])
 
 
 def describe_refusals(module: Module, refusals: Sequence[Finding]) -> list[str]:
-    """A line for each refusal, with whether it was accepted."""
+    """Return a line for each refusal, which begins with ``accepted`` if the user accepts it, or else ``refused``."""
     refused = select_blocking(refusals, module.params["accept"])
     return [f"{'refused' if refusal in refused else 'accepted'}: {refusal}" for refusal in refusals]
 
 
 def make_event(module: Module, event: str, contexts: Sequence[str]) -> dict[str, Any]:
-    """An entry for the history in the record of marks."""
+    """Return an entry for the history in the record of marks: the event, its contexts, the time and the author."""
     return {
         "event": event,
         "contexts": list(contexts),

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Lets the operator replace lost Pods in any order while a context is marked.
+"""Let the operator replace lost Pods in any order while a context is marked.
 
 Marks do not depend on this, so errors are only warnings.
 """
@@ -20,7 +20,12 @@ Patches = Mapping[str, Mapping[str, Any]]  # by the path of the InstanceSet
 
 
 def plan_pod_order(module: Module, client: Client, affected: Collection[str]) -> Patches:
-    """``affected``: Clusters (namespace/name) with members in marked contexts."""
+    """Return the patches that let affected databases get their Pods in parallel, and undo that for the others.
+
+    ``affected`` names the Clusters with members in marked contexts, as ``namespace/name``. The result maps the path of
+    an InstanceSet to its merge patch. If the InstanceSets cannot be listed, the result is empty and the user gets a
+    warning.
+    """
     patches: dict[str, Mapping[str, Any]] = {}
     try:
         instance_sets = client.list(collection_path(*_INSTANCE_SETS))
@@ -35,6 +40,11 @@ def plan_pod_order(module: Module, client: Client, affected: Collection[str]) ->
 
 
 def apply_pod_order(module: Module, client: Client, patches: Patches) -> None:
+    """Patch the order of Pod creation in InstanceSets of the control plane, as ``plan_pod_order`` has planned.
+
+    An InstanceSet that no longer exists is skipped. After any other error of the API server, the user gets a warning
+    and the remaining patches are not applied.
+    """
     for path, patch in patches.items():
         try:
             client.patch(path, patch)
@@ -45,9 +55,14 @@ def apply_pod_order(module: Module, client: Client, patches: Patches) -> None:
 
 
 def update_pod_order(module: Module, client: Client, affected: Collection[str]) -> None:
-    """Plan and apply at once."""
+    """Patch the InstanceSets of affected Clusters to create Pods in parallel, and undo that for the others.
+
+    ``affected`` names the Clusters with members in marked contexts, as ``namespace/name``. Errors of the API server are
+    only warnings.
+    """
     apply_pod_order(module, client, plan_pod_order(module, client, affected))
 
 
 def _warn(module: Module, problem: ApiError) -> None:
+    """Warn that KubeBlocks may not replace lost Pods, because a request for InstanceSets has failed."""
     module.warn(f"KubeBlocks may not replace lost Pods while a cluster is marked: {problem}")

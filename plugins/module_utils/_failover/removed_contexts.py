@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Deletes what the control plane keeps for contexts that the operator no longer uses."""
+"""Delete what the control plane keeps for contexts that the operator no longer uses."""
 
 from __future__ import annotations
 
@@ -25,7 +25,11 @@ from .plan import make_event
 
 
 def delete_removed_contexts(module: Module) -> dict[str, Any]:
-    """Delete marks and credentials of the contexts that no Deployment of the operator has in its arguments."""
+    """Delete the marks and credentials of the contexts that no Deployment of the operator has in its arguments.
+
+    The admission policy is updated with the marks. Returns ``changed``, and the contexts whose ``marks`` and
+    ``credentials`` were deleted, or would be in check mode. Nothing is deleted if the operator has no contexts at all.
+    """
     client, namespace = module.client(), module.params["operator_namespace"]
     deployments = list_operator_deployments(client, namespace)
     in_use = list(dict.fromkeys(context for body in deployments for context in get_operator_contexts(body)))
@@ -44,13 +48,17 @@ def delete_removed_contexts(module: Module) -> dict[str, Any]:
 
 
 def _update_policy(client: Client, marks: Marks, marked: list[str]) -> None:
+    """Read the Clusters, and update the admission policy for the contexts that stay marked."""
     clusters = list_clusters(client)
     former_clusters = sorted(find_former_clusters(marks, clusters, marked))
     update_policy(client, marked, find_clusters_in(clusters, marked), former_clusters)
 
 
 def _delete_credentials(module: Module, client: Client, in_use: list[str]) -> list[str]:
-    """Raises ApiError with a conflict if the Secret was changed in between."""
+    """Remove the contexts that are not in use from the operator's Secret, and return their names.
+
+    Raises ApiError with a conflict if somebody changes the Secret at the same time.
+    """
     namespace, name = module.params["operator_namespace"], module.params["secret"]
     observed = read_operator_secret(client, namespace, name)
     values = decode_secret(observed)

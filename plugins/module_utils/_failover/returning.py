@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Connects clusters again, and describes a marked one that has returned for the checks in ``rules/unmark.py``."""
+"""Connect clusters again, and describe a marked cluster that has returned for ``rules/unmark.py``."""
 
 from __future__ import annotations
 
@@ -28,8 +28,12 @@ from .rules.unmark import ReturningContext
 
 
 def reconnect(module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str]) -> bool:
-    """Its members cannot catch up if their certificates have expired meanwhile, or if passwords or the addresses of
-    load balancers have changed. Returns whether anything was old."""
+    """Update the certificates, passwords and links that members in returning clusters need to catch up.
+
+    Certificates may have expired while a cluster was marked, and passwords or the addresses of load balancers may have
+    changed. Links are also updated in the unmarked clusters. A cluster that does not respond, or is not the recorded
+    one, is skipped. Returns whether anything was out of date.
+    """
     namespace = module.params["operator_namespace"]
     names = {*returning, *list_unmarked(module.params, control)} if returning else set()
     verified = _select_recorded(module, control, {name: each for name, each in clients.items() if name in names})
@@ -44,8 +48,12 @@ def reconnect(module: Module, control: Client, clients: Mapping[str, Client], re
 
 
 def connect_survivors(module: Module) -> bool:
-    """If a load balancer has got another address before a cluster died, the others have no majority until they know it.
-    And site does not run until that cluster is marked. Returns whether anything was old."""
+    """Update the links between the unmarked clusters before a failover, and return whether any was out of date.
+
+    If a load balancer got another address before a cluster died, the other members have no majority until they know
+    that address. ``site`` cannot correct it, because it does not run until the dead cluster is marked. A simulation
+    changes nothing.
+    """
     control, contexts = make_control_plane_client(module), Contexts(module.params)
     if module.params["simulate"] or not (links := read_links(control, module.params["operator_namespace"])):
         return False
@@ -54,6 +62,10 @@ def connect_survivors(module: Module) -> bool:
 
 
 def _update_links(module: Module, verified: Mapping[str, Client], by_database: Mapping[str, Sequence[Link]]) -> bool:
+    """Update the links of each database in the given clusters, and return whether any link was out of date.
+
+    An error for one database is only a warning.
+    """
     is_changed = False
     for key, links in by_database.items():
         try:
@@ -64,7 +76,10 @@ def _update_links(module: Module, verified: Mapping[str, Client], by_database: M
 
 
 def _select_recorded(module: Module, control: Client, clients: Mapping[str, Client]) -> dict[str, Client]:
-    """Clusters that do not respond, or are other ones, are refused later."""
+    """Return the clients of the contexts that respond and lead to the cluster that was recorded for them.
+
+    The other contexts are no error here, because later checks refuse them.
+    """
     record = read_record(control, module.params["operator_namespace"]) or {}
     uids = query_all(clients, lambda name: read_cluster_uid(clients[name]), 2 * module.params["request_timeout"])[0]
     return {name: client for name, client in clients.items() if uids.get(name, "") == record.get(name, {}).get("uid")}
@@ -73,9 +88,13 @@ def _select_recorded(module: Module, control: Client, clients: Mapping[str, Clie
 def describe_returning(
     plan: FailoverPlan, context: str, orphans: Sequence[Orphan], *, all_answered: bool
 ) -> ReturningContext:
-    """``all_answered``: whether all other contexts responded when the orphans were listed."""
+    """Collect the facts about a marked context that ``check_unmark`` needs to decide on its return.
+
+    They come from the health report, from the Pods and volumes of the context's members, and from a test of the
+    operator's credential. ``all_answered`` says whether all other contexts responded when the orphans were listed.
+    """
     verdict, params, samples = plan.health.verdicts[context], plan.module.params, plan.health.samples
-    # Others often may not reach this API server.
+    # Only this host and the control plane count, because other clusters are often not allowed to reach this API server.
     managers = (HOST, plan.control_plane.context)
     views = [
         view[context]["api"]
@@ -101,14 +120,14 @@ def describe_returning(
 
 
 def _is_seen_by_control_plane(plan: FailoverPlan, context: str) -> bool:
-    """Whether a Pod of the control plane reached the API server each time, and was queried in most samples."""
+    """Return whether a Pod of the control plane answered in most samples, and always reached the context's API."""
     samples = [sample for sample in plan.health.samples if sample["has_control_plane_view"]]
     views = [sample["views"][plan.control_plane.context] for sample in samples]
     return all(context in view and view[context]["api"] for view in views) and 2 * len(views) > len(plan.health.samples)
 
 
 def _find_credential_problem(plan: FailoverPlan, context: str) -> str:
-    """Why the operator's own credential does not work in the context. Empty if it does."""
+    """Return why the operator's own token does not work in the context, or "" if it has all needed permissions."""
     token = plan.state.secret.get(token_key(context), "")
     if not token:
         return "its Secret has no token for this context"

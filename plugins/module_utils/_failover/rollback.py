@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Restores what was marked before a run, if that run fails or the operator does not work afterwards (D3.11, D4.7)."""
+"""Restore the marks from before a run, if that run fails or the operator does not work afterwards."""
 
 from __future__ import annotations
 
@@ -23,7 +23,11 @@ from .stand_in_services import apply_stand_ins, plan_stand_ins
 
 @contextmanager
 def roll_back_on_error(plan: FailoverPlan) -> Iterator[None]:
-    """If this block fails, undo what it has written, as far as the control plane responds."""
+    """Restore the marks from before this run if the block raises ApiError or ModuleError, and raise that again.
+
+    If not everything can be restored, for example because the control plane does not respond, a ModuleError with the
+    first error and those of the rollback is raised instead.
+    """
     try:
         yield
     except (ApiError, ModuleError) as problem:
@@ -35,9 +39,11 @@ def roll_back_on_error(plan: FailoverPlan) -> Iterator[None]:
 
 
 def undo_failed_rollout(plan: FailoverPlan, rollout: RolloutStatus, advice: str) -> NoReturn:
-    """Raise ModuleError because the operator does not work after its update, and restore the previous marks.
+    """Restore the previous marks and raise ModuleError, because the operator does not work after its update.
 
-    If another cluster has failed meanwhile, they would not help: the operator needs all clusters that are not marked.
+    The marks are kept if this run has not changed them, or if another cluster has failed meanwhile. The previous marks
+    would not help then, because the operator needs all clusters that are not marked. ``advice`` is a sentence for the
+    message.
     """
     marked, lost = ", ".join(plan.marked_after) or "no context", _list_not_responding(plan)
     lines = [
@@ -57,13 +63,18 @@ def undo_failed_rollout(plan: FailoverPlan, rollout: RolloutStatus, advice: str)
 
 
 def _list_not_responding(plan: FailoverPlan) -> list[str]:
+    """Return the operator's contexts that do not respond now, except those that are marked or being unmarked."""
     needed = [name for name in plan.state.contexts if name not in (*plan.marked_after, *plan.to_unmark)]
     reachable = select_reachable(plan.clients, needed)
     return [name for name in needed if name not in reachable]
 
 
 def roll_back(plan: FailoverPlan) -> list[str]:
-    """Restore all that a run changes, each object separately. Returns the errors."""
+    """Restore the marks from before this run, and return the message of each step that failed.
+
+    The steps restore the record of marks, the operator's arguments, the stand-in Services, the order of Pod creation
+    and the admission policy. Each step is tried even if an earlier step has failed.
+    """
     before = ", ".join(plan.marked_before) or "none"
     plan.module.display(f"{plan.control_plane.context}: restoring the marks from before this run: {before}")
     problems = []
@@ -76,6 +87,10 @@ def roll_back(plan: FailoverPlan) -> list[str]:
 
 
 def _restore_record(plan: FailoverPlan) -> None:
+    """Write the record of marks as it was before this run, and add the event ``restored`` to its history.
+
+    A context that an interrupted run had begun to unmark is recorded as marked again.
+    """
     event = make_event(plan.module, "restored", [*plan.to_mark, *plan.to_unmark])
     marks = {
         name: {**entry, "state": STATE_MARKED} if name in plan.half_unmarked else entry
@@ -85,6 +100,7 @@ def _restore_record(plan: FailoverPlan) -> None:
 
 
 def _restore_operator(plan: FailoverPlan) -> None:
+    """Give the operator the list of disabled contexts from before this run, unless it still has that list."""
     before, release = plan.marked_before, plan.release
     deployments = list_operator_deployments(plan.control_plane, release.namespace, release.release)
     if replace(plan.state, deployments=deployments).is_applied(before):
@@ -93,6 +109,7 @@ def _restore_operator(plan: FailoverPlan) -> None:
 
 
 def _restore_stand_ins(plan: FailoverPlan) -> None:
+    """Create and delete stand-in Services so that they fit the marks from before this run."""
     before = plan.marked_before
     reachable = select_reachable(plan.clients, [name for name in plan.state.contexts if name not in before])
     steps = plan_stand_ins(reachable, plan.health.databases, before, plan.health.members).steps
@@ -100,10 +117,12 @@ def _restore_stand_ins(plan: FailoverPlan) -> None:
 
 
 def _restore_pod_order(plan: FailoverPlan) -> None:
+    """Patch the order of Pod creation in the InstanceSets so that it fits the marks from before this run."""
     update_pod_order(plan.module, plan.control_plane, plan.get_affected_clusters(plan.marked_before))
 
 
 def _restore_policy(plan: FailoverPlan) -> None:
+    """Update or remove the admission policy so that it fits the marks from before this run."""
     before = plan.marked_before
     affected, former = plan.get_affected_clusters(before), plan.get_former_clusters(before)
     update_policy(plan.control_plane, before, affected, former)

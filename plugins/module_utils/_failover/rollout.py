@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Waits until the operator works after a change: updated, leading, and reconciling."""
+"""Wait until the operator works after a change: its Pods are updated, lead, and reconcile."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ _PAUSE = 0.5
 
 @dataclass
 class RolloutStatus:
-    """``is_weak``: whether the metrics could not be read, so that only the leader and the restarts show that it works.
-    ``seconds``: time of each step. ``missing``: what was missing at the end."""
+    """Describe the outcome of waiting for the operator after its update."""
 
     succeeded: bool = False
+    # Whether there were no metrics or no databases, so that only the leader and the restarts show that it works.
     is_weak: bool = False
-    seconds: dict[str, float] = field(default_factory=dict)
-    missing: Sequence[str] = ()
+    seconds: dict[str, float] = field(default_factory=dict)  # step → when it was first seen to be complete
+    missing: Sequence[str] = ()  # what was missing at the end
 
 
 def watch_rollout(
@@ -43,11 +43,13 @@ def watch_rollout(
     *,
     since: float,
 ) -> RolloutStatus:
-    """Wait until the operator works or ``limits['watch']`` seconds have passed.
+    """Wait until the operator works with these contexts marked, or ``limits["watch"]`` seconds have passed.
 
-    ``release``: namespace and name. ``limits['sync']``: seconds after which an operator that cannot fill its caches
-    ends. If it has run for longer without metrics or databases, that is taken as weak evidence that it works.
-    ``since``: start of the steps' times (monotonic clock).
+    A timeout raises no error: the returned status says whether the operator works. ``release`` is the namespace and the
+    name of its Helm release. The times of the steps are counted from ``since``, a time of the monotonic clock.
+
+    An operator that cannot fill its caches ends after ``limits["sync"]`` seconds. So if there are no metrics or no
+    databases, running for that long without a restart is taken as weak evidence that the operator works.
     """
     status, stable_since, restarts = RolloutStatus(), time.monotonic(), -1
 
@@ -73,9 +75,12 @@ def watch_rollout(
 
 
 def read_rollout(client: Client, namespace: str, release: str) -> dict[str, Any]:
-    """``deployments``, their ``pods``, the names of the ``leaders``, ``reconciled`` (controller → number of
-    reconciliations in the leading Pods, None without metrics), ``restarts`` of their own containers, and number of
-    ``databases``."""
+    """Read the facts that show whether the operator works, for ``get_progress``.
+
+    Returns its ``deployments``, their ``pods``, the names of the Pods that are ``leaders``, the sum of the ``restarts``
+    of the operator's own containers, and the number of ``databases``. ``reconciled`` maps each controller to its number
+    of reconciliations in the leading Pods, and is None without metrics. Raises ApiError.
+    """
     pods = client.list(f"/api/v1/namespaces/{namespace}/pods", labels=f"app.kubernetes.io/instance={release}")
     leases = client.list(f"/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases")
     holders = [str(lease["spec"].get("holderIdentity") or "").rpartition("_")[0] for lease in leases]
@@ -98,6 +103,7 @@ def read_rollout(client: Client, namespace: str, release: str) -> dict[str, Any]
 
 
 def _read_reconcile_counts(client: Client, pod: Mapping[str, Any]) -> dict[str, float] | None:
+    """Return the number of reconciliations of each controller from a Pod's metrics, or None if that fails."""
     metadata = pod["metadata"]
     path = f"/api/v1/namespaces/{metadata['namespace']}/pods/{metadata['name']}:{_get_metrics_port(pod)}/proxy/metrics"
     try:
@@ -111,6 +117,7 @@ def _read_reconcile_counts(client: Client, pod: Mapping[str, Any]) -> dict[str, 
 
 
 def _get_metrics_port(pod: Mapping[str, Any]) -> str:
+    """Return the port in an operator Pod's argument ``--metrics-bind-address``, or 8080 without that argument."""
     arguments = [argument for container in pod["spec"]["containers"] for argument in container.get("args") or []]
     ports = [argument.rpartition(":")[2] for argument in arguments if argument.startswith("--metrics-bind-address=")]
     return ports[0] if ports else "8080"

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Creates and removes Services that replace those of unavailable members."""
+"""Create and delete the stand-in Services that replace the load balancers of unavailable members."""
 
 from __future__ import annotations
 
@@ -23,21 +23,20 @@ from .rules import stand_in_services as rules
 
 @dataclass(frozen=True)
 class Step:
-    """A Service to write or to delete in a context. ``address``: for its status."""
+    """Describe a stand-in Service that must be written or deleted in one context."""
 
     context: str
     step: Change | Removal
-    address: str = ""
+    address: str = ""  # the member's address, for the status of a Service that is written
 
 
 @dataclass(frozen=True)
 class StandInPlan:
-    """``steps``. ``listed``: all Services that must exist (``context``, ``service``, ``address``). ``missing``: a
-    message for each that cannot be created or may cause problems."""
+    """Hold the steps that make the stand-in Services fit the marks, and the problems that remain."""
 
     steps: Sequence[Step]
-    listed: Sequence[Mapping[str, str]]
-    missing: Sequence[str]
+    listed: Sequence[Mapping[str, str]]  # all Services that must exist, with "context", "service" and "address"
+    missing: Sequence[str]  # a message for each Service that cannot be created or may cause problems
 
 
 def plan_stand_ins(
@@ -46,7 +45,11 @@ def plan_stand_ins(
     marked: Collection[str],
     members: Mapping[str, Sequence[Mapping[str, Any]]],
 ) -> StandInPlan:
-    """The steps for all databases whose peers use load balancers. ``clients``: contexts that respond."""
+    """Plan which stand-in Services to write and delete, for all databases whose peers use load balancers.
+
+    ``clients`` has the contexts that respond. ``members`` maps each database to its member list, from which the
+    addresses of the members in the ``marked`` contexts are taken. Nothing is written. Raises ApiError.
+    """
     steps: list[Step] = []
     listed: list[Mapping[str, str]] = []
     missing: list[str] = []
@@ -65,7 +68,11 @@ def plan_stand_ins(
 
 
 def apply_stand_ins(clients: Mapping[str, Client], steps: Sequence[Step], uids: Mapping[str, str]) -> None:
-    """Apply the steps. ``uids``: the recorded UID of each context, which is checked first."""
+    """Write and delete stand-in Services as planned, and put the member's address into the status of each.
+
+    ``uids`` has the recorded UID of each context. Raises ModuleError before anything is written if a context leads to
+    another cluster, and ApiError if a request fails.
+    """
     for context in sorted({step.context for step in steps}):
         require_cluster_uid(clients[context], uids.get(context, ""), "write stand-in Services")
     for step in steps:
@@ -79,7 +86,7 @@ def apply_stand_ins(clients: Mapping[str, Client], steps: Sequence[Step], uids: 
 
 
 def _make_status(address: str) -> dict[str, Any]:
-    """The status with the address, and ``ipMode: Proxy``.
+    """Return the status of a stand-in Service with this address, and with ``ipMode: Proxy`` for an IP address.
 
     With the default ``VIP``, nodes would drop packets of their own Pods to this address, because the Service has no
     endpoints. A leader there could then send no snapshot to the returned member, which could not catch up.
@@ -89,11 +96,16 @@ def _make_status(address: str) -> dict[str, Any]:
 
 
 def _make_ingress(address: str) -> dict[str, str]:
+    """Return the entry for an address in a load balancer's status, with the key ``ip`` or ``hostname``."""
     (entry,) = rules.make_address_status(address)["loadBalancer"]["ingress"]
     return dict(entry)
 
 
 def _find_address_problems(client: Client) -> list[str]:
+    """Return a warning if the cluster's Kubernetes is too old for ``ipMode``, and otherwise an empty list.
+
+    Without ``ipMode``, the Pods of the cluster cannot reach the address of a stand-in Service.
+    """
     version = read_version(client)
     if supports_ip_mode(version):
         return []
@@ -108,6 +120,11 @@ def _find_address_problems(client: Client) -> list[str]:
 def _plan_for_database(
     clients: Mapping[str, Client], database: Database, marked: Collection[str], urls: Mapping[str, str]
 ) -> StandInPlan:
+    """Plan the stand-in Services of one database in one unmarked context, and the deletion of all others.
+
+    ``urls`` maps each member to the host of its peer URL. A member without one keeps the address of its existing
+    stand-in Service.
+    """
     lost, host_context = database.unavailable_members(marked), rules.choose_host(database, marked)
     existing = {
         context: list_stand_ins(clients[context], database)
@@ -155,6 +172,7 @@ def _plan_changes(
     existing: Sequence[dict[str, Any]],
     addresses: Mapping[str, str],
 ) -> list[Step]:
+    """Return a step for each of these members whose stand-in Service is missing, differs or has another address."""
     by_name = {body["metadata"]["name"]: body for body in existing}
     steps = []
     for pod in pods:
@@ -167,7 +185,7 @@ def _plan_changes(
 
 
 def list_stand_ins(client: Client, database: Database) -> list[dict[str, Any]]:
-    """The stand-in Services for members of a database in a context."""
+    """Return the stand-in Services that one cluster has for the members of a database."""
     labels = f"{STAND_IN_LABEL},{make_selector(database.labels)}"
     services = client.list(collection_path("v1", "Service", database.namespace), labels=labels)
     return [{**body, "apiVersion": "v1", "kind": "Service"} for body in services]

@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Lets a new control plane manage the databases that a lost one has left.
+"""Let a new control plane manage the databases that a lost control plane has left.
 
 Their objects name the Component or InstanceSet of the lost control plane as their controller. KubeBlocks does not
-change them until they name its own, which have the same names.
+change these objects until they name its own Component or InstanceSet, which has the same name but another UID.
 """
 
 from __future__ import annotations
@@ -39,7 +39,11 @@ _TAKEN_OVER = "kubeblocks.multicluster/taken-over"  # annotation, whose change m
 
 
 def list_objects(clients: Mapping[str, Client]) -> rules.Objects:
-    """Raises ModuleError if a cluster does not respond, because its members would be unknown."""
+    """Return the objects that KubeBlocks has created in each of these clusters, by context.
+
+    The clusters are queried in parallel. Raises ModuleError if one does not respond, because its members would be
+    unknown.
+    """
     answers, problems = query_all(clients, lambda context: list_kubeblocks_objects(clients[context]), _LIST_SECONDS)
     if problems:
         lines = "\n".join(f"  {context}: {get_reason(problem)}" for context, problem in problems.items())
@@ -50,7 +54,12 @@ def list_objects(clients: Mapping[str, Client]) -> rules.Objects:
 def create_clusters(
     module: Module, control: Client, clients: Mapping[str, Client], objects: rules.Objects
 ) -> tuple[list[str], dict[str, str]]:
-    """Create the Clusters of existing databases from their copies. Returns their names, and why not the others."""
+    """Create the missing Cluster of each database that has members, from its copies in the data planes.
+
+    Returns the ``namespace/name`` of the Clusters that were created, or would be in check mode, and a dictionary with
+    the reason for each Cluster that could not be created. ``objects`` is the result of ``list_objects``. Raises
+    ApiError.
+    """
     existing = list_clusters(control)
     copies = {context: _read_copies(client) for context, client in clients.items()}
     created, problems = [], dict[str, str]()
@@ -83,8 +92,11 @@ def create_clusters(
 
 
 def _read_copies(client: Client) -> dict[str, dict[str, Any]]:
-    """Cluster (namespace/name) → ``cluster``, its manifest, and ``configuration``, the data of the ConfigMap with
-    its configuration, which the operator has copied to each data plane."""
+    """Return the copies of Clusters in one data plane, by ``namespace/name``.
+
+    In each entry, ``cluster`` is the manifest. ``configuration`` is the data of the database's ConfigMap, which the
+    operator has copied to each data plane, or None.
+    """
     copies = {}
     for key, cluster in list_copies(client).items():
         database = parse_database(cluster, cluster["spec"]["componentSpecs"][0]["name"])
@@ -96,7 +108,10 @@ def _read_copies(client: Client) -> dict[str, dict[str, Any]]:
 def _create(
     module: Module, control: Client, clients: Mapping[str, Client], copy: Mapping[str, Any], database: Database
 ) -> None:
-    """Create the Cluster, and before it the ConfigMap with its configuration."""
+    """Create a Cluster in the control plane from its copy, after all that the Cluster needs.
+
+    That is its ComponentDefinition, its namespace, its TLS files, and the ConfigMap with its configuration.
+    """
     cluster = copy["cluster"]
     engine = find_engine(database.definition or database.component)
     parts = engine.parts if engine else Parts()
@@ -116,7 +131,12 @@ def _create(
 
 
 def replace_owners(module: Module, control: Client, clients: Mapping[str, Client], objects: rules.Objects) -> list[str]:
-    """Give each object its present owner. Returns the Clusters (namespace/name) whose objects were changed."""
+    """Change the owner references of objects in the data planes to the UIDs in the new control plane.
+
+    The owners are then annotated, so that the operator acts at once. Returns the ``namespace/name`` of each Cluster
+    whose objects were changed, or would be in check mode. Raises ModuleError if the operator does not create the owners
+    of an etcd or a PostgreSQL within two minutes.
+    """
     databases = list_databases(control)
     owners = _await_owners(module, control, databases, rules.list_existing_databases(objects))
     outdated = [
@@ -147,7 +167,11 @@ def replace_owners(module: Module, control: Client, clients: Mapping[str, Client
 def _await_owners(
     module: Module, control: Client, databases: Databases, running: Collection[str]
 ) -> dict[rules.Key, str]:
-    """The owners in the control plane → UID. The operator creates them soon after their Cluster."""
+    """Wait until the operator has created the Components and InstanceSets, and return the UIDs of all of them.
+
+    The operator creates them soon after their Cluster. Only those of the Clusters in ``running`` are awaited. A timeout
+    raises ModuleError for a supported database, and is a warning for any other. Check mode does not wait.
+    """
     owners: dict[rules.Key, str] = {}
     expected = rules.list_expected_owners(
         each for each in (*databases.supported, *databases.others) if f"{each.namespace}/{each.name}" in running
@@ -176,7 +200,10 @@ def _await_owners(
 
 
 def delete_stand_ins(module: Module, clients: Mapping[str, Client], objects: rules.Objects) -> None:
-    """Delete the Services that replaced members in clusters that the lost control plane had marked."""
+    """Delete the stand-in Services among the objects, which remain from the marks of the lost control plane.
+
+    Check mode deletes nothing.
+    """
     for context, bodies in objects.items():
         for body in bodies:
             if STAND_IN_LABEL in (body["metadata"].get("labels") or {}) and not module.check_mode:

@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Removes marks: checks that the contexts have returned, handles orphans, updates the operator, and waits until all
-members vote."""
+"""Remove the marks of contexts that have returned, for the playbook ``failback``.
+
+A run checks that the contexts have returned, handles orphans, updates the operator, and waits until all members vote.
+"""
 
 from __future__ import annotations
 
@@ -58,16 +60,26 @@ OrphansByContext = Mapping[str, Sequence[Orphan]]
 
 
 class _AbsentVoter(NamedTuple):
-    name: str  # of its database and its Pod
+    """Describe a member that does not vote in a quorum of its database."""
+
+    name: str  # its database and its Pod, such as "etcd/one one-etcd-1"
     has_answered: bool  # it runs, and has no quorum
     is_unknown: bool  # its cluster has not answered
 
 
 def unmark_contexts(module: Module) -> dict[str, Any]:
-    """Unmark the requested contexts, or all marked ones. Raises ModuleError with all refusals that are not accepted."""
+    """Remove the marks of the requested contexts, or of all marked contexts if none is named.
+
+    Before any check, this stops former members and prepares the returning members, so even a refused run may write to
+    clusters. It then handles orphans, updates the operator, waits until the members vote, and moves leaders back to
+    their homes. Returns the result of the module ``context_mark``.
+
+    Raises ModuleError with all refusals that were not accepted, or if the operator does not work or members do not vote
+    afterwards.
+    """
     require_valid_options(module)
     control_plane, names = make_control_plane_client(module), module.params["names"]
-    # Before anything else, because former members may give old data to clients of the new ones.
+    # Former members are stopped before anything else, because they may give old data to clients of the new ones.
     clients = Contexts(module.params).clients()
     stopped = stop_former_members(module, control_plane, clients, dismiss_member, names)
     returning = names or read_unavailable_contexts(control_plane, module.params["operator_namespace"])
@@ -107,11 +119,13 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
 
 
 def _find_orphans(plan: FailoverPlan, context: str) -> list[Orphan]:
+    """Read the objects of KubeBlocks in a context, and return those that their Clusters no longer have."""
     objects = list_kubeblocks_objects(plan.clients[context])
     return find_orphans(objects, read_clusters(plan.control_plane), context)
 
 
 def _check(plan: FailoverPlan, reachable: Mapping[str, Client], orphans: OrphansByContext) -> list[Finding]:
+    """Collect the facts about the contexts to unmark and return the refusals, including the accepted risks."""
     all_answered = set(plan.state.contexts) - set(plan.marked_after) <= set(reachable)
     changing = (*plan.marked_after, *plan.to_unmark)
     others = [name for name in plan.health.verdicts if name in plan.state.contexts and name not in changing]
@@ -128,6 +142,7 @@ def _check(plan: FailoverPlan, reachable: Mapping[str, Client], orphans: Orphans
 
 
 def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: Mapping[str, Any]) -> None:
+    """Raise ModuleError if a refusal is not accepted, and say in the message what was already written."""
     refused = select_blocking(refusals, plan.module.params["accept"])
     if refused:
         written = (
@@ -144,6 +159,7 @@ def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: M
 
 
 def _plan_stand_ins(plan: FailoverPlan, reachable: Mapping[str, Client]) -> StandInPlan:
+    """Plan the stand-in Services for the contexts that stay marked, and the deletion of all other stand-ins."""
     excluded = (*plan.marked_after, plan.control_plane.context)
     available = {name: client for name, client in reachable.items() if name not in excluded}
     return plan_stand_ins(available, plan.health.databases, plan.marked_after, plan.health.members)
@@ -152,6 +168,11 @@ def _plan_stand_ins(plan: FailoverPlan, reachable: Mapping[str, Client]) -> Stan
 def _apply(
     plan: FailoverPlan, method: UpdateMethod, stand_ins: StandInPlan, orphans: OrphansByContext
 ) -> dict[str, Any]:
+    """Remove the marks: handle orphans, update the operator, wait for it, and then lift the protections.
+
+    Returns the report of the rollout. If the update fails or the operator does not work, the previous marks are as a
+    rule restored, and the error is raised. Orphans that were deleted are not restored.
+    """
     client, release, marks, marked = plan.control_plane, plan.release, dict(plan.state.marks), plan.marked_after
     unmarking = {name: {**marks.get(name, {}), "state": STATE_UNMARKING} for name in plan.to_unmark}
     with roll_back_on_error(plan):
@@ -174,6 +195,10 @@ def _apply(
 
 
 def _handle_orphans(plan: FailoverPlan, orphans: OrphansByContext) -> None:
+    """Delete or adopt the orphans as the option ``orphans`` says, and always delete keepers without a database.
+
+    A keeper is deleted if its Cluster no longer exists, or no longer has the keeper's context in its placement.
+    """
     params = plan.module.params
     clusters = read_clusters(plan.control_plane)
     for context, context_orphans in orphans.items():
@@ -188,7 +213,10 @@ def _handle_orphans(plan: FailoverPlan, orphans: OrphansByContext) -> None:
 
 
 def _await_running_members(module: Module, contexts: Sequence[str]) -> None:
-    """Give the members that run in these contexts time to find the others again. The checks decide afterwards."""
+    """Give the members that run in these contexts time to find the other members again.
+
+    A timeout is no error, because the checks decide afterwards.
+    """
     sampler = _make_patient_sampler(module)
     databases = sampler.read_databases()
 
@@ -199,7 +227,7 @@ def _await_running_members(module: Module, contexts: Sequence[str]) -> None:
 
 
 def _require_voting_members(plan: FailoverPlan) -> None:
-    """Wait until every member in the returned contexts votes. Raises ModuleError with those that do not."""
+    """Wait until every member in the returned contexts votes, or raise ModuleError after ``members_timeout``."""
     timeout, sampler = plan.module.params["members_timeout"], _make_patient_sampler(plan.module)
     absent = list[_AbsentVoter]()
 
@@ -219,13 +247,15 @@ def _require_voting_members(plan: FailoverPlan) -> None:
 def _make_patient_sampler(module: Module) -> HealthSampler:
     """Return a sampler for members that are catching up, and whose nodes are therefore busy.
 
-    Questions that were given up would go on running there, and delay the next ones. So it asks little, and waits long.
+    Queries that time out would go on running on those nodes, and delay the next queries. So this sampler asks little,
+    and waits long.
     """
     patient = {**module.params, "request_timeout": max(module.params["request_timeout"], _ANSWER_SECONDS)}
     return replace(HealthSampler.of(patient), checks_api_servers=False)
 
 
 def _await_members(module: Module, list_waiting: Callable[[], list[str]], timeout: float) -> list[str]:
+    """Wait until ``list_waiting`` names no member, and return the members that it still names at the timeout."""
     return wait_until(list_waiting, timeout, module.display, subject="waiting for members", pause=_PAUSE, back_off=True)
 
 
@@ -245,7 +275,7 @@ def _find_absent_voters(sampler: HealthSampler, databases: Databases, contexts: 
 
 
 def _report(plan: FailoverPlan, refusals: Sequence[Finding], orphans: OrphansByContext) -> dict[str, Any]:
-    """Show and return the verdicts, what changed while the contexts were marked, the orphans and the refusals."""
+    """Display and return the verdicts, what changed while the contexts were marked, the orphans and the refusals."""
     changes = [line for name in plan.to_unmark for line in describe_changes_while_marked(plan, name)]
     lines = format_verdicts(plan.health.verdicts) + changes
     lines += [f"orphan in {context}: {orphan}: {orphan.reason}" for context in orphans for orphan in orphans[context]]

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""A Pod of the control plane as a vantage: it checks which API servers the control plane reaches."""
+"""Run a Pod in the control plane as a vantage, which checks which API servers the control plane reaches."""
 
 from __future__ import annotations
 
@@ -22,16 +22,18 @@ _START_SECONDS = 20.0  # for the Pod to start
 
 @dataclass(frozen=True)
 class ControlPlaneProbe:
-    """``unavailable``: why there is no Pod, empty if there is one. ``pod``: its client, namespace and name.
-    ``contexts``: those that it checks with ``command``."""
+    """Describe the Pod that checks the API servers from the control plane, or why there is no such Pod."""
 
-    unavailable: str = ""
-    pod: tuple[Client, str, str] | None = None
-    contexts: Sequence[str] = ()
+    unavailable: str = ""  # why there is no Pod, or "" if there is one
+    pod: tuple[Client, str, str] | None = None  # the client, namespace and name of the Pod
+    contexts: Sequence[str] = ()  # the contexts that ``command`` checks
     command: Sequence[str] = field(default_factory=tuple)
 
     def query(self, timeout: float) -> dict[str, bool]:
-        """Context → whether the Pod reaches its API server. Empty if it did not respond in ``timeout`` seconds."""
+        """Run the check in the Pod, and return for each context whether the Pod reaches its API server.
+
+        The result is empty if there is no Pod, or the Pod does not answer within ``timeout`` seconds.
+        """
         if self.pod is None:
             return {}
         client, namespace, name = self.pod
@@ -40,14 +42,18 @@ class ControlPlaneProbe:
         except ApiError:
             return {}
         problems = parse_reach_results(output, list(self.contexts))
-        # An API server whose certificate is not accepted responds too: this host may trust another CA than its.
+        # An API server whose certificate is not accepted has responded too. This host may just trust another CA.
         return {context: not problem or "x509: " in problem for context, problem in problems.items()}
 
 
 @contextmanager
 def start_control_plane_probe(module: Module, contexts: Contexts, seconds: float) -> Iterator[ControlPlaneProbe]:
-    """Create the Pod, only in the cluster that was recorded as the control plane, and delete it at the end.
-    ``seconds``: how long it is needed."""
+    """Create a Pod in the control plane that can check the API servers, yield it, and delete it at the end.
+
+    ``seconds`` says how long the Pod is needed. No Pod is created in check mode, if the option ``in_cluster`` forbids
+    it, or if the cluster is not the recorded control plane. In those cases, and if the Pod does not start, the yielded
+    probe has the reason in ``unavailable``.
+    """
     params, namespace = module.params, module.params["operator_namespace"]
     if module.check_mode or params["in_cluster"] != "always":
         yield ControlPlaneProbe("check mode creates no Pods" if module.check_mode else "creating Pods is disabled")

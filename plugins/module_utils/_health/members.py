@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Finds out whether the members in all contexts form one database."""
+"""Find out whether the members in all contexts form one database."""
 
 from __future__ import annotations
 
@@ -27,30 +27,35 @@ _EXEC_SECONDS = 8.0
 
 @dataclass(frozen=True)
 class MembersState:
-    """The members at one time. ``problems``: why they do not form one healthy database yet. ``phase``: the
-    Cluster's phase in KubeBlocks. ``unavailable``: members in marked contexts. ``others``: Pods with their labels that
-    are no members, a line each. ``unanswered``: the same for the clusters and members whose state is unknown."""
+    """Describe the members of one database at one time, and what is wrong with them."""
 
     samples: Sequence[MemberSample]
-    problems: Sequence[str]
-    phase: str
-    unavailable: Sequence[str]
-    others: Sequence[str]
+    problems: Sequence[str]  # why the members do not form one healthy database yet
+    phase: str  # the phase of the Cluster in KubeBlocks, or "" if the control plane does not respond
+    unavailable: Sequence[str]  # the members in marked contexts
+    others: Sequence[str]  # a line for each Pod that has the labels of the database but is no member
     engine: Engine
-    unanswered: Sequence[str] = ()
+    unanswered: Sequence[str] = ()  # a line for each cluster and each member whose state is unknown
 
     @property
     def is_settled(self) -> bool:
-        """Whether KubeBlocks has finished. With unavailable members, or Pods that it did not create, it may never
-        report Running."""
+        """Return whether KubeBlocks has finished changing the database, according to the phase of its Cluster.
+
+        With unavailable members, or with Pods that it did not create, KubeBlocks may never report Running. Then
+        Updating counts as finished too.
+        """
         return self.phase == "Running" or bool((self.unavailable or self.others) and self.phase == "Updating")
 
 
 def read_members_state(params: Mapping[str, Any]) -> MembersState:
-    """Query all contexts in parallel. Members in marked contexts are skipped."""
+    """Query the members of one database in all unmarked data planes in parallel, and return their state.
+
+    ``params`` are the options of the module ``database_members_info``. A cluster that does not respond raises no error,
+    and is named in the ``problems`` of the result.
+    """
     contexts = Contexts(params)
     cluster, marked, control_plane_problems = _read_control_plane(contexts, params)
-    needs_copy = cluster is None and not params["component"]  # to know the engine
+    needs_copy = cluster is None and not params["component"]  # only a Cluster or its copy names the engine
     copy = find_copied_cluster(contexts, params["namespace"], params["name"]) if needs_copy else None
     database = choose_database(cluster or copy, params)
     engine = get_engine(database.definition)
@@ -77,7 +82,10 @@ def read_members_state(params: Mapping[str, Any]) -> MembersState:
 
 
 def _get_current_phase(cluster: Mapping[str, Any] | None) -> str:
-    """The operator says Running until it has seen a change."""
+    """Return the phase of a Cluster, but Updating if the operator has not yet seen its latest change.
+
+    The operator goes on saying Running until it has seen a change.
+    """
     phase = get_cluster_phase(cluster)
     is_old = (
         cluster
@@ -88,7 +96,7 @@ def _get_current_phase(cluster: Mapping[str, Any] | None) -> str:
 
 
 def _read_control_plane(contexts: Contexts, params: Mapping[str, Any]) -> tuple[Any, list[str], list[str]]:
-    """The Cluster, the marked contexts, and the error if the control plane does not respond."""
+    """Return the Cluster or None, the marked contexts, and a list with the control plane's error, if any."""
     if not contexts.control:
         return None, [], []
     try:
@@ -100,8 +108,12 @@ def _read_control_plane(contexts: Contexts, params: Mapping[str, Any]) -> tuple[
 
 
 def check_members(module: Module, params: Mapping[str, Any]) -> dict[str, Any]:
-    """Check once, or until the members form one database. Displays a line on each change. ``params`` and the result
-    are those of the module database_members_info."""
+    """Check whether the members form one healthy database, once or, with the option ``wait``, until they do.
+
+    A line is displayed whenever the problems change. ``params`` and the result are those of the module
+    ``database_members_info``. A timeout raises no error: the result then has ``problems``, and ``healthy`` is false. If
+    only the Cluster's phase is missing, that is a problem for Updating, and otherwise a warning.
+    """
     is_waiting = params["wait"] and not module.check_mode
     states: list[MembersState] = []
 
@@ -116,7 +128,7 @@ def check_members(module: Module, params: Mapping[str, Any]) -> dict[str, Any]:
     timeout = params["wait_timeout"] if is_waiting else 0
     missing_at_end = wait_until(missing, timeout, module.display, subject=subject, pause=params["wait_sleep"])
     seconds, (state,) = time.monotonic() - began, states
-    problems = [*state.problems, *state.engine.find_alarms(state.samples)]  # nobody has to wait for these
+    problems = [*state.problems, *state.engine.find_alarms(state.samples)]  # alarms are reported, but not waited for
     for problem in [*state.engine.find_warnings(state.samples), *state.others]:
         module.warn(f"{problem}.")
     is_only_phase_missing = is_waiting and missing_at_end and not state.problems

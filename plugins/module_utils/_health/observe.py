@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Decides whether clusters are dead: takes samples from many vantages over a while, gives a verdict on each context,
-and calculates the quorum of each database."""
+"""Observe the clusters for a while, and decide whether they are dead.
+
+This takes samples from many vantages, gives a verdict on each context, and calculates the quorum of each database.
+"""
 
 from __future__ import annotations
 
@@ -41,57 +43,60 @@ _HEADER = ("CONTEXT", "VERDICT", "FOR", "REASON")
 
 @dataclass(frozen=True)
 class HealthReport:
-    """The samples, a verdict on each data plane, the members of each database, the declared failure domains of
-    the contexts, why no Pod of the control plane was queried (empty if one was), and when the report was completed
-    (monotonic clock)."""
+    """Hold the outcome of a health check: its samples, its verdicts, and the members of each database."""
 
     samples: Sequence[HealthSample]
-    verdicts: Mapping[str, rules.Verdict]
-    members: Mapping[str, Sequence[Member]]
-    failure_domains: Mapping[str, str]
-    no_pod_reason: str
-    completed_at: float
+    verdicts: Mapping[str, rules.Verdict]  # one for each data plane
+    members: Mapping[str, Sequence[Member]]  # database → its member list, empty if no member returned that list
+    failure_domains: Mapping[str, str]  # context → its declared failure domain
+    no_pod_reason: str  # why no Pod of the control plane was queried, or "" if there was such a Pod
+    completed_at: float  # in seconds of the monotonic clock
 
     @property
     def databases(self) -> Databases:
-        """The databases, as the control plane last described them."""
+        """Return the databases as they were known in the last sample."""
         return self.samples[-1]["databases"]
 
     @property
     def marked(self) -> list[str]:
+        """Return the contexts that were disabled in the operator at the last sample."""
         return self.samples[-1]["marked"]
 
     @property
     def has_control_plane_view(self) -> bool:
+        """Return whether a Pod of the control plane answered in at least one sample."""
         return any(sample["has_control_plane_view"] for sample in self.samples)
 
     @property
     def unreachable(self) -> list[str]:
-        """The contexts whose API server did not respond."""
+        """Return the contexts whose API server is down according to their verdict, ``API_DOWN`` or ``DEAD``."""
         return [name for name, verdict in self.verdicts.items() if verdict.verdict in (rules.API_DOWN, rules.DEAD)]
 
     @property
     def unreachable_from_host(self) -> list[str]:
-        """The contexts whose API server did not respond to this host in the last sample."""
+        """Return the contexts whose API server did not respond to this host in the last sample."""
         return [name for name, view in self.samples[-1]["views"][rules.HOST].items() if not view["api"]]
 
     @property
     def not_responding(self) -> list[str]:
-        """The contexts whose API server responded to nobody in the last sample."""
+        """Return the data planes whose API server responded to no vantage in the last sample."""
         views = self.samples[-1]["views"].values()
         responding = {name for view in views for name, answers in view.items() if answers["api"]}
         return [name for name in self.verdicts if name not in responding]
 
     def assume_dead(self, dead: Sequence[str]) -> HealthReport:
-        """The same report if these contexts were dead, for a simulation."""
+        """Return the report as it would be if these contexts and their members were dead, for a simulation."""
         assumed = rules.Verdict(rules.DEAD, "it is assumed to be dead")
         verdicts = {context: assumed if context in dead else verdict for context, verdict in self.verdicts.items()}
         members = {key: [assume_lost(member, dead) for member in listed] for key, listed in self.members.items()}
         return replace(self, verdicts=verdicts, members=members)
 
     def quorum_without(self, key: str, lost: Sequence[str]) -> QuorumState | None:
-        """The state of a database without some contexts. None if no member returned the member list, or none of its
-        coordinator."""
+        """Return the quorum that the database ``key`` would have without its members in the contexts ``lost``.
+
+        If the database has a coordinator, the weaker of the two quorums counts. Returns None if no member of the
+        database, or no member of its coordinator, returned the member list.
+        """
         if not self.members.get(key):
             return None
         database = next(each for each in self.databases.supported if each.key == key)
@@ -106,7 +111,7 @@ class HealthReport:
 
 
 def require_long_observation(params: Mapping[str, Any]) -> None:
-    """Raises ModuleError if the options ``window`` and ``samples`` are too small for a verdict."""
+    """Raise ModuleError if the options ``window`` and ``samples`` are too small for a verdict."""
     problem = rules.find_short_observation(params["window"], params["samples"])
     if problem:
         raise ModuleError(
@@ -116,11 +121,15 @@ def require_long_observation(params: Mapping[str, Any]) -> None:
 
 
 def observe_health(module: Module) -> HealthReport:
-    """Take samples from every vantage until the window is over."""
+    """Take samples from every vantage for a whole window, and return a report with a verdict on each data plane.
+
+    That takes about ``window`` seconds, and about twice as long if a verdict changes on the way. Unless check mode or
+    the option ``in_cluster`` forbids it, a temporary Pod is created in the control plane.
+    """
     sampler = HealthSampler.of(module.params)
     databases = sampler.read_databases()
     sampler.use_recorded_servers()
-    # As long as all samples may take. If a verdict changes on the way, there are twice as many.
+    # The Pod must live as long as all samples may take. If a verdict changes on the way, there are twice as many.
     seconds = (
         2 * module.params["samples"] * (_get_pause(module.params) + get_sample_timeout(databases, sampler.contexts))
     )
@@ -138,6 +147,10 @@ def observe_health(module: Module) -> HealthReport:
 def _take_samples(
     module: Module, sampler: HealthSampler, databases: Databases, probe: ControlPlaneProbe
 ) -> tuple[list[HealthSample], dict[str, rules.Verdict]]:
+    """Take samples at regular intervals until there are enough, and return them with the last verdicts.
+
+    Each change of a verdict is displayed.
+    """
     params, samples, shown = module.params, list[HealthSample](), dict[str, str]()
     # The window starts here: if it started earlier, a slow first sample would make it too short.
     began, pause, seconds = time.monotonic(), _get_pause(params), 0.0
@@ -156,22 +169,25 @@ def _take_samples(
 
 
 def _get_pause(params: Mapping[str, Any]) -> float:
-    """Seconds between the starts of two samples."""
+    """Return the seconds between the starts of two samples, so that the samples fill the window."""
     window: float = params["window"]
     gaps: int = max(1, params["samples"] - 1)
     return window / gaps
 
 
 def is_stable(verdict: rules.Verdict, window: float, min_samples: int) -> bool:
-    """Whether the last verdict has lasted for a whole window."""
+    """Return whether a verdict has lasted for at least ``window`` seconds and ``min_samples`` samples."""
     return verdict.seconds >= window and verdict.samples >= min_samples
 
 
 def is_complete(
     verdicts: Collection[rules.Verdict], samples: int, seconds: float, window: float, min_samples: int
 ) -> bool:
-    """Whether enough samples were taken. If a verdict changed on the way, for example right after a failure, sampling
-    continues until it has been stable for a whole window, but not for more than two windows."""
+    """Return whether a health check has taken enough samples, over enough seconds, to end.
+
+    If a verdict changed on the way, for example right after a failure, sampling continues until that verdict has been
+    stable for a whole window, but not for more than two windows.
+    """
     windows = 1 if all(is_stable(verdict, window, min_samples) for verdict in verdicts) else 2
     return seconds >= windows * window and samples >= windows * min_samples
 
@@ -179,6 +195,7 @@ def is_complete(
 def _get_verdicts(
     contexts: Contexts, params: Mapping[str, Any], samples: list[HealthSample]
 ) -> dict[str, rules.Verdict]:
+    """Return the verdict on each data plane, from the samples that were taken so far."""
     databases, problems = samples[-1]["databases"], samples[-1]["problems"]
     verdicts = {
         context: rules.determine_verdict(
@@ -196,14 +213,17 @@ def _get_verdicts(
 
 
 def _explain_unknown(verdict: rules.Verdict, problem: str) -> rules.Verdict:
-    """``problem``: what prevented this host from checking the context, such as an expired credential."""
+    """Add to the message of an UNKNOWN verdict what prevented this host from checking the context.
+
+    An expired credential is such a ``problem``. Other verdicts are returned unchanged.
+    """
     if verdict.verdict != rules.UNKNOWN or not problem:
         return verdict
     return replace(verdict, message=f"{verdict.message}. From this host: {problem}")
 
 
 def format_verdicts(verdicts: Mapping[str, rules.Verdict]) -> list[str]:
-    """A table with a row for each verdict."""
+    """Return the lines of a table with each context, its verdict, how long that has lasted, and the reason."""
     rows = [
         (context, verdict.verdict, f"{verdict.seconds:.0f} s", verdict.message) for context, verdict in verdicts.items()
     ]

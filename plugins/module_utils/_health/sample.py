@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Takes one sample of all clusters from everywhere at once: from this host, a Pod of the control plane, and the
-members' Pods."""
+"""Take one sample of the health of all clusters, from all vantages at once.
+
+The vantages are this host, a Pod of the control plane, and the Pods of the members.
+"""
 
 from __future__ import annotations
 
@@ -42,19 +44,17 @@ _MADE_BY_KUBEBLOCKS = "app.kubernetes.io/managed-by=kubeblocks"
 
 
 class HealthSample(Sample):
-    """``members``: database → member → its view. ``has_control_plane_view``: whether a Pod of the control plane was
-    queried. ``marked``: contexts that are disabled in the operator. ``problems``: context → why its result is
-    missing or incomplete."""
+    """Hold all that one sample has found out about the clusters and the members of their databases."""
 
-    members: dict[str, dict[str, MemberView]]
+    members: dict[str, dict[str, MemberView]]  # database → member → what that member observed
     databases: Databases
-    has_control_plane_view: bool
-    marked: list[str]
-    problems: dict[str, str]
+    has_control_plane_view: bool  # whether a Pod of the control plane was queried
+    marked: list[str]  # the contexts that are disabled in the operator
+    problems: dict[str, str]  # context → why its result is missing or incomplete
 
 
 def get_sample_timeout(databases: Databases, contexts: Contexts) -> float:
-    """Return the seconds for one sample.
+    """Return the seconds that one health sample of all clusters may take.
 
     A sample gets more time if ``request_timeout`` is raised, or a cluster has more members than can be queried at once.
     """
@@ -64,47 +64,56 @@ def get_sample_timeout(databases: Databases, contexts: Contexts) -> float:
 
 
 def _get_round_timeout(contexts: Contexts) -> float:
+    """Return the seconds for one round of queries to members, which grow with a long ``request_timeout``."""
     return SAMPLE_TIMEOUT + max(0.0, contexts.timeout - _INCLUDED_REQUEST_SECONDS)
 
 
 def _get_command_timeout(contexts: Contexts) -> float:
-    """Return the seconds for a command in a Pod. One second of the round is left for the requests before it."""
+    """Return the seconds that a command in a Pod may take, leaving one second of the round for other requests."""
     return _get_round_timeout(contexts) - 1
 
 
 @dataclass(frozen=True)
 class HealthSampler:
-    """The contexts to query, with a client for each that exists in its kubeconfig.
-
-    ``checks_api_servers``: whether the members also try to reach the API servers, which only a verdict needs.
-    """
+    """Take health samples of a set of contexts, by querying their API servers and their members."""
 
     contexts: Contexts
     params: Mapping[str, Any]
-    clients: Mapping[str, Client]
-    checks_api_servers: bool = True
+    clients: Mapping[str, Client]  # only for the contexts that exist in their kubeconfig
+    checks_api_servers: bool = True  # whether members also try to reach the API servers, which only a verdict needs
 
     @classmethod
     def of(cls, params: Mapping[str, Any]) -> HealthSampler:
+        """Return a sampler for the contexts in the options of a module."""
         contexts = Contexts(params)
         return cls(contexts, params, contexts.clients())
 
     def read_databases(self) -> Databases:
-        """The databases of the control plane, or those that the user named if it does not respond."""
+        """Return the databases of the control plane, or those that the user has named if it does not respond.
+
+        A named database is then listed once for each engine, because its engine is unknown.
+        """
         try:
             return list_databases(self.clients[self.contexts.control])
         except (ApiError, KeyError):
             return Databases([guess for each in self.params["databases"] for guess in guess_databases(each).values()])
 
     def use_recorded_servers(self) -> None:
-        """See ``Contexts.use_recorded_servers``."""
+        """Let Pods query the API servers at their recorded addresses, unless the inventory has other addresses.
+
+        ``Contexts.use_recorded_servers`` gives the reason. Nothing changes if the control plane does not respond.
+        """
         with suppress(ApiError, KeyError):  # without a control plane there is no record
             client = self.clients[self.contexts.control]
             self.contexts.use_recorded_servers(read_record(client, self.params["operator_namespace"]) or {})
 
     def sample(self, at: float, previous: Databases, probe: ControlPlaneProbe) -> HealthSample:
-        """Query all contexts at once. ``at``: seconds since the first sample. ``previous``: the databases as they were
-        last known."""
+        """Query all API servers and the members behind them at once, and return what each vantage reaches.
+
+        ``at`` is the number of seconds since the first sample. ``previous`` has the databases as they were last known,
+        whose members are queried. ``probe`` is the Pod in the control plane. A context that fails or is too slow raises
+        no error, and is named in the ``problems`` of the sample.
+        """
         control, seconds = self.contexts.control, get_sample_timeout(previous, self.contexts)
         deadline = time.monotonic() + seconds
         direct: dict[str, dict[str, Any]] = {}  # results of the API servers, even if the Pods behind them are too slow
@@ -153,13 +162,17 @@ class HealthSampler:
         }
 
     def _read_control_plane(self) -> dict[str, Any]:
+        """Return the ``databases`` of the control plane, and as ``marked`` the contexts that the operator disables."""
         client = self.clients[self.contexts.control]
         marked = read_disabled_contexts(client, self.params["operator_namespace"], self.params["operator_release"])
         return {"databases": list_databases(client), "marked": marked}
 
     def _list_member_pods(self, context: str, databases: Databases) -> list[tuple[Database, str]]:
-        """The running Pods of members, first one of each database. The rest is in random order, so that members that
-        are queried too late differ from sample to sample."""
+        """Return the database and the Pod name of each running member in a context, in the order for querying them.
+
+        One member of each database comes first. Otherwise the order is random, so that the members that are queried too
+        late differ from sample to sample.
+        """
         local = [each for each in databases.supported if each.members_in(context) or not each.placement]
         running = [
             (database, str(pod["metadata"]["name"]))
@@ -170,8 +183,10 @@ class HealthSampler:
         return _interleave_databases(random.sample(running, len(running)))
 
     def _list_pods(self, context: str, namespaces: Collection[str]) -> list[dict[str, Any]]:
-        """The Pods of all databases with one request, or with one per namespace if the credential has no cluster-wide
-        permission."""
+        """Return the Pods that KubeBlocks manages in a context, with one request for all namespaces.
+
+        If the credential has no cluster-wide permission, only ``namespaces`` are read, with one request each.
+        """
         client = self.clients[context]
         try:
             return client.list("/api/v1/pods", labels=_MADE_BY_KUBEBLOCKS)
@@ -184,8 +199,11 @@ class HealthSampler:
     def _query_members(
         self, context: str, pods: Sequence[tuple[Database, str]], views: list[MemberResult], deadline: float
     ) -> None:
-        """Add the view of each Pod to ``views``. Members that cannot be queried are missing. Raises ApiError if none
-        can."""
+        """Run the engine's probe in the Pods of members in parallel, and append what each observed to ``views``.
+
+        A member is left out if its query fails, or cannot begin before ``deadline`` on the monotonic clock. Raises
+        ApiError if queries have failed and none has succeeded.
+        """
         client = self.clients[context]
         others = {name: self.contexts[name].get("server") or each.server for name, each in self.clients.items()}
         apis = {name: server for name, server in others.items() if name != context and self.checks_api_servers}
@@ -211,11 +229,13 @@ class HealthSampler:
 
 
 def _belongs_to(pod: Mapping[str, Any], database: Database) -> bool:
+    """Return whether a Pod has the namespace and the labels of a database."""
     labels = pod["metadata"].get("labels") or {}
     return pod["metadata"]["namespace"] == database.namespace and database.labels.items() <= labels.items()
 
 
 def _interleave_databases(pods: Sequence[tuple[Database, str]]) -> list[tuple[Database, str]]:
+    """Sort Pods so that the first Pod of every database comes first, then the second of each, and so on."""
     counts: Counter[str] = Counter()
     ranked = []
     for database, name in pods:
@@ -225,6 +245,10 @@ def _interleave_databases(pods: Sequence[tuple[Database, str]]) -> list[tuple[Da
 
 
 def _explain_error(problem: Exception, answer: Mapping[str, Any] | None) -> str:
+    """Return a message that says why the result of a context is missing or incomplete.
+
+    ``answer`` has what was read before the error, and is None if the API server returned nothing.
+    """
     reason = str(getattr(problem, "reason", problem))
     if answer is None:
         return reason
@@ -238,7 +262,10 @@ def _explain_error(problem: Exception, answer: Mapping[str, Any] | None) -> str:
 def _group_by_database(
     databases: Databases, results: Mapping[str, Sequence[MemberResult]]
 ) -> dict[str, dict[str, MemberView]]:
-    """Database → member → its view, also for databases of which no member responded. ``results``: by context."""
+    """Regroup the members' observations from lists by context into a dictionary by database and member.
+
+    A database of which no member responded gets an empty entry.
+    """
     members: dict[str, dict[str, MemberView]] = {database.key: {} for database in databases.supported}
     for of_context in results.values():
         for database, pod, view in of_context:
@@ -247,7 +274,10 @@ def _group_by_database(
 
 
 def _merge_views(views: Sequence[Mapping[str, Reachability]]) -> dict[str, Reachability]:
-    """The members of one cluster are one vantage: something is reached if one of them reaches it."""
+    """Merge what the members of one cluster observed into the view of a single vantage.
+
+    An API server or the members of a context count as reached if at least one member reaches them.
+    """
     merged: dict[str, Reachability] = {}
     for view in views:
         for context, entry in view.items():
@@ -258,4 +288,5 @@ def _merge_views(views: Sequence[Mapping[str, Reachability]]) -> dict[str, Reach
 
 
 def _merge_answers(first: bool | None, second: bool | None) -> bool | None:
+    """Return True if one of two checks succeeded, None if neither was made, and otherwise False."""
     return second if first is None else bool(first or second)

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""What uninstall has begun, in a file of this host: it deletes the control plane's own records on its way."""
+"""Keep a journal of what ``uninstall`` has begun, in a file on this host.
+
+A file is needed because ``uninstall`` deletes the records in the control plane on its way.
+"""
 
 from __future__ import annotations
 
@@ -13,15 +16,18 @@ from .._kube.errors import ModuleError
 
 @dataclass
 class Journal:
-    """``uids``: by host. ``databases``: that a person has named. ``left``: hosts in which they may still be."""
+    """Hold what a later run of ``uninstall`` needs to finish the work of an earlier run."""
 
-    uids: dict[str, str] = field(default_factory=dict)
-    databases: list[str] = field(default_factory=list)
-    left: list[str] = field(default_factory=list)
+    uids: dict[str, str] = field(default_factory=dict)  # host → the UID of its cluster
+    databases: list[str] = field(default_factory=list)  # the databases that a person has named for deletion
+    left: list[str] = field(default_factory=list)  # the hosts in which those databases may still be
 
 
 def read_journal(path: Path) -> Journal:
-    """Empty if there is none. Raises ModuleError."""
+    """Read the journal of ``uninstall`` from a file, or return an empty journal if the file does not exist.
+
+    Raises ModuleError if the file has no valid journal.
+    """
     try:
         return Journal(**json.loads(Folder(str(path.parent)).read(path.name) or "{}"))
     except (ValueError, TypeError) as problem:
@@ -29,4 +35,5 @@ def read_journal(path: Path) -> Journal:
 
 
 def write_journal(path: Path, journal: Journal) -> None:
+    """Write the journal of ``uninstall`` to a file on this host, as JSON."""
     Folder(str(path.parent)).write(path.name, json.dumps(asdict(journal), indent=1).encode())

@@ -1,5 +1,9 @@
 # Private to this collection.
-"""What each level of uninstall deletes in one cluster. All of it can be repeated."""
+"""Delete what belongs to each level of ``uninstall`` in one cluster.
+
+Every function can be repeated. All of them work through a Remover, so check mode only says what would be deleted, and
+errors are ApiError or ModuleError.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +49,11 @@ _COLLECTOR_SECONDS = 60.0
 
 
 def remove_cluster(remover: Remover, key: str) -> None:
-    """Without waiting for the operator, which never finishes while a data plane is dead."""
+    """Delete the Cluster ``key`` (``namespace/name``) in the control plane, and wait until it is gone.
+
+    The Cluster is first annotated so that the admission policy allows its deletion. Its finalizers are removed without
+    waiting for the operator, which never finishes while a data plane is dead.
+    """
     namespace, name = key.split("/")
     if not remover.module.check_mode and remover.client.get(cluster_path(namespace, name)):
         remover.client.patch(cluster_path(namespace, name), {"metadata": {"annotations": {ALLOW_ANNOTATION: "true"}}})
@@ -53,7 +61,11 @@ def remove_cluster(remover: Remover, key: str) -> None:
 
 
 def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collection[str]) -> None:
-    """Their members, volumes and all else. ``remaining``: the known Clusters that stay. Both as namespace/name."""
+    """Delete the members, the volumes and all other objects of the named databases in one cluster.
+
+    ``keys`` names the databases to delete, and ``remaining`` the known Clusters that stay, both as ``namespace/name``.
+    Objects that the databases of a namespace share are only deleted with the last database.
+    """
     components = [each.name for each in ENGINES]
 
     def list_objects(key: str, kinds: Mapping[str, str]) -> list[Body]:
@@ -81,13 +93,17 @@ def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collectio
     remover.delete_all(
         lambda: [each | {"path": object_path(each)} for key in keys for each in list_logins(remover.client, key)]
     )
-    # Only now, because members take a while to end.
+    # The NetworkPolicies are only deleted now, because they must protect the members, which take a while to end.
     remover.delete_all(lambda: [body for key in keys for body in list_objects(key, _POLICY_KINDS)])
     remover.note(delete_stubs(remover.client, keys.__contains__, dry_run=remover.module.check_mode))
 
 
 def remove_operator(remover: Remover, deleted: Collection[str]) -> None:
-    """In the control plane. ``deleted``: Clusters that only exist in check mode."""
+    """Uninstall the operator in the control plane, with its admission policy, its credentials and its CRDs.
+
+    The CRDs and the addon for etcd stay while a Cluster or a Backup exists, or if they were there before ``site``.
+    ``deleted`` names the Clusters that this run deletes. They do not count, although they still exist in check mode.
+    """
     params, client = remover.module.params, remover.client
     namespace, releases = params["operator_namespace"], [params["operator_release"]]
     users = [f"Cluster {key}" for key in list_clusters(client) if key not in deleted]
@@ -109,18 +125,28 @@ def remove_operator(remover: Remover, deleted: Collection[str]) -> None:
 
 
 def remove_operator_lease(remover: Remover) -> None:
+    """Delete this collection's Lease in the operator's namespace, unless the addon for etcd is still installed."""
     namespace = remover.module.params["operator_namespace"]
     if _ADDON not in [each["name"] for each in list_releases(remover.client, namespace)]:
         remover.delete_lease(namespace)
 
 
 def _remove_crds(remover: Remover, releases: Collection[str]) -> None:
+    """Delete the CRDs of KubeBlocks that ``site`` has created, with all their objects.
+
+    CRDs that were there before stay. Of their objects, only those of this installation are deleted, such as what the
+    Helm ``releases`` have left.
+    """
+
     def list_crds() -> list[Body]:
         crds = remover.list_kind("apiextensions.k8s.io/v1", "CustomResourceDefinition")
         return [body for body in crds if body["metadata"]["name"].endswith(".kubeblocks.io")]
 
     def list_own() -> list[Body]:
-        """And what keeps them from disappearing, because no operator removes its finalizers."""
+        """Return the CRDs that ``site`` has created, and the objects that keep them from disappearing.
+
+        No operator removes the finalizers of those objects any more.
+        """
         own = [body for body in list_crds() if is_created_here(body)]
         return [
             each for body in own if body["metadata"].get("deletionTimestamp") for each in _list_instances(remover, body)
@@ -138,6 +164,7 @@ def _remove_crds(remover: Remover, releases: Collection[str]) -> None:
 
 
 def _list_instances(remover: Remover, crd: Body) -> list[Body]:
+    """Return the metadata of all objects of a CRD in all namespaces, or nothing if the CRD is gone."""
     spec = (remover.client.get(crd["path"]) or {}).get("spec")
     if spec is None:
         return []
@@ -149,7 +176,12 @@ def _list_instances(remover: Remover, crd: Body) -> list[Body]:
 
 
 def remove_access(remover: Remover) -> None:
-    """The operator's, in a data plane. All its tokens end with its ServiceAccount."""
+    """Delete the operator's access to a data plane: its ServiceAccount, its roles and their bindings.
+
+    All tokens of the operator end with its ServiceAccount. This also deletes the stubs, and this collection's other
+    objects in the operator's namespace. The ClusterRole for Pods and this collection's StorageClasses are deleted too,
+    unless Pods of other databases still use that role.
+    """
     params = remover.module.params
     remover.note(delete_stubs(remover.client, lambda _key: True, dry_run=remover.module.check_mode))
     _remove_named(remover, _RBAC, ("ClusterRoleBinding", "ClusterRole"), [params["service_account"]])
@@ -169,6 +201,8 @@ def remove_access(remover: Remover) -> None:
 
 
 def _remove_named(remover: Remover, api_version: str, kinds: Sequence[str], names: Sequence[str]) -> None:
+    """Delete the cluster-wide objects of these kinds and names, if this collection has created them."""
+
     def list_objects() -> list[Body]:
         return [
             body for kind, name in product(kinds, names) for body in remover.list_kind(api_version, kind, name=name)
@@ -178,6 +212,7 @@ def _remove_named(remover: Remover, api_version: str, kinds: Sequence[str], name
 
 
 def remove_metallb(remover: Remover) -> None:
+    """Uninstall MetalLB from one cluster, unless it was there before ``site`` or a Service still needs it."""
     if read_lease(remover.client, _METALLB) is None:  # site has never installed it here
         return
     services = [
@@ -206,7 +241,11 @@ def remove_metallb(remover: Remover) -> None:
 
 
 def remove_namespaces(remover: Remover, names: Sequence[str]) -> None:
-    """``names``: of databases. That of the operator comes last, because it says whose data plane this is."""
+    """Delete the namespaces of databases, of MetalLB and of the operator, if ``site`` made them and they are empty.
+
+    ``names`` lists the namespaces of databases. The operator's namespace comes last, because its annotation says to
+    which control plane a data plane belongs. If that namespace stays, the annotation is removed.
+    """
     operator = remover.module.params["operator_namespace"]
     metallb = [_METALLB] if "MetalLB" not in remover.kept else []
     ordered = dict.fromkeys([*(name for name in names if name != operator), *metallb, operator])
@@ -220,7 +259,10 @@ def remove_namespaces(remover: Remover, names: Sequence[str]) -> None:
 
 
 def _remove_probes(remover: Remover, namespaces: Sequence[str]) -> None:
-    """Delete the probes of a run that was killed. They would keep their namespace from being empty for minutes."""
+    """Delete the probe Jobs that a killed run has left in these namespaces.
+
+    They would keep their namespace from being empty for minutes.
+    """
 
     def list_probes() -> list[Body]:
         jobs = [body for name in namespaces for body in remover.list_kind("batch/v1", "Job", name)]
@@ -230,10 +272,17 @@ def _remove_probes(remover: Remover, namespaces: Sequence[str]) -> None:
 
 
 def _is_unneeded(remover: Remover, namespace: Body) -> bool:
+    """Return whether ``site`` has created a namespace and it is empty now, and otherwise display why it stays.
+
+    This waits up to a minute for objects that Kubernetes is still deleting. The result is always False in check mode.
+    """
     content: list[Body] = []
 
     def find_ending() -> list[str]:
-        """Kubernetes deletes what belonged to a deleted object a little later."""
+        """Read the content of the namespace, and return the objects that are about to disappear.
+
+        Kubernetes deletes what belonged to a deleted object a little later.
+        """
         content[:] = select_content(remover.list_namespace(namespace["metadata"]["name"]))
         uids = {body["metadata"]["uid"] for body in content}
         orphans = [
@@ -263,6 +312,7 @@ def _is_unneeded(remover: Remover, namespace: Body) -> bool:
 
 
 def remove_cilium(remover: Remover) -> None:
+    """Uninstall Cilium from one cluster if ``site`` has installed it, and say what is left on the nodes."""
     if remover.has_earlier_release("kube-system", "cilium"):
         remover.keep("Cilium", "it was there before")
     elif read_lease(remover.client, "kube-system"):

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Finds out what uninstall may delete. Nothing is written."""
+"""Find out what ``uninstall`` may delete, without writing to any cluster."""
 
 from __future__ import annotations
 
@@ -44,21 +44,26 @@ _UNMANAGED = "see docs/how-to/uninstall.md#databases-that-the-control-plane-does
 
 @dataclass(frozen=True)
 class Plan:
-    """``control``: None if it does not respond. ``data``: by host, those that respond and belong to it.
-    ``unreachable``: host → reason. ``databases``: to delete, dependents first. ``remaining``: the other Clusters. Both
-    as namespace/name."""
+    """Hold the clusters in which ``uninstall`` may delete, and the databases that it deletes there."""
 
-    control: Remover | None
-    data: Mapping[str, Remover]
-    unreachable: Mapping[str, str]
-    uids: dict[str, str]
-    databases: Sequence[str] = ()
-    remaining: Collection[str] = ()
+    control: Remover | None  # None if the control plane does not respond, or is not to be changed
+    data: Mapping[str, Remover]  # by host: the data planes that respond and belong to this control plane
+    unreachable: Mapping[str, str]  # host → why it did not respond
+    uids: dict[str, str]  # host → the UID of its cluster
+    databases: Sequence[str] = ()  # namespace/name of the databases to delete, each before its coordinator
+    remaining: Collection[str] = ()  # namespace/name of the other Clusters
 
 
 def find_clusters(module: Module, journal: Journal) -> tuple[Plan, Journal]:
-    """The journal is empty if it is of another control plane. Afterwards, each client of the module only writes to the
-    cluster that was verified. Raises ModuleError."""
+    """Verify which clusters of the inventory belong to this control plane, and return a plan with only those.
+
+    Returns the plan, which has no databases yet, and the journal, or an empty journal if the given one belongs to
+    another control plane. The module's option ``contexts`` is replaced, so that each client afterwards only writes to
+    the cluster that was verified.
+
+    Raises ModuleError if a context leads to a wrong cluster, if access is denied, or if too few clusters confirm the
+    control plane.
+    """
     hosts, namespace = Contexts(module.params, by="name"), module.params["operator_namespace"]
 
     def query(name: str) -> Seen:
@@ -89,7 +94,12 @@ def find_clusters(module: Module, journal: Journal) -> tuple[Plan, Journal]:
 
 
 def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
-    """One that exists must be named in this run: it may have been created again since the last. Raises ModuleError."""
+    """Return the plan with the databases to delete: those that are named, and those that an earlier run began.
+
+    A database whose Cluster exists must be named in this run, because it may have been created again since the last
+    run. Raises ModuleError with all refusals, for example if a database is protected, is another one's coordinator, or
+    would lose its operator.
+    """
     params, level = module.params, module.params["level"]
     managed = list_clusters(plan.control.client) if plan.control else {}
     earlier = [key for key in journal.databases if key not in managed and plan.control]
@@ -123,9 +133,14 @@ def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
 
 
 def add_unused_databases(module: Module, plan: Plan) -> Plan:
-    """For data planes that the operator no longer uses: they may have proxies and Services of any database."""
+    """Return the plan for cleaning only data planes that the operator no longer uses.
+
+    Such data planes may have proxies and Services of any database, so the plan names all databases, and leaves the
+    control plane out. If the control plane does not respond, the plan has no data planes either. Raises ModuleError if
+    the operator still uses one of the clusters, or if one has Pods or volumes of members.
+    """
     if plan.control is None:
-        return replace(plan, data={})  # it may still use them
+        return replace(plan, data={})  # the operator may still use these data planes
     control, namespace = plan.control.client, module.params["operator_namespace"]
     record = read_record(control, namespace) or {}
     used = [name for body in list_operator_deployments(control, namespace) for name in get_operator_contexts(body)]
@@ -146,12 +161,17 @@ def add_unused_databases(module: Module, plan: Plan) -> Plan:
 
 
 def _is_of_site(cluster: Mapping[str, Any]) -> bool:
+    """Return whether ``site`` has created a Cluster, which is taken to be so if it has written the placement."""
     entries = cluster["metadata"].get("managedFields") or []
     return any(each["manager"] == FIELD_MANAGER and PLACEMENT_ANNOTATION in json.dumps(each) for each in entries)
 
 
 def _read_copies(plan: Plan, known: Collection[str]) -> dict[str, list[dict[str, Any]]]:
-    """The credible ones of all other Clusters. What one data plane alone says can only prevent a deletion."""
+    """Return the credible copies of each Cluster that is not in ``known``, by ``namespace/name``.
+
+    What one data plane alone says can only prevent a deletion. If the control plane responds, the copies of databases
+    without members are ignored.
+    """
     clients = {name: remover.client for name, remover in plan.data.items()}
     found = {name: list_copies(client) for name, client in clients.items()}
     keys = {key for copies in found.values() for key in copies if key not in known}
@@ -164,7 +184,10 @@ def _read_copies(plan: Plan, known: Collection[str]) -> dict[str, list[dict[str,
 
 
 def _select_own_copies(module: Module, copies: Mapping[str, dict[str, Any]]) -> dict[str, dict[str, Any]]:
-    """Nobody is asked to delete what may belong to another team."""
+    """Return the copies of Clusters that the user has named, or that are in a namespace for databases.
+
+    The others only cause a warning, because nobody is asked to delete what may belong to another team.
+    """
     own = {}
     for key, copy in copies.items():
         if key in module.params["databases"] or key.partition("/")[0] in module.params["namespaces"]:
@@ -175,6 +198,7 @@ def _select_own_copies(module: Module, copies: Mapping[str, dict[str, Any]]) -> 
 
 
 def _find_coordinators(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, str]:
+    """Return the coordinator of each of these Clusters that has one, both as ``namespace/name``."""
     return {
         "{namespace}/{name}".format(**body["metadata"]): dependence.get_coordinator(body)
         for dependence, body in select_dependents(clusters)
@@ -182,7 +206,10 @@ def _find_coordinators(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, s
 
 
 def _find_copied_coordinators(module: Module, versions: Mapping[str, Sequence[Mapping[str, Any]]]) -> dict[str, str]:
-    """If the copies of a database differ in that, an etcd that is about to be deleted counts."""
+    """Return the coordinator that the copies of each Cluster name, and warn of copies that are invalid.
+
+    If the copies of one Cluster name different coordinators, an etcd that is about to be deleted counts.
+    """
     coordinators: dict[str, str] = {}
     for key, copy in ((key, copy) for key, copies in versions.items() for copy in copies):
         try:
@@ -194,5 +221,6 @@ def _find_copied_coordinators(module: Module, versions: Mapping[str, Sequence[Ma
 
 
 def refuse(reasons: Sequence[str]) -> None:
+    """Raise ModuleError that lists the reasons why nothing was deleted, unless there are no reasons."""
     if reasons:
         raise ModuleError("\n  ".join(["Nothing was deleted:", *reasons]))

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Deletes objects and Helm releases in one cluster, or in check mode only says so."""
+"""Delete objects and Helm releases in one cluster, or in check mode only say what would be deleted."""
 
 from __future__ import annotations
 
@@ -28,24 +28,37 @@ Lister = Callable[[], Sequence[Body]]
 
 @dataclass
 class Remover:
-    """``deleted`` and ``kept``: in words. All methods raise ApiError or ModuleError."""
+    """Delete objects and Helm releases in one cluster, and remember what was deleted and what was kept.
+
+    Check mode deletes nothing. All methods that talk to the cluster can raise ApiError or ModuleError.
+    """
 
     module: Module
     client: Client
-    deleted: list[str] = field(default_factory=list)
-    kept: list[str] = field(default_factory=list)
-    unavailable: list[str] = field(default_factory=list)  # APIs of other servers, whose objects are unknown
+    deleted: list[str] = field(default_factory=list)  # descriptions, such as "Pod etcd/one-etcd-0"
+    kept: list[str] = field(default_factory=list)  # descriptions, such as "MetalLB"
+    unavailable: list[str] = field(default_factory=list)  # aggregated APIs that are down, so their objects are unknown
 
     def list_objects(self, kind: str, path: str, name: str = "") -> list[Body]:
-        """Only their metadata, and the ``path`` of each."""
+        """Return the objects under an API path, each with only its ``metadata``, its ``kind`` and its own ``path``.
+
+        With ``name``, only the object of that name is listed.
+        """
         bodies = self.client.list(path, metadata_only=True, fields=f"metadata.name={name}" if name else "")
         return [{**body, "kind": kind, "path": f"{path}/{body['metadata']['name']}"} for body in bodies]
 
     def list_kind(self, api_version: str, kind: str, namespace: str = "", name: str = "") -> list[Body]:
+        """Return the ``metadata``, ``kind`` and ``path`` of the objects of one kind, or only of the one with ``name``.
+
+        A kind that has namespaces needs ``namespace``, or the paths in the result are wrong.
+        """
         return self.list_objects(kind, collection_path(api_version, kind, namespace), name)
 
     def list_namespace(self, namespace: str) -> list[Body]:
-        """The objects of all kinds that this cluster can store."""
+        """Return the ``metadata``, ``kind`` and ``path`` of all objects in a namespace, except for Events.
+
+        The list is empty if the namespace does not exist. An API that is down is skipped, and noted in ``unavailable``.
+        """
         if self.client.get(f"/api/v1/namespaces/{namespace}") is None:
             return []
         return [
@@ -56,6 +69,10 @@ class Remover:
 
     @cached_property
     def _kinds(self) -> list[tuple[str, Mapping[str, Any]]]:
+        """Return the API path and the description of each namespaced kind that can be listed and deleted.
+
+        Events and metrics are left out.
+        """
         groups = [group for group in self.client.get("/apis")["groups"] if not group["name"].endswith("metrics.k8s.io")]
         roots = [
             ("", "/api/v1"),
@@ -70,6 +87,7 @@ class Remover:
         return list(found.values())
 
     def _list_resources(self, root: str) -> list[Mapping[str, Any]]:
+        """Return the resources of one API version, or note it in ``unavailable`` if it answers with HTTP 503."""
         try:
             return list((self.client.get(root) or {}).get("resources", []))
         except ApiError as problem:
@@ -79,7 +97,11 @@ class Remover:
             return []
 
     def delete_all(self, list_objects: Lister) -> None:
-        """Until there are none: an operator may create some again, and Pods take a while."""
+        """Delete the objects that ``list_objects`` returns, again and again until it returns none.
+
+        The repetition is needed because an operator may create objects again, and Pods take a while to end. Raises
+        ModuleError if objects are left after ``wait_timeout`` seconds. Check mode only displays the objects.
+        """
 
         def find_left() -> list[str]:
             bodies = list_objects()
@@ -94,8 +116,13 @@ class Remover:
             )
 
     def _delete(self, body: Body) -> None:
+        """Delete an object, or remove the finalizers of KubeBlocks if it is already being deleted.
+
+        A Pod that has not ended 90 seconds after its deletion is deleted by force, because its node is taken to be
+        lost.
+        """
         try:
-            # First, because the operator adds its finalizer again to what is not being deleted.
+            # The deletion comes first, because the operator adds its finalizer again to what is not being deleted.
             if body["metadata"].get("deletionTimestamp"):
                 remove_finalizers(self.client, body["path"], body["metadata"])
                 if body["kind"] == "Pod" and self._count_seconds_since_deletion(body) > _LOST_NODE_SECONDS:
@@ -107,12 +134,17 @@ class Remover:
                 raise
 
     def _count_seconds_since_deletion(self, body: Body) -> float:
+        """Return the seconds since the deletion of a Pod was requested, by the clock of the API server."""
         metadata = body["metadata"]
         deadline = datetime.fromisoformat(metadata["deletionTimestamp"]).timestamp()
         return time.time() + (self.client.clock_offset or 0) - deadline + int(metadata["deletionGracePeriodSeconds"])
 
     def has_earlier_release(self, namespace: str, release: str) -> bool:
-        """Whether it was there before site, which creates its Lease before it runs Helm."""
+        """Return whether a Helm release exists and was installed before ``site`` first ran in its namespace.
+
+        ``site`` creates its Lease before it runs Helm. So the release counts as earlier if there is no Lease, or if the
+        release is older than the Lease.
+        """
         records = self.client.list(
             release_secret_path(namespace), metadata_only=True, labels=f"owner=helm,name={release}"
         )
@@ -121,15 +153,24 @@ class Remover:
             return bool(records)
         oldest = min((each["metadata"] for each in records), key=lambda each: int(each["labels"]["version"]))
         installed = oldest["creationTimestamp"]
-        if oldest["labels"]["version"] != "1":  # Helm keeps only ten. This time is by the clock of another host
+        # Helm keeps only ten revisions. first_deployed is the second choice, because it is by another host's clock.
+        if oldest["labels"]["version"] != "1":
             installed = read_release(self.client, namespace, oldest["name"])["info"]["first_deployed"]
         return datetime.fromisoformat(installed) < datetime.fromisoformat(lease["metadata"]["creationTimestamp"])
 
     def delete_lease(self, namespace: str) -> None:
-        """A release that somebody installs here later is then not taken for one of site."""
+        """Delete this collection's Lease in a namespace.
+
+        A Helm release that somebody installs there later is then not taken for one that ``site`` has installed.
+        """
         self.delete_all(lambda: self.list_kind("coordination.k8s.io/v1", "Lease", namespace, LEASE))
 
     def uninstall_release(self, namespace: str, release: str) -> None:
+        """Uninstall a Helm release without running its hooks, if the release exists.
+
+        This first waits for helm processes of an earlier run, and checks that the context still leads to the verified
+        cluster.
+        """
         wait_for_helm(self.module, self.client, [release])
         if release not in [each["name"] for each in list_releases(self.client, namespace)]:
             return
@@ -142,10 +183,12 @@ class Remover:
             )
 
     def keep(self, what: str, reason: str) -> None:
+        """Remember that something is not deleted, and display the reason."""
         self.kept.append(what)
         self.module.display(f"{self.client.context}: {what} stays: {reason}")
 
     def note(self, names: Sequence[str]) -> None:
+        """Add descriptions of objects to ``deleted``, and display those that were not in that list yet."""
         if new := [name for name in names if name not in self.deleted]:
             self.deleted += new
             self.module.display(

@@ -1,4 +1,4 @@
-"""How many databases fit into the record of marks, and whether old records can be read."""
+"""Test how many databases fit into the record of marks, and that the record can be read in each format."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ DOCUMENT = Path(__file__).parents[3] / "docs" / "reference" / "playbooks.md"
 
 @cache
 def make_record(count: int) -> Marks:
-    """The record with k8s-2 marked, while ``count`` etcds have a member in each data plane."""
+    """Return the record of marks with k8s-2 marked, while ``count`` etcds have a member in each data plane."""
     rng = random.Random(count)  # noqa: S311 - the same sizes each time
     clusters: dict[str, Any] = {}
     members = {}
@@ -77,13 +77,13 @@ def make_record(count: int) -> Marks:
 
 
 def get_size(content: dict[str, dict[str, str]]) -> int:
-    """As the API server calculates it."""
+    """Return the bytes of a ConfigMap's values, as the API server counts them for its limit."""
     compressed = content.get("binaryData", {}).values()
     return sum(map(len, content["data"].values())) + sum(len(base64.b64decode(value)) for value in compressed)
 
 
 def test_documented_number_of_databases() -> None:
-    """In thousands, rounded down."""
+    """Check that the documented limit is the number of databases that fit, rounded down to thousands."""
     per_database = get_size(encode_marks(make_record(2000), [])) / 2000
     limit = int(MAX_BYTES / per_database / 1000) * 1000
     (documented,) = re.findall(r"up to ([\d,]+) databases", DOCUMENT.read_text())

@@ -1,4 +1,4 @@
-"""Options of a failover, and with what a returned cluster is compared."""
+"""Test the options of a failover, uncertain verdicts, and with which identity a returned cluster is compared."""
 
 from __future__ import annotations
 
@@ -28,7 +28,10 @@ def test_lease_of_a_killed_run_can_be_accepted() -> None:
 
 @pytest.mark.parametrize(("uid", "expected"), [("old", ("old", "new CA")), ("new", ("new", "new CA"))])
 def test_identity_of_a_cluster_that_has_returned(uid: str, expected: tuple[str, str]) -> None:
-    """While it was marked, site has confirmed its new CA. Its UID must be the same, unless the cluster was replaced."""
+    """Check that a CA counts which ``site`` has confirmed while the cluster was marked.
+
+    The UID of the cluster must be the same as when it was marked, unless the cluster was replaced.
+    """
     marked = {"uid": "old", "server": "", "ca_hash": "old CA"}
     record: Any = {"k8s-2": {"uid": uid, "server": "", "ca_hash": "new CA"}}
     state = OperatorState("control", [], record, {"k8s-2": {"identity": marked}}, {}, {}, {}, {}, ())
@@ -37,7 +40,11 @@ def test_identity_of_a_cluster_that_has_returned(uid: str, expected: tuple[str, 
 
 
 def test_host_that_can_ask_no_member() -> None:
-    """For example because its credential may not run commands in Pods. Then nothing is known, and not all is well."""
+    """Check that a search for dead clusters fails if this host can ask no member.
+
+    That happens, for example, if its credential may not run commands in Pods. Then nothing is known, which does not
+    mean that all is well.
+    """
     verdicts = {"k8s-1": Verdict(UNKNOWN, "?"), "k8s-2": Verdict(UNKNOWN, "?")}
 
     def check(names: list[str], *problems: str) -> None:

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Matches addresses to members, sorts them for clients, and finds wrong addresses. Pure functions."""
+"""Match addresses to members, sort them for clients, and find wrong addresses.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -16,31 +19,31 @@ ADVERTISED, PEER, MESH = "advertised", "peer", "mesh"
 
 
 class Address(TypedDict):
-    """``reached``: vantage → milliseconds, None if it was not reached."""
+    """Describe one address at which clients can connect to a member, and from where it was reached."""
 
     kind: str
     host: str
     port: int
     scheme: str
-    reached: dict[str, float | None]
+    reached: dict[str, float | None]  # vantage → milliseconds, or None if the address was not reached from there
 
 
 class Member(TypedDict):
-    """``member``: name of the Pod. ``error``: empty if its state is known."""
+    """Describe one member of a database with its role and its addresses for clients."""
 
-    member: str
+    member: str  # the name of its Pod
     context: str
     leader: bool
     learner: bool
-    error: str
+    error: str  # why its state is unknown, or ""
     addresses: list[Address]
 
 
 def collect_members(database: Database, clusters: Mapping[str, Mapping[str, Any]], client_port: int) -> list[Member]:
-    """Every member with its addresses.
+    """Return every member of a database with its context, its role and its addresses, which are not yet tested.
 
-    ``clusters``: data plane's context → ``error``, ``samples`` (MemberSample), ``own`` and ``peers``
-    (Services).
+    ``clusters`` maps the context of each data plane to what was read there: its ``error``, the ``samples`` of its
+    members, the Services for clients as ``own``, the peer Services as ``peers``, and perhaps a ``member_list``.
     """
     samples = {sample["pod"]: sample for entry in clusters.values() for sample in entry.get("samples", [])}
     member_list = _get_member_list(clusters)
@@ -63,7 +66,7 @@ def collect_members(database: Database, clusters: Mapping[str, Mapping[str, Any]
 
 
 def _get_member_list(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
-    """Name → entry of the member list, from the first that returned one."""
+    """Return the first member list that a cluster or a member has returned, with its entries by name."""
     lists = [entry["member_list"] for entry in clusters.values() if entry.get("member_list")]
     lists += [
         sample["members"] for entry in clusters.values() for sample in entry.get("samples", []) if sample["members"]
@@ -72,6 +75,7 @@ def _get_member_list(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, dic
 
 
 def _get_error(entry: Mapping[str, Any], sample: Mapping[str, Any] | None) -> str:
+    """Return why a member's state is unknown: an error of its cluster or its query, or a missing Pod, or else ""."""
     if entry.get("error"):
         return str(entry["error"])
     return str(sample["error"]) if sample else "it has no Pod"
@@ -84,8 +88,10 @@ def _get_addresses(
     listed_member: Mapping[str, Any],
     client_port: int,
 ) -> list[Address]:
-    """The best address first: Services for clients, then peer Services, then what it advertises if there are no
-    others."""
+    """Return the valid addresses of a member, with those of Services for clients before those of peer Services.
+
+    The addresses that the member advertises are only used if no Service has an address.
+    """
     urls = [urlsplit(url) for url in listed_member.get("client_urls", [])]
     scheme = urls[0].scheme if urls else "http"
     addresses: list[tuple[str, str, int]] = []
@@ -107,6 +113,10 @@ def _get_addresses(
 def _get_client_addresses(
     service: Mapping[str, Any], sample: Mapping[str, Any] | None, client_port: int
 ) -> list[tuple[str, str, int]]:
+    """Return the kind, host and port of each address of a Service for clients, depending on the Service's type.
+
+    A NodePort Service is reached at the address of the member's node, which ``sample`` has.
+    """
     kind, metadata = service["spec"].get("type"), service["metadata"]
     if kind == "LoadBalancer":
         return [("load_balancer", host, client_port) for host in get_load_balancer_addresses(service)]
@@ -117,7 +127,10 @@ def _get_client_addresses(
 
 
 def _get_peer_addresses(service: Mapping[str, Any], client_port: int) -> list[tuple[str, str, int]]:
-    """The certificate has the name of a link, and not its address."""
+    """Return the kind, host and port of a peer Service: the addresses of its load balancer, or its DNS name.
+
+    For a link the DNS name is always used, because the certificate has the name of a link and not its address.
+    """
     metadata = service["metadata"]
     if service["spec"].get("type") == "LoadBalancer" and LINK_LABEL not in metadata.get("labels", {}):
         return [(PEER, host, client_port) for host in get_load_balancer_addresses(service)]
@@ -125,18 +138,24 @@ def _get_peer_addresses(service: Mapping[str, Any], client_port: int) -> list[tu
 
 
 def sort_members(members: Iterable[Member], left_out: Iterable[str] = ()) -> list[Member]:
-    """The leader first, then members that are reachable, then the others. Members in ``left_out`` contexts are
-    omitted."""
+    """Return the members in the order in which clients should try them, without those in ``left_out`` contexts.
+
+    The leader comes first if it is reachable, then the other reachable members, and then the rest.
+    """
     included = [member for member in members if member["context"] not in set(left_out)]
     return sorted(included, key=lambda member: (not (member["leader"] and is_reached(member)), not is_reached(member)))
 
 
 def is_reached(member: Member, vantage: str = "") -> bool:
+    """Return whether an address of the member was reached from the vantage, or from any vantage if that is ""."""
     return any(_get_fastest_time(address, vantage) is not None for address in member["addresses"])
 
 
 def _get_fastest_time(address: Address, vantage: str) -> float | None:
-    """Milliseconds from a vantage, or the shortest time from any."""
+    """Return the milliseconds to an address from a vantage, or None if the address was not reached from there.
+
+    If ``vantage`` is "", the shortest time from any vantage is returned.
+    """
     times = [
         milliseconds
         for source, milliseconds in address["reached"].items()
@@ -146,7 +165,11 @@ def _get_fastest_time(address: Address, vantage: str) -> float | None:
 
 
 def select_endpoints(members: Iterable[Member], vantage: str = "") -> list[dict[str, Any]]:
-    """One endpoint for each member with an address: the first that is reachable, else the first."""
+    """Choose one address of each member for clients: the first that was reached, or else the first of all.
+
+    Only ``vantage`` counts, or every vantage if it is "". Each endpoint has ``member``, ``context``, ``leader``,
+    ``host``, ``port``, ``scheme`` and ``reached``. Members without an address are left out.
+    """
     endpoints = []
     for member in members:
         reached = [address for address in member["addresses"] if _get_fastest_time(address, vantage) is not None]
@@ -166,7 +189,7 @@ def select_endpoints(members: Iterable[Member], vantage: str = "") -> list[dict[
 
 
 def find_moved_addresses(clusters: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Members that advertise an address that their Service no longer has."""
+    """Return a message for each member that advertises a peer address which its load balancer no longer has."""
     member_list = _get_member_list(clusters)
     pairs = [(context, service) for context, entry in clusters.items() for service in entry.get("peers", [])]
     balanced = [(context, service) for context, service in pairs if service["spec"].get("type") == "LoadBalancer"]
@@ -176,6 +199,10 @@ def find_moved_addresses(clusters: Mapping[str, Mapping[str, Any]]) -> list[str]
 
 
 def _describe_moved_address(context: str, service: Mapping[str, Any], listed: Mapping[str, Mapping[str, Any]]) -> str:
+    """Return a message if the member of a Service advertises an address that the Service does not have, or "".
+
+    A Service without any address is not reported.
+    """
     pod, current = service["spec"]["selector"][POD_NAME_LABEL], get_load_balancer_addresses(service)
     member = listed.get(pod, {})
     advertised = sorted({urlsplit(url).hostname or "" for url in member.get("peer_urls", [])})
@@ -190,7 +217,11 @@ def _describe_moved_address(context: str, service: Mapping[str, Any], listed: Ma
 def find_endpoint_problems(
     members: Sequence[Member], left_out: Iterable[str], database: Database, unanswered: Collection[str] = ()
 ) -> list[str]:
-    """Return the problems for clients, in words. ``unanswered``: the vantages that have not answered in time."""
+    """Return a line for each skipped context, and for each member that clients may be unable to reach.
+
+    ``left_out`` names the marked contexts, and ``unanswered`` the vantages that have not answered in time. If there is
+    neither a member nor a skipped context, the only line says that the members are unknown.
+    """
     problems = [f"{context}: skipped, because it is marked as unavailable" for context in left_out]
     for member in members:
         name = f"{member['context']} {member['member']}"
@@ -211,8 +242,11 @@ def find_endpoint_problems(
 
 
 def estimate_commits(members: Sequence[Member], contexts: Iterable[str]) -> dict[str, float]:
-    """Context → milliseconds that a commit waits for the network: the round trip to the leader, and from there to the
-    nearest other member. Only those in which that was measured."""
+    """Return the milliseconds that a commit waits for the network, for a client in each of these contexts.
+
+    That is the round trip to the leader, plus the round trip from the leader's cluster to the nearest other member. A
+    context is left out if one of these was not measured. The result is empty unless there is exactly one leader.
+    """
 
     def find_fastest(targets: Iterable[Member], vantage: str) -> float | None:
         times = [_get_fastest_time(address, vantage) for member in targets for address in member["addresses"]]

@@ -1,9 +1,9 @@
 # Private to this collection.
-"""The admission policy that protects databases while a context is marked as unavailable. Pure functions.
+"""Make the admission policy that protects databases while a context is marked as unavailable.
 
 The operator reports every write to a marked context as successful but does nothing there, so a change of a database is
-lost in that context without an error. The policy denies such changes. Clusters have their placement in an annotation;
-OpsRequests only name a Cluster, so the names of the affected Clusters are part of the policy.
+lost in that context without an error. The policy denies such changes. Clusters have their placement in an annotation.
+OpsRequests only name a Cluster, so the names of the affected Clusters are part of the policy. The functions are pure.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ ALLOW_ANNOTATION = "kubeblocks.multicluster/allow-while-marked"
 
 _MAX_NAMES = 500  # in one expression. A name has up to 127 characters
 
-# The lists of names are empty here. Each variable may use those above it.
+# The lists of names are empty here, and make_policy fills them. Each variable may use those above it.
 _POLICY = r"""
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -227,10 +227,11 @@ spec:
 def make_policy(
     marked: Sequence[str], affected: Sequence[str], former: Sequence[str] = (), line: Line = CURRENT
 ) -> list[dict[str, Any]]:
-    """The policy and its binding, in the order in which they are created.
+    """Return the ValidatingAdmissionPolicy for marked contexts and its binding, in the order of their creation.
 
-    ``marked``: contexts. ``affected``: Clusters with members there, as namespace/name. ``former``: Clusters that were
-    deleted while they had members there.
+    ``affected`` names the Clusters with members in the ``marked`` contexts, and ``former`` the Clusters that were
+    deleted while they had members there, both as ``namespace/name``. ``line`` is the release series of KubeBlocks,
+    which determines the API groups and versions that the policy matches.
     """
     policy, binding = yaml.safe_load_all(_POLICY)
     for rule in policy["spec"]["matchConstraints"]["resourceRules"]:
@@ -246,8 +247,10 @@ def make_policy(
 
 
 def _make_list(variable: str, names: Sequence[str]) -> list[dict[str, str]]:
-    """The variable with a sorted list of names. An expression may have 100,000 characters, so a long list consists of
-    several variables."""
+    """Return the variables of the policy that define ``variable`` as a sorted list of names.
+
+    An expression may have 100,000 characters, so a long list is put together from several variables.
+    """
     ordered = sorted({name for name in names if name})
     if len(ordered) <= _MAX_NAMES:
         return [{"name": variable, "expression": _format_list(ordered)}]
@@ -257,5 +260,8 @@ def _make_list(variable: str, names: Sequence[str]) -> list[dict[str, str]]:
 
 
 def _format_list(names: Sequence[str]) -> str:
-    """A list in CEL, which does not support JSON's escapes of characters beyond 16 bits."""
+    """Format names as a list in CEL.
+
+    Unicode is not escaped, because CEL does not support JSON's escapes of characters beyond 16 bits.
+    """
     return json.dumps(names, ensure_ascii=False)

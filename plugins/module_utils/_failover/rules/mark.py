@@ -1,8 +1,9 @@
 # Private to this collection.
-"""Decides whether contexts may be marked as unavailable. Pure functions.
+"""Decide whether contexts may be marked as unavailable.
 
-Contexts that are already marked do not change (D3.12): D3.1 to D3.3 are checked again, and their verdicts are ignored.
-If no new context is marked, the operator does not restart, so what a restart needs is not checked.
+A context that is already marked stays marked. Its name, its identity and duplicates of its cluster are checked again,
+but its verdict is ignored. If no new context is marked, the operator does not restart, so what a restart needs is not
+checked. The functions are pure.
 """
 
 from __future__ import annotations
@@ -22,21 +23,21 @@ from ..._kubeblocks.rules.quorum import LOST, NO_SPARE
 from ..._report import FatalFinding, Finding, shorten_list
 from .other_contexts import OTHER_UNREACHABLE, UNREACHABLE, check_other_contexts
 
-# Nobody may accept these. Tests and comments refer to the rules by their numbers.
-UNKNOWN_CONTEXT = "failover.unknown_context"  # D3.1
-IDENTITY = "failover.identity"  # D3.2
-CONTEXT_DUPLICATE = "failover.context_duplicate"  # D3.3
-NO_DATA_PLANE_LEFT = "failover.no_data_plane_left"  # D3.4
-NOT_DEAD = "failover.not_dead"  # D3.5
-OPERATION_IN_PROGRESS = "failover.operation_in_progress"  # D3.7
-RELEASE_DIFFERS = "failover.release_differs"  # D3.9
-# D8: users can accept these by id, for one run.
-OTHER_ADDRESS = "failover.other_address"  # D3.2, only while the cluster is unreachable
-MAJORITY_MARKED = "failover.majority_marked"  # D3.4
-WEAK_EVIDENCE = "failover.weak_evidence"  # D3.5, D4.5
-QUORUM_LOST, NO_SPARE_RISK = "failover.quorum_lost", "failover.no_spare"  # D3.6
-STUCK_OPERATION = "failover.stuck_operation"  # D3.7
-MULTIPLE = "failover.multiple"  # D3.10
+# The ids of refusals that nobody may accept.
+UNKNOWN_CONTEXT = "failover.unknown_context"
+IDENTITY = "failover.identity"
+CONTEXT_DUPLICATE = "failover.context_duplicate"
+NO_DATA_PLANE_LEFT = "failover.no_data_plane_left"
+NOT_DEAD = "failover.not_dead"
+OPERATION_IN_PROGRESS = "failover.operation_in_progress"
+RELEASE_DIFFERS = "failover.release_differs"
+# The ids of risks, which users can accept for one run.
+OTHER_ADDRESS = "failover.other_address"  # only reported while the cluster is unreachable
+MAJORITY_MARKED = "failover.majority_marked"
+WEAK_EVIDENCE = "failover.weak_evidence"  # failback uses this id too
+QUORUM_LOST, NO_SPARE_RISK = "failover.quorum_lost", "failover.no_spare"
+STUCK_OPERATION = "failover.stuck_operation"
+MULTIPLE = "failover.multiple"
 RISKS = (
     OTHER_ADDRESS,
     MAJORITY_MARKED,
@@ -67,58 +68,56 @@ _NOT_DEAD_MESSAGES = {
 
 @dataclass(frozen=True)
 class AffectedDatabase:
-    """A database with members in a context. ``contexts``: all contexts with its members. ``quorum``: QuorumState as a
-    dictionary if all planned contexts are lost, None if it cannot be calculated. ``operations``: running OpsRequests.
-    ``has_pending_change``: whether the operator has not observed the latest change of its Cluster. ``is_unknown``:
-    whether no member of an etcd returned the member list."""
+    """Describe what a mark would mean for one database: where its members are, and which quorum is left."""
 
     name: str
-    contexts: Sequence[str]
+    contexts: Sequence[str]  # all contexts that have members of this database
+    # Its QuorumState as a dictionary, without all contexts that will be marked. None if that cannot be calculated.
     quorum: Mapping[str, Any] | None = None
-    operations: Sequence[str] = ()
-    has_pending_change: bool = False
-    is_unknown: bool = False
+    operations: Sequence[str] = ()  # its running OpsRequests
+    has_pending_change: bool = False  # whether the operator has not yet observed the latest change of its Cluster
+    is_unknown: bool = False  # whether its quorum is unknown, because no member returned the member list
 
 
 @dataclass(frozen=True)
 class MarkFacts:
-    """``control``: the control plane's context. ``operator_contexts``: contexts in the operator's arguments.
-    ``credentials``: contexts in its kubeconfig. ``marked``: contexts that are marked now. ``identities``: of every
-    context and the control plane. ``has_control_plane_view``: whether a Pod of the control plane was queried.
-    ``release_problem``: why more would change than the list of marked contexts, empty if not. ``may_be_control_plane``:
-    contexts that may be the control plane's own cluster. ``public_cas``: hashes of CAs that sign for anybody.
-    ``not_responding``: contexts whose API server responds to nobody now."""
+    """Hold all facts about the operator, the clusters and the databases that decide whether a mark is allowed."""
 
-    control: str
-    operator_contexts: Sequence[str]
-    credentials: Collection[str]
-    marked: Sequence[str]
-    identities: Mapping[str, ContextIdentity]
+    control: str  # the context of the control plane
+    operator_contexts: Sequence[str]  # the contexts in the operator's arguments
+    credentials: Collection[str]  # the contexts in the operator's kubeconfig
+    marked: Sequence[str]  # the contexts that are marked now
+    identities: Mapping[str, ContextIdentity]  # by context, including that of the control plane
     verdicts: Mapping[str, str]
-    has_control_plane_view: bool
+    has_control_plane_view: bool  # whether a Pod of the control plane was queried
     databases: Sequence[AffectedDatabase] = ()
-    release_problem: str = ""
-    may_be_control_plane: Collection[str] = ()
-    public_cas: Collection[str] = ()
-    not_responding: Collection[str] = ()
+    release_problem: str = ""  # why an update of the operator would change more than the marked contexts, or ""
+    may_be_control_plane: Collection[str] = ()  # contexts that are allowed to be the control plane's own cluster
+    public_cas: Collection[str] = ()  # the hashes of CAs that sign for anybody
+    not_responding: Collection[str] = ()  # the contexts whose API server responds to no vantage now
     restored_by_mark: Collection[str] = ()  # the databases that only lack Pods: see missing_pods.py
 
     def get_identity(self, context: str) -> ContextIdentity:
+        """Return the recorded and the observed identity of a context, or an empty identity if it is unknown."""
         return self.identities.get(context, ContextIdentity())
 
 
 @dataclass(frozen=True)
 class _Change:
-    """In the operator's order. ``known``: requested contexts that the operator has. ``to_mark``: those that are not
-    marked yet. ``remaining``: data planes that stay unmarked."""
+    """Describe what a request for marks would change, as lists of contexts in the operator's order."""
 
-    known: Sequence[str]
-    to_mark: Sequence[str]
-    remaining: Sequence[str]
+    known: Sequence[str]  # the requested contexts that the operator has
+    to_mark: Sequence[str]  # the known contexts that are not marked yet
+    remaining: Sequence[str]  # the data planes that stay unmarked
 
 
 def check_mark(marked_after: Sequence[str], facts: MarkFacts, purpose: str = FAILURE) -> list[Finding]:
-    """All refusals, by rule and then in the order of the operator's contexts."""
+    """Return all refusals to mark contexts as unavailable, or an empty list if nothing speaks against it.
+
+    ``marked_after`` names the contexts that are to be marked in the end. With the ``purpose`` maintenance, a cluster
+    that responds may be marked too. The refusals are sorted by check, and then in the order of the operator's contexts.
+    They include risks, whether or not the user has accepted them.
+    """
     change = _get_change(marked_after, facts)
     return [
         *_check_names(marked_after, change, facts),
@@ -136,11 +135,12 @@ def check_mark(marked_after: Sequence[str], facts: MarkFacts, purpose: str = FAI
 
 
 def find_unknown_risks(accepted: Iterable[str]) -> list[str]:
-    """D8: ids that are not risks, so that accepting them would have no effect."""
+    """Return the accepted ids that are not risks of a failover, so that accepting them would have no effect."""
     return [risk for risk in accepted if risk not in RISKS]
 
 
 def _get_change(marked_after: Sequence[str], facts: MarkFacts) -> _Change:
+    """Determine which of the operator's contexts are requested, which get a new mark, and which stay unmarked."""
     known = [context for context in facts.operator_contexts if context in marked_after]
     to_mark = [context for context in known if context not in facts.marked]
     return _Change(
@@ -153,6 +153,7 @@ def _get_change(marked_after: Sequence[str], facts: MarkFacts) -> _Change:
 
 
 def _check_names(marked_after: Sequence[str], change: _Change, facts: MarkFacts) -> list[Finding]:
+    """Return a refusal for each needed context that is missing in the operator's arguments or kubeconfig."""
     # A restarted operator looks up all its contexts, and needs every marked one in its arguments.
     looked_up = [*facts.operator_contexts, *facts.marked] if change.to_mark else []
     names = dict.fromkeys([*looked_up, *change.known, *marked_after])
@@ -182,6 +183,7 @@ def _check_names(marked_after: Sequence[str], change: _Change, facts: MarkFacts)
 
 
 def _check_control_plane(facts: MarkFacts) -> list[Finding]:
+    """Return a refusal if the identity of the control plane is unknown, or differs from the recorded one."""
     identity = facts.get_identity(facts.control)
     uid = identity.uid
     recorded_uid = (identity.recorded or {}).get("uid") or uid
@@ -204,6 +206,7 @@ def _check_control_plane(facts: MarkFacts) -> list[Finding]:
 
 
 def _check_identities(change: _Change, facts: MarkFacts) -> list[Finding]:
+    """Return a refusal for each context to mark that may not be the recorded cluster, or is the control plane."""
     control = facts.get_identity(facts.control).uid
     findings: list[Finding] = []
     # Contexts that are already marked must not prevent others from being marked. failback checks them.
@@ -217,7 +220,7 @@ def _check_identities(change: _Change, facts: MarkFacts) -> list[Finding]:
 
 
 def _check_duplicates(facts: MarkFacts) -> list[Finding]:
-    """Two contexts that lead to the same cluster, whether or not they are to be marked."""
+    """Return refusals for contexts that lead to the same cluster, whether or not they are to be marked."""
     names = dict.fromkeys([facts.control, *facts.operator_contexts, *facts.identities])
     uids = {name: facts.get_identity(name).uid for name in names}
     planes = {name: "control" if name == facts.control else "data" for name in names}
@@ -232,6 +235,7 @@ def _check_duplicates(facts: MarkFacts) -> list[Finding]:
 
 
 def _check_majority(change: _Change, facts: MarkFacts) -> list[Finding]:
+    """Return a refusal if new marks would leave no data plane unmarked, or no majority of all clusters."""
     total, remaining = len(facts.operator_contexts), len(change.remaining)
     if not change.to_mark:
         return []
@@ -263,6 +267,10 @@ def _check_majority(change: _Change, facts: MarkFacts) -> list[Finding]:
 
 
 def _check_verdicts(change: _Change, facts: MarkFacts, purpose: str) -> list[Finding]:
+    """Return a refusal for each context to mark that is not known to be unreachable.
+
+    For maintenance, a context that responds is allowed too, and only an uncertain verdict is refused.
+    """
     accepted_verdicts = (*UNREACHABLE, ALIVE, DATA_DOWN) if purpose == MAINTENANCE else UNREACHABLE
     verdicts = {context: facts.verdicts.get(context, UNKNOWN) for context in change.to_mark}
     return [
@@ -275,6 +283,10 @@ def _check_verdicts(change: _Change, facts: MarkFacts, purpose: str) -> list[Fin
 
 
 def _refuse_weak_evidence(context: str, verdict: str, *, has_control_plane_view: bool) -> Finding:
+    """Return the refusal for a context whose verdict is uncertain.
+
+    The user can only accept that refusal if a Pod of the control plane was queried.
+    """
     return (Finding if has_control_plane_view else FatalFinding)(
         WEAK_EVIDENCE if has_control_plane_view else NOT_DEAD,
         context,
@@ -290,7 +302,7 @@ def _refuse_weak_evidence(context: str, verdict: str, *, has_control_plane_view:
 
 
 def _list_affected(change: _Change, facts: MarkFacts) -> list[tuple[AffectedDatabase, list[str]]]:
-    """Databases with members in newly marked contexts, and these contexts."""
+    """Return each database that has members in newly marked contexts, together with those contexts."""
     affected = [
         (database, [context for context in change.to_mark if context in database.contexts])
         for database in facts.databases
@@ -302,6 +314,10 @@ def _list_affected(change: _Change, facts: MarkFacts) -> list[tuple[AffectedData
 
 
 def _check_quorums(change: _Change, facts: MarkFacts) -> list[Finding]:
+    """Return a risk for each affected database that would have no quorum, or no spare during a pending change.
+
+    An unknown quorum counts as lost. A database that only lacks Pods is skipped, because the mark restores it.
+    """
     findings: list[Finding] = []
     for database, contexts in _list_affected(change, facts):
         if database.name in facts.restored_by_mark:
@@ -334,8 +350,11 @@ def _check_quorums(change: _Change, facts: MarkFacts) -> list[Finding]:
 
 
 def _check_operations(change: _Change, facts: MarkFacts) -> list[Finding]:
-    """An operation that waits only for unreachable contexts never ends, so users may accept it. Others must not be
-    accepted."""
+    """Return a refusal for each database that has running OpsRequests and members in a context to mark.
+
+    An operation that waits only for unreachable contexts never ends, so users may accept that refusal. They cannot
+    accept the others.
+    """
 
     def refusal(database: AffectedDatabase, contexts: Sequence[str]) -> Finding:
         is_endless = all(facts.verdicts.get(context) in UNREACHABLE for context in contexts)
@@ -354,6 +373,7 @@ def _check_operations(change: _Change, facts: MarkFacts) -> list[Finding]:
 
 
 def _check_unreachable(change: _Change, facts: MarkFacts) -> list[Finding]:
+    """Return a risk for each unreachable context that would stay unmarked, if the operator has to restart."""
     if not change.to_mark:
         return []
     verdicts = {name: facts.verdicts.get(name, UNKNOWN) for name in change.remaining}
@@ -361,6 +381,7 @@ def _check_unreachable(change: _Change, facts: MarkFacts) -> list[Finding]:
 
 
 def _check_release(facts: MarkFacts) -> list[Finding]:
+    """Return a refusal if the update of the operator would change more than the list of marked contexts."""
     if not facts.release_problem:
         return []
     return [
@@ -375,6 +396,7 @@ def _check_release(facts: MarkFacts) -> list[Finding]:
 
 
 def _check_count(change: _Change, facts: MarkFacts) -> list[Finding]:
+    """Return a risk if more than one context would get a new mark in this run."""
     if len(change.to_mark) < 2:
         return []
     remaining = f"{len(change.remaining)} of {len(facts.operator_contexts)} data planes would be left"

@@ -1,7 +1,7 @@
 # Private to this collection.
-"""Decides whether a database only lacks Pods, which the operator creates once the dead clusters are marked.
+"""Decide whether a database only lacks Pods, which the operator creates once the dead clusters are marked.
 
-Pure functions.
+The functions are pure.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from ..._kubeblocks.rules.quorum import quorum
 
 @dataclass(frozen=True)
 class Survivors:
-    """The members of a database in the clusters that stay unmarked."""
+    """Count the members of a database in the clusters that stay unmarked."""
 
     replicas: int  # all its members, also those in marked clusters
     has_quorum: bool
@@ -22,17 +22,20 @@ class Survivors:
 
     @property
     def are_enough(self) -> bool:
+        """Return whether the running members, together with those that only lack a Pod, would be a quorum."""
         return self.running + self.without_pod >= quorum(self.replicas)
 
     @property
     def lack_only_pods(self) -> bool:
+        """Return whether the database has no quorum now, and would have enough members with its missing Pods."""
         return not self.has_quorum and self.without_pod > 0 and self.are_enough
 
 
 def is_restored_by_mark(own: Survivors, coordinator: Survivors | None) -> bool:
     """Decide whether a database that cannot write will do so when the operator has created the missing Pods.
 
-    ``coordinator``: the same for the database in which it keeps its keys, if it has one.
+    ``own`` counts the members of that database. ``coordinator`` counts the members of its coordinator, and is None if
+    the database has no coordinator.
     """
     if coordinator is None or coordinator.has_quorum:
         return own.lack_only_pods

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The command that a person can copy after a refusal. Pure functions."""
+"""Suggest the command that a person can copy after ``failover`` or ``failback`` was refused.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,11 @@ _OPTIONS: dict[str, Any] = {
 
 
 def suggest_command(params: Mapping[str, Any], refusals: Sequence[Finding], *, is_check: bool) -> list[str]:
-    """A sentence and the command. ``params``: of context_mark. Risks are only accepted if that is all it takes."""
+    """Return two lines: a sentence of advice, and the command that repeats a refused run with the same options.
+
+    ``params`` are the options of the module ``context_mark``. The command accepts the refusals only if all of them are
+    risks, so that nothing is accepted while something must be repaired. ``is_check`` adds ``--check``.
+    """
     is_acceptable = all(each.acceptable for each in refusals)
     accept = [*params["accept"], *(each.id for each in refusals if is_acceptable)]
     options = {**params, "accept": list(dict.fromkeys(accept))}

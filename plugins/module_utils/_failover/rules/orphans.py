@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Finds orphans: objects in a returned context whose Cluster no longer has them. Pure functions.
+"""Find orphans: objects in a returned context that their Cluster no longer has.
 
 Objects that all members share exist in every context of a placement, even without a member there. A member stays where
-it is if the placement is reordered. Neither are orphans.
+it is if the placement is reordered. Neither of these is an orphan. The functions are pure.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from ..._kubeblocks.rules.services import DATABASE_LABEL
 # Objects with this label are kept.
 ADOPTED_LABEL = {"kubeblocks.multicluster/adopted": "true"}
 KUBEBLOCKS_LABEL = {"app.kubernetes.io/managed-by": "kubeblocks"}
-# In KubeBlocks 0.9, the Service and the ConfigMap of an InstanceSet only have this one.
+# In KubeBlocks 0.9, the Service and the ConfigMap of an InstanceSet only have this label.
 INSTANCE_SET_LABEL = {"workloads.kubeblocks.io/managed-by": "InstanceSet"}
 # Kind → apiVersion, in the order of deletion: addresses first, data last.
 KINDS = {
@@ -38,8 +38,8 @@ KINDS = {
 CLAIM_KIND = "PersistentVolumeClaim"
 _MEMBER_KINDS = ("Pod", CLAIM_KIND)
 _NO_MEMBERS = "its database was deleted"
-# KubeBlocks creates one of these for all Clusters of a definition in a namespace. It has the labels of the Cluster that
-# updated it last.
+# KubeBlocks creates one object of each of these kinds for all Clusters of a definition in a namespace. The object has
+# the labels of the Cluster that updated it last.
 SHARED_KINDS = ("RoleBinding", "ServiceAccount")
 _INSTANCE = "app.kubernetes.io/instance"
 _WORKLOAD = "workloads.kubeblocks.io/instance"
@@ -47,16 +47,16 @@ _WORKLOAD = "workloads.kubeblocks.io/instance"
 
 @dataclass(frozen=True)
 class Cluster:
-    """The placement of a Cluster in the control plane, and its components by name. Their ``replicas`` are the number of
-    possible ordinals, which is higher than the number of members if some are offline."""
+    """Describe a Cluster of the control plane by its placement and its components."""
 
     placement: Sequence[str] = ()
+    # By name. Here ``replicas`` is the number of possible ordinals, which includes members that are offline.
     components: Mapping[str, Database] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
 class Orphan:
-    """An object without an owner, and the reason."""
+    """Name an object in a data plane that its Cluster no longer has, and say why it is an orphan."""
 
     kind: str
     namespace: str
@@ -66,6 +66,7 @@ class Orphan:
 
     @property
     def key(self) -> str:
+        """Return the ``namespace/name`` of the orphan."""
         return f"{self.namespace}/{self.name}"
 
     def __str__(self) -> str:
@@ -73,10 +74,10 @@ class Orphan:
 
 
 def find_orphans(objects: Iterable[Mapping[str, Any]], clusters: Mapping[str, Cluster], context: str) -> list[Orphan]:
-    """The orphans, in the order in which they can be deleted.
+    """Return the orphans among the objects of one context, in the order in which they can be deleted.
 
-    ``objects``: objects of a context with ``kind`` and ``metadata``, Services also with ``spec``. ``clusters``:
-    Clusters of the control plane by namespace/name. ``context``: its name for the operator.
+    Each object needs ``kind`` and ``metadata``, and a Service also its ``spec``. ``clusters`` has the Clusters of the
+    control plane by ``namespace/name``. ``context`` is the name by which the operator knows the context.
     """
     orphans = [_make_orphan(body, reason) for body in objects if (reason := _find_reason(body, clusters, context))]
     order = list(KINDS)
@@ -84,6 +85,7 @@ def find_orphans(objects: Iterable[Mapping[str, Any]], clusters: Mapping[str, Cl
 
 
 def _make_orphan(body: Mapping[str, Any], reason: str) -> Orphan:
+    """Return an Orphan with the kind, namespace, name and UID of an object, and the given reason."""
     metadata = body["metadata"]
     return Orphan(body["kind"], metadata["namespace"], metadata["name"], reason, metadata["uid"])
 
@@ -91,11 +93,15 @@ def _make_orphan(body: Mapping[str, Any], reason: str) -> Orphan:
 def find_remains(
     objects: Mapping[str, Sequence[Mapping[str, Any]]], clusters: Mapping[str, Cluster], kept: str
 ) -> dict[str, list[Orphan]]:
-    """Context → what deleted Clusters have left there, without those that have a Pod or a volume in any context.
+    """Return what deleted Clusters have left in the data planes, as a list of orphans for each context.
 
-    ``objects``: context → objects as in find_orphans, of all data planes, and this collection's Services for clients.
-    Those of the workload ``kept`` (namespace/name) stay, because it may be created again for the same clients. Kinds
-    that Clusters share stay, because one that is not taken over yet may need them."""
+    Contexts without such objects are left out. A Cluster that still has a Pod or a volume in any context keeps all its
+    objects. Kinds that Clusters share stay too, because a Cluster that is not taken over yet may need them.
+
+    ``objects`` maps every data plane to its objects as for ``find_orphans``, and to this collection's Services for
+    clients. The Services of the workload ``kept`` (``namespace/name``) stay, because that database may be created again
+    for the same clients.
+    """
     members = [body for bodies in objects.values() for body in bodies if body["kind"] in _MEMBER_KINDS]
     in_use = {"", *clusters, *map(_get_cluster, members)}
     served = {kept, *map(_get_workload, members)}
@@ -113,26 +119,26 @@ def find_remains(
 
 
 def _get_served(body: Mapping[str, Any]) -> str:
-    """Namespace/name of the workload to which a Service of this collection leads clients. Empty for other objects."""
+    """Return the workload to which a Service for clients leads, as ``namespace/name``, or "" for other objects."""
     metadata = body["metadata"]
     workload = (metadata.get("labels") or {}).get(DATABASE_LABEL, "")
     return f"{metadata['namespace']}/{workload}" if workload else ""
 
 
 def _get_workload(body: Mapping[str, Any]) -> str:
-    """Namespace/name of the workload of a Pod or volume."""
+    """Return the ``namespace/name`` of the workload that a Pod or a volume belongs to."""
     return f"{_get_cluster(body)}-{(body['metadata'].get('labels') or {}).get(COMPONENT_LABEL, '')}"
 
 
 def _get_cluster(body: Mapping[str, Any]) -> str:
-    """Namespace/name of the Cluster of an object. Empty if it does not name one."""
+    """Return the ``namespace/name`` of the Cluster in an object's labels, or "" if they name no Cluster."""
     metadata = body["metadata"]
     name = (metadata.get("labels") or {}).get(_INSTANCE, "")
     return f"{metadata['namespace']}/{name}" if name else ""
 
 
 def _find_reason(body: Mapping[str, Any], clusters: Mapping[str, Cluster], context: str) -> str:
-    """Why an object is an orphan. Empty if it is not, or if that is uncertain."""
+    """Return why an object is an orphan, or "" if it is not an orphan or that is uncertain."""
     metadata = body["metadata"]
     labels, namespace = metadata.get("labels") or {}, metadata["namespace"]
     # The operator records the placement in an annotation. Objects without it were created by another operator, such as
@@ -156,11 +162,15 @@ def _find_reason(body: Mapping[str, Any], clusters: Mapping[str, Cluster], conte
 
 
 def _select_namespace(clusters: Mapping[str, Cluster], namespace: str) -> list[Cluster]:
+    """Return the Clusters that are in one namespace."""
     return [cluster for key, cluster in clusters.items() if key.partition("/")[0] == namespace]
 
 
 def _find_workload_reason(workload: str, clusters: Iterable[Cluster], context: str) -> str:
-    """For objects that are labelled only with their workload, such as the headless Service."""
+    """Return why an object that is labelled only with its workload is an orphan, or "" if it is not.
+
+    The headless Service is such an object.
+    """
     owners = [
         cluster for cluster in clusters if workload in [database.workload for database in cluster.components.values()]
     ]
@@ -170,7 +180,8 @@ def _find_workload_reason(workload: str, clusters: Iterable[Cluster], context: s
 
 
 def _find_component_reason(body: Mapping[str, Any], component: str, cluster: Cluster) -> str:
-    if not component:  # belongs to the whole Cluster
+    """Return why an object is an orphan if its component or its member no longer exists, and otherwise ""."""
+    if not component:  # the object belongs to the whole Cluster
         return ""
     database = cluster.components.get(component)
     if database is None:
@@ -182,7 +193,7 @@ def _find_component_reason(body: Mapping[str, Any], component: str, cluster: Clu
 
 
 def get_pod_name(body: Mapping[str, Any]) -> str:
-    """The Pod of the member that an object belongs to. Empty for shared objects."""
+    """Return the name of the member's Pod that a Pod, Service or volume belongs to, or "" for shared objects."""
     metadata, kind = body["metadata"], body["kind"]
     if kind == "Pod":
         return str(metadata["name"])
@@ -194,6 +205,9 @@ def get_pod_name(body: Mapping[str, Any]) -> str:
 
 
 def _get_ordinal(pod: str, database: Database) -> int | None:
-    """The ordinal of a member. None if its name has another form, as with instance templates."""
+    """Return the number at the end of a member's name, or None if the name has another form.
+
+    Members of instance templates have such other names.
+    """
     number = pod.removeprefix(f"{database.workload}-")
     return int(number) if number != pod and number.isdecimal() else None

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Whether the operator will start after a change of the marks. Pure functions."""
+"""Decide whether an unreachable, unmarked context would keep the operator from starting again.
+
+The operator restarts after each change of the marks. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -8,13 +11,16 @@ from collections.abc import Collection, Mapping
 from ..._health.rules.verdict import API_DOWN, DEAD
 from ..._report import Finding
 
-OTHER_UNREACHABLE = "failover.other_unreachable"  # D3.8; users can accept it
+OTHER_UNREACHABLE = "failover.other_unreachable"  # a risk, which users can accept
 UNREACHABLE = (DEAD, API_DOWN)  # the operator does not start while such a context is not marked
 
 
 def check_other_contexts(verdicts: Mapping[str, str], not_responding: Collection[str]) -> list[Finding]:
-    """``verdicts``: of all contexts that stay unmarked. ``not_responding``: those that do not respond now, whatever
-    their verdict."""
+    """Return a risk for each context that stays unmarked and is unreachable, so the operator would not start.
+
+    ``verdicts`` has the verdict of every context that stays unmarked. ``not_responding`` names the contexts that do not
+    respond now, whatever their verdict.
+    """
     return [
         Finding(
             OTHER_UNREACHABLE,

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Decides whether the operator works, from its Deployments, Pods, leaders and metrics. Pure functions."""
+"""Decide whether the operator works, from its Deployments, Pods, leaders and metrics.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -17,17 +20,20 @@ CONTROLLERS = ("component", "instanceset")
 
 @dataclass(frozen=True)
 class Progress:
-    """``missing``: missing steps in words. ``reached``: completed steps. ``is_counted``: whether metrics were
-    available. ``restarts``: of the operator's containers."""
+    """Describe how far the operator has come after a change of its marked contexts."""
 
-    missing: tuple[str, ...]
-    reached: frozenset[str]
-    is_counted: bool
-    restarts: int = 0
+    missing: tuple[str, ...]  # a message for each step that is not complete
+    reached: frozenset[str]  # the names of the completed steps
+    is_counted: bool  # whether reconciliations could be counted, which needs metrics and at least one database
+    restarts: int = 0  # the sum over the operator's containers
 
 
 def get_progress(rollout: Mapping[str, Any], marked: Sequence[str]) -> Progress:
-    """D3.11: both Deployments have the new list, their new Pods are ready and lead, and the controllers reconcile."""
+    """Return which steps of its rollout the operator has completed, and which are missing.
+
+    The operator works when both Deployments have the list ``marked``, their new Pods are ready and lead, and the
+    controllers have reconciled something. ``rollout`` is the result of ``read_rollout``.
+    """
     deployments, missing = rollout["deployments"], []
     reached = set()
     outdated = [_get_name(body) for body in deployments if get_flag(get_arguments(body), DISABLED_FLAG) != list(marked)]
@@ -47,10 +53,10 @@ def get_progress(rollout: Mapping[str, Any], marked: Sequence[str]) -> Progress:
         missing.append(f"{', '.join(leaderless)}: no new Pod is the leader yet")
     elif deployments:
         reached.add(LEADER)
-    # Without a database they have nothing to reconcile.
+    # Without a database, the controllers have nothing to reconcile.
     reconcile_counts = rollout["reconciled"] if rollout["databases"] else None
     idle = [name for name in CONTROLLERS if reconcile_counts is not None and not reconcile_counts.get(name)]
-    # Only the new Pods count.
+    # Only reconciliations of the new Pods count, so the other steps must be complete first.
     if idle or missing:
         missing += [f"the controllers {', '.join(idle)} have not reconciled anything yet"] if idle else []
     elif reconcile_counts is not None:
@@ -59,7 +65,7 @@ def get_progress(rollout: Mapping[str, Any], marked: Sequence[str]) -> Progress:
 
 
 def is_rolled_out(deployment: Mapping[str, Any]) -> bool:
-    """Whether all Pods of a Deployment are new and ready, and no old one is left."""
+    """Return whether all Pods of a Deployment are up to date and ready, and no old Pod is left."""
     status, replicas = deployment.get("status", {}), deployment["spec"].get("replicas", 1)
     return bool(
         status.get("observedGeneration") == deployment["metadata"]["generation"]
@@ -69,8 +75,10 @@ def is_rolled_out(deployment: Mapping[str, Any]) -> bool:
 
 
 def _has_leader(deployment: Mapping[str, Any], rollout: Mapping[str, Any]) -> bool:
-    """Whether a Pod with the current arguments of the Deployment is the leader. It may have other containers too, which
-    a service mesh adds."""
+    """Return whether a Pod with the current arguments of the Deployment holds a leader's Lease.
+
+    Only the Deployment's own containers are compared, because a service mesh may add others to the Pod.
+    """
     names = {container["name"] for container in deployment["spec"]["template"]["spec"]["containers"]}
     current_pods = [
         pod["metadata"]["name"]
@@ -83,4 +91,5 @@ def _has_leader(deployment: Mapping[str, Any], rollout: Mapping[str, Any]) -> bo
 
 
 def _get_name(body: Mapping[str, Any]) -> str:
+    """Return the name of a Kubernetes object."""
     return str(body["metadata"]["name"])

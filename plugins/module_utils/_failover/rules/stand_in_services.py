@@ -1,9 +1,9 @@
 # Private to this collection.
-"""Services that replace those of unavailable members while their context is marked. Pure functions.
+"""Make the stand-in Services that replace those of unavailable members while their context is marked.
 
 If peers use load balancers, KubeBlocks needs the address of every member. If one Service is unreachable, KubeBlocks
 stops reconciling the database but still reports it as healthy. With a Service of the same name and address in another
-context, it reports the true status.
+context, it reports the true status. The functions are pure.
 """
 
 from __future__ import annotations
@@ -19,7 +19,10 @@ ABSENT_CLASS = "kubeblocks.multicluster/absent"  # a load balancer class that no
 
 
 def needs_stand_ins(cluster: Mapping[str, Any] | None, component: str) -> bool:
-    """Whether each peer of a component has its own load balancer, only in the context of the member."""
+    """Return whether each member of a component has a load balancer that exists only in its own context.
+
+    Only such a component needs stand-in Services when a context is marked.
+    """
     components = ((cluster or {}).get("spec") or {}).get("componentSpecs") or []
     specs = [each for each in components if each["name"] == component]
     services = [service for each in specs for service in each.get("services") or []]
@@ -27,12 +30,16 @@ def needs_stand_ins(cluster: Mapping[str, Any] | None, component: str) -> bool:
 
 
 def choose_host(database: Database, marked: Collection[str]) -> str:
-    """The context for the stand-in Services: the first of the placement that is not marked. Empty if there is none."""
+    """Return the context for a database's stand-in Services: the first unmarked one of its placement, or ""."""
     return next((context for context in database.placement if context not in marked), "")
 
 
 def make_stand_in(database: Database, pod: str, sibling: Mapping[str, Any], port: int) -> dict[str, Any]:
-    """The Service of an unavailable member, copied from that of another one. It selects a Pod that does not exist."""
+    """Return the stand-in Service for an unavailable member, modelled on the Service of another member.
+
+    ``sibling`` is that other Service, of whose ports only ``port`` is kept. The stand-in selects a Pod that does not
+    exist in its cluster, and has a load balancer class that no controller serves.
+    """
     labels = sibling["metadata"].get("labels") or {}
     context = database.get_context(pod)
     ports = [_copy_port(entry) for entry in sibling["spec"]["ports"] if entry["port"] == port]
@@ -58,15 +65,19 @@ def make_stand_in(database: Database, pod: str, sibling: Mapping[str, Any], port
 
 
 def make_address_status(address: str) -> dict[str, Any]:
-    """The status with the last known address of the member."""
+    """Return the status of a Service whose load balancer has the given IP address or host name.
+
+    A stand-in Service gets this status with the last known address of its member.
+    """
     numeric = address.replace(".", "").isdigit() or ":" in address
     return {"loadBalancer": {"ingress": [{"ip" if numeric else "hostname": address}]}}
 
 
 def select_superfluous(stand_ins: Sequence[Mapping[str, Any]], kept: Collection[str]) -> list[Mapping[str, Any]]:
-    """Stand-in Services that are no longer needed. ``kept``: names of those that are."""
+    """Return the stand-in Services that are no longer needed, because their names are not in ``kept``."""
     return [body for body in stand_ins if body["metadata"]["name"] not in kept]
 
 
 def _copy_port(entry: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the name, number, protocol and target of a Service's port, without its node port."""
     return {key: entry[key] for key in ("name", "port", "protocol", "targetPort") if key in entry}

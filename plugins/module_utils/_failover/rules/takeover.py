@@ -1,7 +1,8 @@
 # Private to this collection.
-"""Which of the databases that a lost control plane has left can be managed by a new one. Pure functions.
+"""Decide which databases of a lost control plane can be managed by a new control plane.
 
-The operator would start another member wherever it does not find the one that it expects.
+The checks are needed because the operator would start another member wherever it does not find the member that it
+expects. The functions are pure.
 """
 
 from __future__ import annotations
@@ -22,15 +23,18 @@ Objects = Mapping[str, Sequence[Mapping[str, Any]]]  # context → its objects o
 
 
 class FoundMember(NamedTuple):
-    """A Pod or the volume of a member."""
+    """Name a member whose Pod or volume exists, and the context in which it was found."""
 
     pod: str
     context: str
 
 
 def find_renamed_contexts(objects: Objects) -> list[str]:
-    """Contexts that had another name in KubeBlocks, a line each. The record of names was in the lost control plane.
-    Anybody can annotate a Pod, so other names do not count where members have the present one."""
+    """Return a message for each context whose members are annotated with another name of that context.
+
+    The annotations of Pods and volumes are the only source, because the record of names was in the lost control plane.
+    Anybody can annotate a Pod, so other names do not count in a context in which a member has the present name.
+    """
     names = {
         (context, recorded)
         for context, bodies in objects.items()
@@ -46,6 +50,7 @@ def find_renamed_contexts(objects: Objects) -> list[str]:
 
 
 def find_members(database: Database, objects: Objects) -> list[FoundMember]:
+    """Return the members of a database that have a Pod or a volume among the objects, sorted by name."""
     members = {
         FoundMember(get_pod_name(body), context)
         for context, bodies in objects.items()
@@ -58,10 +63,13 @@ def find_members(database: Database, objects: Objects) -> list[FoundMember]:
 
 
 def find_misfits(database: Database, found: Sequence[FoundMember]) -> list[str]:
-    """Why the Cluster must not be created, a line each. ``database``: as it would be. ``found``: what exists.
+    """Return the reasons why a Cluster must not be created for existing members, or an empty list if it may.
 
-    Somebody may have created Pods with the labels of a member. So a member that is in its place counts, and another one
-    of its name does not, nor does one with a name that no member can have.
+    ``database`` describes the Cluster that would be created, and ``found`` lists the members that exist. A member must
+    not be in another context than the placement says, or be superfluous, and more than half of the members must exist.
+
+    Somebody may have created Pods with the labels of a member. So if a member is in its place, another Pod of its name
+    is ignored. So is a Pod with a name that no member can have.
     """
     fitting = {pod for pod, context in found if pod in database.pods and database.get_context(pod) == context}
     lines = [
@@ -79,9 +87,10 @@ def find_misfits(database: Database, found: Sequence[FoundMember]) -> list[str]:
 
 
 def update_owners(body: Mapping[str, Any], owners: Mapping[Key, str]) -> list[dict[str, Any]]:
-    """The object's ownerReferences with the present UIDs. Empty if they are up to date.
+    """Return the ``ownerReferences`` of an object with the present UIDs, or an empty list if none changes.
 
-    ``owners``: objects of the control plane → UID. A reference to an owner that does not exist stays.
+    ``owners`` maps objects of the control plane to their UIDs. A reference to an owner that does not exist stays as it
+    is. The object itself is not changed.
     """
     references = body["metadata"].get("ownerReferences") or []
     updated = [{**each, "uid": owners.get(get_owner(body, each), each["uid"])} for each in references]
@@ -89,17 +98,20 @@ def update_owners(body: Mapping[str, Any], owners: Mapping[Key, str]) -> list[di
 
 
 def get_owner(body: Mapping[str, Any], reference: Mapping[str, Any]) -> Key:
+    """Return the kind, namespace and name of the owner that one of an object's owner references names."""
     return reference["kind"], body["metadata"]["namespace"], reference["name"]
 
 
 def list_expected_owners(databases: Iterable[Database]) -> set[Key]:
-    """What the operator creates for these components of Clusters."""
+    """Return the kind, namespace and name of each Component and InstanceSet that these databases should have."""
     return {(kind, database.namespace, database.workload) for database in databases for kind in OWNER_KINDS}
 
 
 def list_existing_databases(objects: Objects) -> dict[str, list[str]]:
-    """Cluster (namespace/name) → contexts with its members. A volume counts as much as a Pod: while the control plane
-    was lost, nobody has created Pods again."""
+    """Return the contexts that have a Pod or a volume of each Cluster, by its ``namespace/name``.
+
+    A volume counts as much as a Pod, because the operator has not created Pods again while the control plane was lost.
+    """
     databases: dict[str, set[str]] = {}
     for context, bodies in objects.items():
         for body in bodies:
@@ -113,10 +125,14 @@ def list_existing_databases(objects: Objects) -> dict[str, list[str]]:
 def choose_copy(
     copies: Mapping[str, Any], members: Collection[str], accept: Iterable[str], *, is_trusted: bool
 ) -> tuple[Any | None, str]:
-    """The copy from which a Cluster is created, or None and the reason.
+    """Choose the copy of a Cluster from which a new control plane creates that Cluster again.
 
-    ``copies``: context → its copy. ``members``: contexts with members. ``accept``: what a person has accepted.
-    ``is_trusted``: whether its namespace is one for databases. Other teams can have theirs in all data planes.
+    Returns the copy and "", or None and the reason why no copy can be used. ``copies`` maps each context to its copy,
+    ``members`` lists the contexts that have members, and ``accept`` has the risks that a person has accepted.
+
+    A copy is chosen if a person has accepted it. Otherwise most data planes must have it, and ``is_trusted`` must say
+    that its namespace is one of those for databases, because other teams can write to their own namespaces in all data
+    planes.
     """
     if not copies:
         return None, "no data plane has a copy of its Cluster. Apply its manifest, then run this again"

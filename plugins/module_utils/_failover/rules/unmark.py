@@ -1,7 +1,8 @@
 # Private to this collection.
-"""Decides whether marks may be removed. Pure functions.
+"""Decide whether the marks of contexts that have returned may be removed.
 
-D4.7, that the mark is restored if the operator does not start without it, is not decided here.
+If the operator does not start without a mark, ``_failover/rollback.py`` restores the mark. That is not decided here.
+The functions are pure.
 """
 
 from __future__ import annotations
@@ -19,20 +20,22 @@ from ..._report import FatalFinding, Finding
 from .mark import WEAK_EVIDENCE
 from .other_contexts import check_other_contexts
 
-# Nobody may accept these. Tests and comments refer to the rules by their numbers.
-NOT_ALIVE = "failback.not_alive"  # D4.1
-IDENTITY = "failback.identity"  # D4.2
-CREDENTIAL_PROBLEM = "failback.credential"  # D4.3
-ORPHANS = "failback.orphans"  # D4.4
-MEMBER_PROBLEM = "failback.member"  # D4.5
-EMPTY_DISK = "failback.empty_disk"  # D4.6
+# The ids of refusals that nobody may accept.
+NOT_ALIVE = "failback.not_alive"
+IDENTITY = "failback.identity"
+CREDENTIAL_PROBLEM = "failback.credential"
+ORPHANS = "failback.orphans"
+MEMBER_PROBLEM = "failback.member"
+EMPTY_DISK = "failback.empty_disk"
 
 REPORT, ADOPT, DELETE = ORPHAN_ACTIONS = ("report", "adopt", "delete")
-# States of a member: it votes and has a quorum; it was removed, according to the quorum's member list; its disk is
-# empty or gone; it has a volume but no Pod, and is in the member list or not; unknown.
+# The states of a member. ANSWERS: it votes and has a quorum. REMOVED: the quorum's member list shows that it was
+# removed. EMPTY: its disk is empty or gone. STATE_UNKNOWN: it does not respond, and nothing shows why.
 ANSWERS, REMOVED, EMPTY, STATE_UNKNOWN = "answers", "removed", "empty", "unknown"
+# The member has a volume but no Pod. UNLISTED: the others are known not to list it. LISTED: otherwise.
 LISTED, UNLISTED = "listed", "unlisted"
-# It was never created because its context was marked; objects of a deleted Cluster of the same name are in its place.
+# NEVER_MADE: the member was never created, because its context was marked. FORMER: objects of a deleted Cluster of the
+# same name are in its place.
 NEVER_MADE, FORMER = "never made", "former"
 BEHIND = "behind"  # it does not follow its leader, but cannot harm the others
 _WITHOUT_POD = {LISTED, UNLISTED, NEVER_MADE}  # the operator creates its Pod after the mark is removed
@@ -85,16 +88,13 @@ _MEMBER_FINDINGS = {
 
 @dataclass(frozen=True)
 class MemberTraces:
-    """What exists of a member in its context. ``pod``: ``there``, ``ended`` permanently, or empty. ``claims``: the
-    phase of each PersistentVolumeClaim, empty if it is missing. ``was_recorded``: whether it existed when the context
-    was marked. ``is_former``: whether its Cluster was deleted and created again since then. ``last_message``:
-    ``removed`` or ``bootstrapped`` if its etcd ended for that reason."""
+    """Describe what exists of a member in its context: its Pod, its volumes, and why it last ended."""
 
-    pod: str
-    claims: Sequence[str]
-    was_recorded: bool
-    is_former: bool
-    last_message: str = ""
+    pod: str  # "there", "ended" if the Pod has ended for good, or "" if there is no Pod
+    claims: Sequence[str]  # the phase of each PersistentVolumeClaim, or "" for one that is missing
+    was_recorded: bool  # whether the member existed when the context was marked
+    is_former: bool  # whether its Cluster was deleted and created again since then
+    last_message: str = ""  # "removed" or "bootstrapped" if its etcd ended for that reason
 
 
 def get_member_state(
@@ -104,8 +104,12 @@ def get_member_state(
     *,
     was_given_up: bool = False,
 ) -> str:
-    """The state of a member. ``member_list``: the member list with the health of each. ``read_traces``: called only for
-    a member that does not respond. ``was_given_up``: in a restore, and it may still have its old data."""
+    """Return the state of a member in a context that has returned, such as ``ANSWERS`` or ``EMPTY``.
+
+    ``member_list`` is the member list of its database, with the health of each member. ``read_traces`` is only called
+    if the member is not a healthy voter. ``was_given_up`` says that a restore went on without this member, which may
+    still have its old data.
+    """
     listed_member = next((member for member in member_list if member["name"] == pod), None)
     if listed_member and listed_member["voter"] and listed_member["healthy"]:
         return ANSWERS
@@ -116,6 +120,10 @@ def get_member_state(
 
 
 def _get_state_from_traces(traces: MemberTraces, *, by_quorum: bool, is_listed: bool) -> str:
+    """Return the state of a member that is not a healthy voter, from its Pod, its volumes and the member list.
+
+    ``by_quorum`` says whether the member list is reliable, and ``is_listed`` whether the member is in that list.
+    """
     was_never_listed = traces.is_former or not traces.was_recorded or (by_quorum and not is_listed)
     if was_never_listed and not traces.pod and not any(traces.claims):
         return NEVER_MADE
@@ -133,34 +141,29 @@ def _get_state_from_traces(traces: MemberTraces, *, by_quorum: bool, is_listed: 
 
 @dataclass(frozen=True)
 class MemberState:
-    """``name``: database and Pod. ``state``: one of the states above. ``voters``: number of voters in
-    the etcd that its data belongs to."""
+    """Describe the state of one member in a context that has returned."""
 
-    name: str
+    name: str  # its database and its Pod, such as "etcd/one one-etcd-1"
     database: str
-    state: str
-    voters: int = 0
+    state: str  # one of the states above
+    voters: int = 0  # the number of voters of the etcd that its data belongs to
 
 
 @dataclass(frozen=True)
 class ReturningContext:
-    """A marked context that has returned. ``is_stable``: whether the verdict has lasted for a whole window.
-    ``is_reachable``: whether its API server responded to everybody each time. ``has_control_plane_view``: whether a Pod
-    of the control plane reached it. ``credential_problem``: why the operator's credential does not work there, empty if
-    it does. ``orphans``: as "Kind namespace/name". ``claims``: the PersistentVolumeClaims among them. ``voters``:
-    database → number. ``all_contexts_answered``: whether all other contexts responded when the orphans were listed."""
+    """Hold all facts about a marked context that decide whether its mark may be removed."""
 
     identity: ContextIdentity
     verdict: str
-    is_stable: bool
-    has_control_plane_view: bool
-    credential_problem: str = ""
-    orphans: Sequence[str] = ()
-    claims: Sequence[str] = ()
+    is_stable: bool  # whether the verdict has lasted for a whole window
+    has_control_plane_view: bool  # whether a Pod of the control plane reached this context
+    credential_problem: str = ""  # why the operator's credential does not work there, or "" if it works
+    orphans: Sequence[str] = ()  # each as "Kind namespace/name"
+    claims: Sequence[str] = ()  # the PersistentVolumeClaims among the orphans
     members: Sequence[MemberState] = ()
-    voters: Mapping[str, int] = field(default_factory=dict)
-    all_contexts_answered: bool = False
-    is_reachable: bool = False
+    voters: Mapping[str, int] = field(default_factory=dict)  # database → the number of its voters
+    all_contexts_answered: bool = False  # whether all other contexts responded when the orphans were listed
+    is_reachable: bool = False  # whether its API server responded to this host and to the control plane each time
 
 
 def check_unmark(
@@ -171,11 +174,12 @@ def check_unmark(
     other_verdicts: Mapping[str, str] | None = None,
     not_responding: Collection[str] = (),
 ) -> list[Finding]:
-    """All refusals, by rule and then in the order of ``returning``.
+    """Return all refusals to remove the marks of returned contexts, or an empty list if there are none.
 
-    ``orphan_action``: one of ORPHAN_ACTIONS. ``delete_claims``: PersistentVolumeClaims (namespace/name) that may be
-    deleted. ``other_verdicts``: verdicts of the other unmarked contexts. ``not_responding``: those that do not
-    respond now, whatever their verdict.
+    The refusals are sorted by check, and then in the order of ``returning``. ``orphan_action`` is one of
+    ``ORPHAN_ACTIONS``, and ``delete_claims`` names the PersistentVolumeClaims that may be deleted, as
+    ``namespace/name``. ``other_verdicts`` has the verdicts of the other unmarked contexts, and ``not_responding`` names
+    the contexts that do not respond now, whatever their verdict.
     """
     findings: list[Finding] = check_other_contexts(other_verdicts or {}, not_responding) if returning else []
     for check in (_check_verdict, _check_identity, _check_credential):
@@ -189,14 +193,18 @@ def check_unmark(
 
 
 def _lacks_only_pods(returning: ReturningContext) -> bool:
-    """Whether members do not respond only because they have no Pods. The operator creates them, but not while the
-    context is marked. If a database has no quorum without them, the state of its other members is unknown too."""
+    """Return whether the members of a reachable context do not respond only because they have no Pods.
+
+    The operator creates these Pods, but not while the context is marked. If a database has no quorum without them, the
+    state of its other members is unknown too, so the verdict can be UNKNOWN.
+    """
     states = {member.state for member in returning.members} - {BEHIND}
     members_unreachable = returning.verdict == DATA_DOWN or (returning.verdict == UNKNOWN and returning.is_reachable)
     return members_unreachable and bool(states & _WITHOUT_POD) and states <= {ANSWERS, *_WITHOUT_POD}
 
 
 def _check_verdict(context: str, returning: ReturningContext) -> list[Finding]:
+    """Return refusals unless the context has responded for a whole window, also to a Pod of the control plane."""
     findings: list[Finding] = []
     answers = returning.verdict == ALIVE or _lacks_only_pods(returning)
     if not answers or not returning.is_stable:
@@ -221,6 +229,7 @@ def _check_verdict(context: str, returning: ReturningContext) -> list[Finding]:
 
 
 def _check_identity(context: str, returning: ReturningContext) -> list[Finding]:
+    """Return a refusal unless the context is known to lead to the cluster that was recorded for it."""
     recorded_uid, observed_uid = (
         entry["uid"] if entry else "" for entry in (returning.identity.recorded, returning.identity.observed)
     )
@@ -252,6 +261,7 @@ def _check_identity(context: str, returning: ReturningContext) -> list[Finding]:
 
 
 def _check_credential(context: str, returning: ReturningContext) -> list[Finding]:
+    """Return refusals if the operator's credential does not work in the context, or the context has another CA."""
     findings: list[Finding] = []
     if returning.credential_problem:
         findings.append(
@@ -278,6 +288,7 @@ def _check_credential(context: str, returning: ReturningContext) -> list[Finding
 
 
 def _check_reported_orphans(context: str, returning: ReturningContext) -> list[Finding]:
+    """Return a refusal that lists the orphans of the context, if it has any."""
     if not returning.orphans:
         return []
     return [
@@ -292,6 +303,10 @@ def _check_reported_orphans(context: str, returning: ReturningContext) -> list[F
 
 
 def _check_deletion(context: str, returning: ReturningContext, allowed: Collection[str]) -> list[Finding]:
+    """Return refusals to delete orphans while another context does not respond, or a volume is not named.
+
+    ``allowed`` names the PersistentVolumeClaims that may be deleted.
+    """
     findings: list[Finding] = []
     if returning.orphans and not returning.all_contexts_answered:
         findings.append(
@@ -322,10 +337,15 @@ def _check_deletion(context: str, returning: ReturningContext, allowed: Collecti
 
 
 def _remove_kind(claim: str) -> str:
+    """Return the ``namespace/name`` of a claim that may be written as ``PersistentVolumeClaim namespace/name``."""
     return claim.rpartition(" ")[2]
 
 
 def _check_members(context: str, returning: ReturningContext) -> list[Finding]:
+    """Return a refusal for each member of the context that is not a healthy voter.
+
+    Members with empty disks are left to ``_check_empty_disks``.
+    """
     findings = []
     for member in returning.members:
         if member.state not in (ANSWERS, EMPTY):
@@ -337,7 +357,10 @@ def _check_members(context: str, returning: ReturningContext) -> list[Finding]:
 
 
 def _check_old_volumes(returning: Mapping[str, ReturningContext]) -> list[Finding]:
-    """Members that were given up in a restore, and whose Pods the operator creates again with their old data."""
+    """Return refusals if enough members to form a quorum would start with old data at the same time.
+
+    Such members were given up in a restore. The operator creates their Pods again, with their old volumes.
+    """
     members = [(context, each) for context, state in returning.items() for each in state.members]
     old = [(context, member) for context, member in members if member.state == UNLISTED]
     counts = Counter(member.database for _context, member in old)
@@ -356,6 +379,7 @@ def _check_old_volumes(returning: Mapping[str, ReturningContext]) -> list[Findin
 
 
 def _check_empty_disks(returning: Mapping[str, ReturningContext]) -> list[Finding]:
+    """Return a refusal for each member whose disk is empty or gone, because it could start a new database."""
     states = [(context, state, member) for context, state in returning.items() for member in state.members]
     empty_by_database = Counter(member.database for _context, _one, member in states if member.state == EMPTY)
     findings: list[Finding] = []
@@ -363,7 +387,8 @@ def _check_empty_disks(returning: Mapping[str, ReturningContext]) -> list[Findin
         if member.state != EMPTY:
             continue
         empty, voters = empty_by_database[member.database], state.voters.get(member.database, 0)
-        # Dangerous are two members of a database, or a quorum. If the number of voters is unknown, one may be a quorum.
+        # Two empty members of a database are dangerous, and so is one that is a quorum, or may be because the number of
+        # voters is unknown.
         is_dangerous = empty >= min(2, quorum(voters))
         count_text = f" ({empty} of {voters or 'an unknown number of'} disks of {member.database} in total)"
         findings.append(

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Combines what the members of a database have observed. Pure functions."""
+"""Combine what the members of a database have observed.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -12,10 +15,10 @@ from .verdict import Reachability
 
 
 def get_context_views(view: MemberView, database: Database) -> dict[str, Reachability]:
-    """Context → ``api`` and ``data`` as seen from this member's Pod. ``data`` is True if one of the context's members
-    was reached.
+    """Return for each context whether one member's Pod reaches its API server and its members.
 
-    A member that reaches no other member and has no quorum is isolated, so ``data`` is None.
+    The keys of each entry are ``api`` and ``data``. ``data`` is True if at least one member in the context was reached.
+    A member that reaches no other member and has no quorum is isolated itself, so ``data`` is then None.
     """
     is_isolated = not view["reads"] and not any(view["peers"].values())
     contexts: dict[str, Reachability] = {
@@ -32,11 +35,14 @@ def get_context_views(view: MemberView, database: Database) -> dict[str, Reachab
 
 
 def merge_member_views(views: Mapping[str, MemberView], database: Database) -> list[Member]:
-    """The members for calculating the quorum, with ``id``, ``peer_url`` and ``by_quorum``: whether the quorum returned
-    the list. ``views``: member → its view; members without a view are not healthy.
+    """Combine the members' observations into one member list with the health of each, for calculating the quorum.
 
-    Members that were replaced and have returned may form a second etcd with the same names and a quorum. If two have a
-    quorum, it is unknown which one is right, so no member counts as healthy.
+    ``views`` maps each member to what it observed, and a member without a view is not healthy. Each entry of the result
+    also has ``id``, ``peer_url`` and ``by_quorum``, which says whether the quorum returned the list. The result is
+    empty if no member returned a member list.
+
+    Members that were replaced and have returned may form a second etcd with the same names and a quorum. If two etcds
+    have a quorum, it is unknown which one is right, so no member counts as healthy.
     """
     listing_views = [view for view in views.values() if view["voters"]]
     # The quorum's list is the newest, then that of a member with a quorum.
@@ -59,4 +65,5 @@ def merge_member_views(views: Mapping[str, MemberView], database: Database) -> l
 
 
 def _is_healthy(view: MemberView | None, cluster_id: str) -> bool:
+    """Return whether a member answered, made a linearizable read, and belongs to the database with this id."""
     return bool(view and view["reads"] and view["cluster_id"] == cluster_id)

@@ -1,7 +1,7 @@
 # Private to this collection.
-"""All that status shows, as data for its table, its page and its JSON. Pure functions.
+"""Turn all that ``status`` shows into data for its table, its page and its JSON.
 
-docs/reference/metrics.md describes the keys. None stands for what is unknown.
+docs/reference/metrics.md describes the keys. None stands for what is unknown. The functions are pure.
 """
 
 from __future__ import annotations
@@ -18,7 +18,8 @@ from .status import DatabaseStatus, States, describe_member, describe_quorum, ge
 Entry = dict[str, Any]
 _HEADER = ("CONTEXT", "OPERATOR", "MEMBER", "STATE", "SIZE", "FREE")
 _COLUMNS = 100
-# A line can quote a member, so no option that accepts a risk is taken out of it. These check for themselves.
+# A message can quote what a member has said, so an option that accepts a risk is never extracted from it. The
+# playbooks that are extracted make their own checks.
 _COMMAND = re.compile(
     r"\b[Rr]un ((?:site|failover|failback|repair|backup|switchover|preflight|replace_control_plane|restore --check)"
     r"(?: -e kubeblocks_database=[a-z0-9/-]+)?)(?![\w/=-]| -)"
@@ -26,18 +27,24 @@ _COMMAND = re.compile(
 
 
 def make_advice(line: str) -> Entry:
-    """``commands``: the playbooks that it names, with their options."""
+    """Return a message as ``text``, and as ``commands`` the playbooks that it says to run, with their options."""
     return {"text": line, "commands": [*dict.fromkeys(_COMMAND.findall(line))]}
 
 
 def add_warnings(overview: Mapping[str, Any], lines: Sequence[str]) -> Entry:
-    """With one of them, not all is well."""
+    """Return a copy of the overview with these lines as further warnings.
+
+    If there is a line, the overall verdict ``well`` becomes ``warning``.
+    """
     verdict = "warning" if lines and overview["verdict"] == "well" else overview["verdict"]
     return {**overview, "verdict": verdict, "warnings": [*overview["warnings"], *map(make_advice, lines)]}
 
 
 def join_lines(lines: Sequence[str], statuses: Sequence[DatabaseStatus]) -> list[str]:
-    """One for all databases that have the same."""
+    """Merge the messages that differ only in their leading database name, and drop duplicates.
+
+    For example, ``a/b: text`` and ``c/d: text`` become ``a/b, c/d: text``.
+    """
     names, found = {each.name for each in statuses}, dict[tuple[str, bool], list[str]]()
     for line in dict.fromkeys(lines):
         name, _colon, rest = line.partition(": ")
@@ -46,6 +53,11 @@ def join_lines(lines: Sequence[str], statuses: Sequence[DatabaseStatus]) -> list
 
 
 def list_clusters(states: States, statuses: Sequence[DatabaseStatus]) -> list[Entry]:
+    """Return an entry of the overview for each cluster.
+
+    Its keys are ``name``, ``plane``, ``responds``, ``members``, and ``operator``, which says how the operator treats
+    the cluster.
+    """
     control = get_control_plane(states)
     return [
         {
@@ -60,6 +72,10 @@ def list_clusters(states: States, statuses: Sequence[DatabaseStatus]) -> list[En
 
 
 def _describe_operator(context: str, state: Mapping[str, Any], control: Mapping[str, Any]) -> str:
+    """Return whether the operator is ready, for the control plane, or whether it uses or has marked a data plane.
+
+    The answer is ``unknown`` if the control plane does not respond.
+    """
     if not control:
         return "unknown"
     if state["plane"] == "control":
@@ -70,7 +86,10 @@ def _describe_operator(context: str, state: Mapping[str, Any], control: Mapping[
 
 
 def _list_members(status: DatabaseStatus, context: str, state: Mapping[str, Any]) -> Iterator[Entry]:
-    """Also those without a Pod, and those that nobody can ask."""
+    """Yield an entry of the overview for each member of a database in one context.
+
+    Members without a Pod are included, and so are members that cannot be asked.
+    """
     samples = {each["pod"]: each for each in status.samples if each["context"] == context}
     expected = status.database.members_in(context) if state["plane"] == "data" else []
     for pod in dict.fromkeys([*samples, *expected]):
@@ -87,7 +106,11 @@ def _list_members(status: DatabaseStatus, context: str, state: Mapping[str, Any]
 
 
 def list_links(states: States, statuses: Sequence[DatabaseStatus]) -> list[Entry]:
-    """Between each two data planes that share a database. ``works``: whether any members hear each other across it."""
+    """Return an entry for the connection between each two data planes that share a database.
+
+    ``between`` has the two contexts. ``works`` says whether any members hear each other across the connection, and is
+    None if that is unknown.
+    """
     answers: dict[frozenset[str], set[bool]] = {}
     for status in statuses:
         contexts = {each["pod"]: each["context"] for each in status.samples}
@@ -102,7 +125,11 @@ def list_links(states: States, statuses: Sequence[DatabaseStatus]) -> list[Entry
 
 
 def _hears(sample: MemberSample, pod: str, other: MemberSample | None) -> bool | None:
-    """A guard says whom it hears. Any other member can only read if it reaches its leader."""
+    """Return whether the member of ``sample`` hears the member ``pod``, or None if that is unknown.
+
+    A guard reports which members it hears. Any other member can only read if it reaches its leader, so a read shows
+    that it hears the leader. ``other`` is the sample of ``pod``, if there is one.
+    """
     details = sample.get("details", {})
     if details.get("has_guard"):
         return pod in details["heard"]
@@ -112,7 +139,12 @@ def _hears(sample: MemberSample, pod: str, other: MemberSample | None) -> bool |
 def list_databases(
     statuses: Sequence[DatabaseStatus], domains: Mapping[str, str], backups: Mapping[str, str], now: float
 ) -> list[Entry]:
-    """``backups``: a line for each database of which they are known. ``now``: seconds since the epoch."""
+    """Return an entry of the overview for each database.
+
+    Its keys are ``name``, ``engine``, ``phase``, ``summary``, ``can_write``, ``has_spare``, ``backups`` and
+    ``certificate_days``. ``domains`` maps contexts to their failure domains. ``backups`` has a line for each database
+    whose backups are known. ``now`` is in seconds since the epoch.
+    """
     by_key = {each.database.key: each for each in statuses}
     entries = []
     for each in statuses:
@@ -126,13 +158,16 @@ def list_databases(
 
 
 def summarize_databases(databases: Sequence[Entry]) -> list[str]:
-    """What each would survive, first those that cannot write."""
+    """Return a line for each database that says which failures it would survive.
+
+    The databases that are not known to be able to write come first.
+    """
     ordered = sorted(databases, key=lambda each: bool(each["can_write"]))
     return [f"{each['name']}: {each['summary']}" for each in ordered if each["summary"]]
 
 
 def format_status(clusters: Sequence[Entry], databases: Sequence[Entry]) -> list[str]:
-    """A table with a row for each member, and in the control plane for each Cluster."""
+    """Return the lines of the status table, with a row for each member and for each Cluster in the control plane."""
     rows: list[Sequence[str]] = [_HEADER]
     for cluster in clusters:
         if not cluster["responds"]:
@@ -146,5 +181,6 @@ def format_status(clusters: Sequence[Entry], databases: Sequence[Entry]) -> list
 
 
 def _format_member(member: Entry) -> tuple[str, str, str, str]:
+    """Return a member's cells in the status table: its name, its state, its size and its free space."""
     size, free = ("-" if member[key] is None else format_size(member[key]) for key in ("size", "free"))
     return member["name"], member["state"], size, free

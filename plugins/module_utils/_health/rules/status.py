@@ -1,5 +1,8 @@
 # Private to this collection.
-"""What status says: what is wrong, and the command for it. Pure functions."""
+"""Decide what ``status`` reports as wrong, and which command it suggests for each problem.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -18,48 +21,50 @@ from ..._kubeblocks.rules.tls import WARNING_DAYS
 from ..._report import DAY, shorten
 
 _FULL = 2**26  # bytes; with less, no database can begin the next file of its log
-_FILLING = 0.8
+_FILLING = 0.8  # the used share of a volume from which status warns
 States = Mapping[str, Mapping[str, Any]]  # by context, as in the result of status_info
 
 
 @dataclass(frozen=True)
 class DatabaseStatus:
-    """``phase``: of its Cluster, empty if the control plane does not respond. ``samples``: also in ``marked`` contexts.
-    ``coordinator``: its key, if it has one. ``failures``: what is badly wrong although it can write. ``advice``:
-    what else a person should do. ``notes``: risks that somebody may have accepted. ``expiry``: of its certificates
-    in the control plane, if they were read. ``backups``: a line, if it takes them itself."""
+    """Hold all that ``status`` has observed of one database."""
 
     database: Database
     engine: EngineRules
-    samples: Sequence[MemberSample]
-    phase: str
-    marked: Collection[str] = ()
-    coordinator: str = ""
-    failures: Sequence[str] = ()
-    advice: Sequence[str] = ()
-    notes: Sequence[str] = ()
-    expiry: Expiry = field(default_factory=Expiry)
-    backups: str = ""
+    samples: Sequence[MemberSample]  # including those of members in marked contexts
+    phase: str  # the phase of its Cluster, or "" if the control plane does not respond
+    marked: Collection[str] = ()  # the marked contexts
+    coordinator: str = ""  # the key of its coordinator, if it has one
+    failures: Sequence[str] = ()  # what is badly wrong although the database can write
+    advice: Sequence[str] = ()  # what else a person should do
+    notes: Sequence[str] = ()  # risks that somebody may have accepted
+    expiry: Expiry = field(default_factory=Expiry)  # of its certificates in the control plane, if they were read
+    backups: str = ""  # a line about its backups, if the database takes them itself
     unreachable: Collection[str] = ()  # the data planes that do not respond
 
     @property
     def name(self) -> str:
+        """Return the ``namespace/name`` of the database."""
         return f"{self.database.namespace}/{self.database.name}"
 
     @property
     def counted(self) -> list[MemberSample]:
-        """A marked cluster may be switched off at any moment, or have members of an earlier database."""
+        """Return the samples of the members that are not in marked contexts.
+
+        A marked cluster may be switched off at any moment, or have members of an earlier database.
+        """
         return [sample for sample in self.samples if sample["context"] not in self.marked]
 
     @property
     def can_write(self) -> bool:
+        """Return whether an unmarked member is known to work with a quorum, and the engine reports no alarm."""
         return any(sample["linearizable"] for sample in self.counted) and not self.engine.find_alarms(self.counted)
 
     @property
     def is_unknown(self) -> bool:
-        """Whether no member is known to work, but those that have not answered could be a quorum.
+        """Return whether no member is known to work, but the members that have not answered could be a quorum.
 
-        That is not so if all members that could be reached say that they have none.
+        The result is False if there is an alarm, or if all members that could be reached say that they have no quorum.
         """
         if any(each["linearizable"] for each in self.counted) or self.engine.find_alarms(self.counted):
             return False
@@ -71,22 +76,28 @@ class DatabaseStatus:
 
     @property
     def leader(self) -> str:
-        """Its context. Empty if there is none."""
+        """Return the context of the database's leader, or "" if no unmarked member leads."""
         return next((each["context"] for each in self.counted if is_leader(each)), "")
 
     @property
     def first_expiry(self) -> float:
-        """Of its certificates, in seconds since the epoch. 0 if none is known."""
+        """Return when the first certificate of the database expires, in seconds since the epoch, or 0 if unknown."""
         times = [self.expiry.get("expires", 0), *(each.get("expires", 0) for each in self.counted)]
         return min(filter(None, times), default=0)
 
     def is_overdue(self, now: float) -> bool:
-        """Check whether a certificate that we have issued has less than a quarter of its life left."""
+        """Return whether a certificate that this collection has issued has less than a quarter of its life left.
+
+        ``now`` is in seconds since the epoch.
+        """
         times = [self.expiry.get("overdue", 0), *(each.get("overdue", 0) for each in self.counted)]
         return any(0 < each <= now for each in times)
 
     def find_problems(self, replicas: int) -> list[str]:
-        """``replicas``: expected if the Cluster is unknown."""
+        """Return the alarms and the reasons why the unmarked members do not form one healthy database.
+
+        ``replicas`` is the number of members to expect if the Cluster is unknown.
+        """
         if not self.counted:
             return ["no members were found"]
         unavailable = len(self.database.unavailable_members(self.marked))
@@ -94,11 +105,19 @@ class DatabaseStatus:
         return self.engine.find_alarms(self.counted) + problems
 
     def predict(self, domains: Mapping[str, str]) -> QuorumState:
+        """Calculate the quorum of the database without its marked members, now and after one more failure.
+
+        ``domains`` maps contexts to their declared failure domains. The coordinator is not considered.
+        """
         return calculate_quorum(list_voters(self.database, self.counted), self.marked, domains)
 
 
 def find_failures(statuses: Sequence[DatabaseStatus], states: States) -> list[str]:
-    """For which somebody must get up."""
+    """Return a short line for each problem that is so bad that somebody must act at once, even at night.
+
+    Those are a database that does not exist, runs twice, is not known to be able to write, or has ``failures`` of its
+    own. If no cluster responds, that is the only line.
+    """
     if all(state["error"] for state in states.values()):
         return ["no cluster responds"]
     absent = [each.name for each in statuses if each.phase == ABSENT]
@@ -120,7 +139,11 @@ def _list_former(status: DatabaseStatus) -> list[str]:
 
 
 def choose_verdict(statuses: Sequence[DatabaseStatus], failures: Sequence[str], *, is_well: bool) -> str:
-    """Return well, warning, failure, or unknown if all failures are databases of which nothing is known."""
+    """Return the overall verdict of ``status``: ``well``, ``warning``, ``failure`` or ``unknown``.
+
+    Without ``failures``, ``is_well`` decides between the first two. The verdict is ``unknown`` if all failures are
+    databases of which nothing is known.
+    """
     if not failures:
         return "well" if is_well else "warning"
     unknown = [each for each in statuses if each.is_unknown and each.phase != ABSENT]
@@ -128,7 +151,7 @@ def choose_verdict(statuses: Sequence[DatabaseStatus], failures: Sequence[str], 
 
 
 def list_actions(statuses: Sequence[DatabaseStatus], states: States) -> list[str]:
-    """What is wrong and what to do, the most important first."""
+    """Return a line for each problem of the clusters and databases with what to do, the most important first."""
     if all(state["error"] for state in states.values()):
         return ["no cluster responds. Check the network of this host and your login: kubectl get nodes"]
     control = get_control_plane(states)
@@ -156,6 +179,10 @@ def list_actions(statuses: Sequence[DatabaseStatus], states: States) -> list[str
 
 
 def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]:
+    """Return a line for each problem of one database and its members, with what to do about it.
+
+    Members in the contexts ``unreachable`` are not reported as missing.
+    """
     engine, database = status.engine, status.database
     if status.phase == ABSENT:
         cure = (
@@ -186,7 +213,7 @@ def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]
 
 
 def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> str:
-    """Empty if it needs nothing of its own."""
+    """Return what is wrong with one member and what to do, or "" if the member itself needs no action."""
     is_broken = sample["error"] or (status.can_write and not sample["linearizable"])
     is_full = sample.get("free", _FULL) < _FULL and not sample["linearizable"]
     if sample.get("is_unknown") and not is_full:
@@ -207,7 +234,11 @@ def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> str:
 def describe_quorum(
     status: DatabaseStatus, coordinator: DatabaseStatus | None, domains: Mapping[str, str]
 ) -> tuple[str, bool]:
-    """What it would survive, and whether that is the loss of any cluster."""
+    """Return a sentence on which failures a database would survive, and whether it can lose any one cluster.
+
+    The quorum of its coordinator counts too. ``domains`` maps contexts to failure domains, whose clusters are assumed
+    to fail together.
+    """
     if status.is_unknown:
         return "it is unknown how many members work", False
     state = status.predict(domains)
@@ -220,6 +251,7 @@ def describe_quorum(
 
 
 def find_filling_volumes(statuses: Sequence[DatabaseStatus]) -> list[str]:
+    """Return a line with advice for each unmarked member whose volume is at least 80 % full."""
     lines = []
     for status in statuses:
         for each in status.counted:
@@ -231,9 +263,10 @@ def find_filling_volumes(statuses: Sequence[DatabaseStatus]) -> list[str]:
 
 
 def find_expiring(statuses: Sequence[DatabaseStatus], now: float) -> tuple[list[str], list[str]]:
-    """Return the lines about certificates for which status fails, and those that only warn.
+    """Return two lists of lines about certificates: those for which ``status`` fails, and those that only warn.
 
-    ``now``: seconds since the epoch.
+    ``status`` fails if a certificate has expired, or has less than a quarter of its life left. It warns if a
+    certificate expires within ``WARNING_DAYS``. ``now`` is in seconds since the epoch.
     """
     late, soon = [], []
     for status in statuses:
@@ -251,6 +284,10 @@ def find_expiring(statuses: Sequence[DatabaseStatus], now: float) -> tuple[list[
 
 
 def find_shared_leaders(statuses: Sequence[DatabaseStatus]) -> list[str]:
+    """Return a line for each database whose leader is in the same cluster as the leader of its coordinator.
+
+    The loss of that cluster would stop writes for longer, so the line suggests a switchover.
+    """
     return [
         f"{own.leader} has the leaders of {own.name} and {other.name}, so its loss stops writes for some seconds "
         f"longer. To avoid that: switchover -e kubeblocks_database={other.name} -e switchover_avoid={own.leader}"
@@ -260,15 +297,17 @@ def find_shared_leaders(statuses: Sequence[DatabaseStatus]) -> list[str]:
 
 
 def get_control_plane(states: States) -> Mapping[str, Any]:
-    """Empty if it does not respond."""
+    """Return the state of the control plane, or an empty dictionary if the control plane does not respond."""
     return next((state for state in states.values() if state["plane"] == "control" and not state["error"]), {})
 
 
 def is_leader(sample: MemberSample) -> bool:
+    """Return whether a member works with a quorum and reports itself as the leader."""
     return sample["linearizable"] and sample["member_id"] == sample["leader_id"]
 
 
 def describe_member(sample: MemberSample) -> str:
+    """Return a member's role in a few words, such as ``follower``, or its Pod's phase if its query failed."""
     if sample["error"]:
         return sample["phase"]
     role = sample.get("role") or (

@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Decides whether a cluster is dead, from what several vantages observed over a while. Pure functions.
+"""Decide whether a cluster is dead, from what several vantages observed over a while.
 
 A vantage is this host, or a context whose Pods were queried. A vantage that could not be queried is missing, and one
-that is isolated is ignored. What a context observes of its own members is ignored too.
+that is isolated is ignored. What a context observes of its own members is ignored too. The functions are pure.
 """
 
 from __future__ import annotations
@@ -40,33 +40,35 @@ _MESSAGES = {
 
 
 class Reachability(TypedDict):
-    """What a vantage observed of a context: its API server and its members. True: it responded. False: it did not.
-    None: it was not checked."""
+    """Describe whether one vantage reached the API server (``api``) and the members (``data``) of a context.
+
+    True means that they responded, False that they did not, and None that they were not checked.
+    """
 
     api: bool | None
     data: bool | None
 
 
 class Sample(TypedDict):
-    """``at``: seconds since the first sample. ``views``: vantage → context → what it observed."""
+    """Hold what all vantages observed of all contexts at one time."""
 
-    at: float
-    views: Mapping[str, Mapping[str, Reachability]]
+    at: float  # seconds since the first sample
+    views: Mapping[str, Mapping[str, Reachability]]  # vantage → context → what the vantage observed
 
 
 @dataclass(frozen=True)
 class Verdict:
-    """``seconds`` and ``samples``: for how long the last samples have agreed."""
+    """Describe what the observations of all vantages say about one cluster, such as ``ALIVE`` or ``DEAD``."""
 
     verdict: str
     message: str
-    seconds: float = 0.0
-    samples: int = 0
-    observations: Sequence[str] = field(default_factory=tuple)
+    seconds: float = 0.0  # for how long the last samples have agreed
+    samples: int = 0  # how many of the last samples agree
+    observations: Sequence[str] = field(default_factory=tuple)  # a line for each vantage, from the last sample
 
 
 def find_short_observation(window: float, min_samples: int) -> str:
-    """Why clusters would not be observed for long enough. Empty if they are."""
+    """Return why ``window`` seconds and ``min_samples`` samples are too few for a verdict, or "" if they suffice."""
     problems = [] if window >= SHORTEST_WINDOW else [f"{window:g} s is less than {SHORTEST_WINDOW:g} s"]
     problems += [] if min_samples >= FEWEST_SAMPLES else [f"{min_samples} samples are less than {FEWEST_SAMPLES}"]
     return " and ".join(problems)
@@ -82,8 +84,15 @@ def determine_verdict(
     window: float = WINDOW,
     min_samples: int = MIN_SAMPLES,
 ) -> Verdict:
-    """The verdict on one context. ``contexts``: all contexts, including the control plane, ``control``, which counts as
-    a vantage."""
+    """Return the verdict on one context, from the samples of all vantages in the order in which they were taken.
+
+    ``contexts`` names all contexts, including the control plane ``control``, which counts as a vantage. ``has_members``
+    says whether the context has members that other members can observe.
+
+    A verdict is replaced by UNKNOWN unless it has lasted for ``window`` seconds and ``min_samples`` samples. That does
+    not apply to OBSERVER_ISOLATED, or to a context that was ALIVE in all samples. A context of which nothing responds
+    is also UNKNOWN unless at least two vantages have failed to reach its API server.
+    """
     if not samples:
         return Verdict(UNKNOWN, "there are no samples yet")
     samples = [_drop_isolated_vantages(sample, contexts) for sample in samples]
@@ -111,7 +120,7 @@ def determine_verdict(
 
 
 def is_isolated(sample: Sample, contexts: Collection[str]) -> bool:
-    """Whether this host reaches less than a majority of all clusters. Then the fault may be on its side."""
+    """Return whether this host reaches less than a majority of all API servers, so the fault may be its own."""
     view = sample["views"].get(HOST, {})
     reached = sum(1 for context in contexts if context in view and view[context]["api"])
     return reached < _majority(contexts)
@@ -120,7 +129,7 @@ def is_isolated(sample: Sample, contexts: Collection[str]) -> bool:
 def _interpret_sample(
     context: str, sample: Sample, contexts: Collection[str], control: str, *, has_members: bool
 ) -> str:
-    """The verdict of a single sample."""
+    """Return the verdict on a context that a single sample suggests."""
     views = sample["views"]
     api = _combine_answers(_get_api_answers(context, views, control))
     data = _combine_answers(
@@ -131,16 +140,20 @@ def _interpret_sample(
 
 
 def _get_api_answers(context: str, views: Mapping[str, Mapping[str, Reachability]], control: str) -> list[bool | None]:
-    """What the vantages say of an API server. Often only this host and the control plane may reach it. If both do, it
-    does not count that members elsewhere do not."""
+    """Return the answers of the vantages to whether they reach a context's API server.
+
+    Often only this host and the control plane are allowed to reach it. If both do, the result is a single True, even if
+    members elsewhere do not reach it.
+    """
     answers = {vantage: view[context]["api"] for vantage, view in views.items() if context in view}
     return [True] if answers.get(HOST) and answers.get(control) else [*answers.values()]
 
 
 def _drop_isolated_vantages(sample: Sample, contexts: Collection[str]) -> Sample:
-    """The sample without isolated vantages, which reach less than a majority of the clusters, including their own.
+    """Return the sample without the vantages that reach less than a majority of the clusters, with their own.
 
-    A vantage that reaches no API server at all may have no route to them, so its view of the APIs is ignored.
+    This host is always kept. Any other vantage that reaches no API server at all may have no route to them, so its view
+    of the API servers is ignored.
     """
     views = {}
     for vantage, view in sample["views"].items():
@@ -155,16 +168,18 @@ def _drop_isolated_vantages(sample: Sample, contexts: Collection[str]) -> Sample
 
 
 def _majority(contexts: Collection[str]) -> int:
+    """Return the smallest number that is more than half of the contexts."""
     return len(contexts) // 2 + 1
 
 
 def _combine_answers(answers: Sequence[bool | None]) -> str:
+    """Return whether the vantages that checked all say yes, all say no or disagree, or that none has checked."""
     given = {answer for answer in answers if answer is not None}
     return _NOT_CHECKED if not given else _MIXED if len(given) == 2 else _YES if True in given else _NO
 
 
 def _count_unreachable_vantages(context: str, samples: Sequence[Sample]) -> int:
-    """How many vantages could not reach the API server in any of these samples."""
+    """Return how many vantages failed to reach a context's API server in every one of these samples."""
     unreachable_from = [
         {vantage for vantage, view in sample["views"].items() if context in view and view[context]["api"] is False}
         for sample in samples
@@ -173,7 +188,7 @@ def _count_unreachable_vantages(context: str, samples: Sequence[Sample]) -> int:
 
 
 def _describe_views(context: str, sample: Sample) -> list[str]:
-    """What each vantage observed last, in words."""
+    """Return a line for each vantage that says whether it reached the context's API server and members."""
     words = {True: "reachable", False: "unreachable", None: "not checked"}
     return [
         f"{vantage}: API {words[view[context]['api']]}, members {words[view[context]['data']]}"

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Which objects uninstall may delete. Pure functions."""
+"""Decide which objects ``uninstall`` may delete.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -14,16 +17,19 @@ from ..._kubeblocks.rules.services import DATABASE_LABEL
 Body = Mapping[str, Any]  # with kind and metadata
 _INSTANCE, _WORKLOAD = "app.kubernetes.io/instance", "workloads.kubeblocks.io/instance"
 _RELEASE = "meta.helm.sh/release-name"
-# Kubernetes creates these in every namespace, or for what was there.
+# Kubernetes creates these objects in every namespace.
 _AUTOMATIC = {("ServiceAccount", "default"), ("ConfigMap", "kube-root-ca.crt")}
 # KubeBlocks creates these, without labels, beside each Cluster that it could back up. Their names begin with its own.
 _WORKERS = {"ServiceAccount": "-dataprotection-worker", "RoleBinding": "-dataprotection-worker-rolebinding"}
 _SETTINGS = ("ConfigMap", "NetworkPolicy")
-_TRACES = ("Event", "Lease")
+_TRACES = ("Event", "Lease")  # kinds that only show past activity, and do not count as content
 
 
 def is_created_here(body: Body) -> bool:
-    """Whether this collection has written an object, and nobody before it. In doubt it is somebody else's."""
+    """Return whether this collection has written an object before anybody else, according to ``managedFields``.
+
+    In case of doubt, the object counts as somebody else's.
+    """
     entries = [each for each in body["metadata"].get("managedFields") or [] if not each.get("subresource")]
     own = [each.get("time", "") for each in entries if each["manager"] == FIELD_MANAGER]
     others = [each for each in entries if each["manager"] != FIELD_MANAGER]
@@ -35,7 +41,12 @@ def is_created_here(body: Body) -> bool:
 
 
 def is_of_database(body: Body, name: str, components: Collection[str], *, is_last: bool) -> bool:
-    """``body``: in the namespace of the Cluster ``name``. ``is_last``: whether no other Cluster is there."""
+    """Return whether an object is to be deleted with the Cluster ``name``, according to the object's labels.
+
+    The object must be in the namespace of that Cluster. ``components`` lists the names that its component can have.
+    ``is_last`` says that no other Cluster is in the namespace, so that objects which Clusters share are deleted too. An
+    adopted orphan is never deleted.
+    """
     labels, workloads = body["metadata"].get("labels") or {}, [f"{name}-{each}" for each in components]
     if ADOPTED_LABEL.items() <= labels.items():
         return False
@@ -48,7 +59,10 @@ def is_of_database(body: Body, name: str, components: Collection[str], *, is_las
 
 
 def has_other_database(objects: Iterable[Body], names: Collection[str]) -> bool:
-    """Whether KubeBlocks has made one of these for a Cluster with another name. A data plane can tell that alone."""
+    """Return whether KubeBlocks has made one of these objects for a Cluster whose name is not in ``names``.
+
+    Only labels are used, so the answer does not need the control plane.
+    """
     labels = [body["metadata"].get("labels") or {} for body in objects if body["kind"] not in SHARED_KINDS]
     return any(
         each[_INSTANCE] not in names
@@ -58,7 +72,11 @@ def has_other_database(objects: Iterable[Body], names: Collection[str]) -> bool:
 
 
 def is_of_installation(body: Body, releases: Collection[str]) -> bool:
-    """``body``: in the namespace of the operator or of MetalLB. ``releases``: that were uninstalled there."""
+    """Return whether an object was made by this collection, or was left by one of the uninstalled Helm releases.
+
+    The object is expected to be in the namespace of the operator or of MetalLB, where ``releases`` were uninstalled.
+    Clusters, PersistentVolumeClaims, Events and Leases never count.
+    """
     is_left_by_helm = (body["metadata"].get("annotations") or {}).get(_RELEASE) in releases
     is_data = body["kind"] in ("Cluster", CLAIM_KIND)
     return (
@@ -69,7 +87,12 @@ def is_of_installation(body: Body, releases: Collection[str]) -> bool:
 
 
 def select_content(objects: Iterable[Body]) -> list[Body]:
-    """What keeps a namespace from being empty. Not the copies and settings of databases that were deleted earlier."""
+    """Return the objects that keep a namespace from counting as empty.
+
+    Events, Leases, and what Kubernetes and KubeBlocks create by themselves are left out. So are this collection's
+    ConfigMaps and NetworkPolicies, which are the copies of Clusters and the settings of databases that were deleted
+    earlier.
+    """
     return [
         body
         for body in objects
@@ -81,4 +104,5 @@ def select_content(objects: Iterable[Body]) -> list[Body]:
 
 
 def describe_object(body: Body) -> str:
+    """Return ``Kind namespace/name`` for an object, or ``Kind name`` if it has no namespace."""
     return f"{body['kind']} {'/'.join(filter(None, [body['metadata'].get('namespace'), body['metadata']['name']]))}"

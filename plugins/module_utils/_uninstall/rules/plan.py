@@ -1,5 +1,8 @@
 # Private to this collection.
-"""In which clusters uninstall may delete, and which databases. Pure functions."""
+"""Decide in which clusters ``uninstall`` may delete, and which databases.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ from typing import Any, NamedTuple
 
 from ..._kubeblocks.rules.agreement import choose_version, list_versions
 
-# Each includes those before it.
+# The levels of uninstall. Each level includes the levels before it.
 DATABASES, OPERATOR, LOAD_BALANCERS, NAMESPACES, CILIUM = LEVELS = (
     "databases",
     "operator",
@@ -23,14 +26,19 @@ FOREIGN_DATABASE = "uninstall.foreign_database"
 
 
 class Seen(NamedTuple):
-    """A cluster that responds. ``owner``: UID of the control plane that its namespace names, empty if none."""
+    """Describe a cluster that responds, by its own UID and that of its control plane."""
 
     uid: str
-    owner: str
+    owner: str  # the UID of the control plane in the annotation of the operator's namespace, or ""
 
 
 def choose_owner(control: str, seen: Mapping[str, Seen], known: Mapping[str, str]) -> str:
-    """The UID of the control plane. If it is dead and unknown, the one that at least two data planes name."""
+    """Return the UID of the control plane whose installation is to be removed, or "" if it cannot be determined.
+
+    ``control`` is the host of the control plane. Its recorded UID in ``known`` counts first, and then its UID in
+    ``seen``. If the control plane is dead and was not recorded, the result is the UID that most data planes name, if at
+    least two do.
+    """
     if control in known or control in seen:
         return known.get(control) or seen[control].uid
     counts = Counter(each.owner for each in seen.values() if each.owner)
@@ -38,7 +46,11 @@ def choose_owner(control: str, seen: Mapping[str, Seen], known: Mapping[str, str
 
 
 def find_wrong_clusters(owner: str, seen: Mapping[str, Seen], known: Mapping[str, str]) -> list[str]:
-    """``known``: host → its recorded UID. A line for each cluster in which nothing may be deleted."""
+    """Return a refusal for each cluster that is not the recorded one, or belongs to another control plane.
+
+    ``owner`` is the UID of the expected control plane, and there is a refusal too if it is "". ``known`` maps each host
+    to its recorded UID.
+    """
     lines = [] if owner else ["neither the control plane nor two of its data planes respond. Run again when they do"]
     for name, each in seen.items():
         if known.get(name, each.uid) != each.uid:
@@ -52,14 +64,18 @@ def find_wrong_clusters(owner: str, seen: Mapping[str, Seen], known: Mapping[str
 
 
 def select_credible(copies: Mapping[str, dict[str, Any]]) -> list[dict[str, Any]]:
-    """``copies``: context → its copy of one Cluster. The one that most have. Without one, each may be the true one and
-    can prevent a deletion, and those that are protected come first."""
+    """Return the copies of one Cluster that may be true: the copy that most data planes have, or else all.
+
+    ``copies`` maps each context to its copy. Without a majority, each copy may be the true one and can prevent a
+    deletion. The copies that are protected against deletion then come first.
+    """
     versions = list_versions(copies)
     common = choose_version(versions, len(copies), ())
     return [common.content] if common else sorted((each.content for each in versions), key=_is_protected, reverse=True)
 
 
 def _is_protected(cluster: Mapping[str, Any]) -> bool:
+    """Return whether a Cluster has the termination policy ``DoNotTerminate``."""
     return bool(cluster["spec"].get("terminationPolicy") == "DoNotTerminate")
 
 
@@ -70,7 +86,15 @@ def find_database_refusals(
     others: Collection[str],
     coordinators: Mapping[str, str],
 ) -> list[str]:
-    """All as namespace/name. ``own``: the Clusters that site has created. ``coordinators``: database → its etcd."""
+    """Return the reasons why ``uninstall`` must not go on at this level with the databases that the user named.
+
+    A named database must have a valid name, be created by ``site``, not be protected, and not be the coordinator of a
+    database that stays. Above the level ``databases``, every database of ``site`` must be named, and at that level at
+    least one.
+
+    ``own`` has the Clusters that ``site`` has created, and ``others`` names the remaining Clusters. ``coordinators``
+    maps each database to its etcd. All names are ``namespace/name``.
+    """
     lines = [
         f"{key} is not namespace/name. Correct it" for key in named if not re.fullmatch(r"[-a-z0-9]+/[-.a-z0-9]+", key)
     ]
@@ -89,7 +113,11 @@ def find_database_refusals(
 
 
 def find_foreign_users(named: Collection[str], coordinators: Mapping[str, str], accept: Collection[str]) -> list[str]:
-    """``coordinators``: of the databases that any team can have made up. Nobody is asked to delete these."""
+    """Return a refusal for each named etcd that a database outside of the configured namespaces claims to use.
+
+    ``coordinators`` maps such databases to their etcds. Any team can have made these databases up, so nobody is asked
+    to delete them, and the refusal is omitted if ``accept`` has the risk ``FOREIGN_DATABASE``.
+    """
     return [
         f"{etcd} is in use by {key}, says a copy outside of kubeblocks_database_namespaces. If that is made up, or may "
         f"lose its primary: -e uninstall_accept={FOREIGN_DATABASE}"
@@ -99,7 +127,10 @@ def find_foreign_users(named: Collection[str], coordinators: Mapping[str, str], 
 
 
 def _advise(level: str, named: Collection[str], own: Collection[str]) -> str:
-    """People paste what it says, so it never has options that delete more than they have asked for."""
+    """Return advice on the options that delete databases, for a user who has not named all of them.
+
+    People paste the advice, so it never has options that delete more than they have asked for.
+    """
     others = ", ".join(key for key in own if key not in named)
     if named:
         return (

@@ -1,4 +1,7 @@
-"""The admission policy and its binding. tests/integration/test_admission_policy.py tests which requests are denied."""
+"""Test the structure of the admission policy and its binding.
+
+tests/integration/test_admission_policy.py tests which requests are denied.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +51,7 @@ DENIED_ACTIONS = [
 
 
 def read_names(marked: list[str], affected: list[str]) -> tuple[Any, Any]:
-    """The marked contexts and the affected Clusters in the variables of the policy."""
+    """Make a policy, and return the marked contexts and the affected Clusters that its variables list."""
     policy, _binding = make_policy(marked, affected, affected[::-1])
     expressions = {variable["name"]: variable["expression"] for variable in policy["spec"]["variables"]}
     assert expressions["former"] == expressions["affected"]
@@ -93,7 +96,7 @@ def test_lists_of_names(name: str) -> None:
 
 
 def test_long_lists_consist_of_several_variables() -> None:
-    """CEL accepts up to 100,000 characters in an expression."""
+    """Check that a long list of names is split, because CEL accepts up to 100,000 characters in an expression."""
     names = sorted(f"{'n' * 63}/{number:063}" for number in range(1001))
     variables = make_policy(["k8s-2"], names)[0]["spec"]["variables"]
     assert max(len(variable["expression"]) for variable in variables) < 100_000
@@ -104,12 +107,13 @@ def test_long_lists_consist_of_several_variables() -> None:
 
 
 def test_unicode_is_not_escaped() -> None:
-    """CEL does not support JSON's escapes of characters beyond 16 bits."""
+    """Check that names are not escaped, because CEL does not support JSON's escapes of characters beyond 16 bits."""
     expression = make_policy(["büro-😀"], [])[0]["spec"]["variables"][0]["expression"]
     assert expression == '["büro-😀"]'
 
 
 def find_variables(*expressions: str) -> set[str]:
+    """Return the names of the policy's variables that these CEL expressions use."""
     return {name for expression in expressions for name in re.findall(r"\bvariables\.(\w+)", expression)}
 
 
@@ -160,7 +164,7 @@ def test_validations_differ_and_need_a_marked_context() -> None:
 
 
 class ApiServer:
-    """An API server with these kinds in the API group. None: it does not have the group."""
+    """Simulate an API server with these kinds in the API group of admission policies, or with None without it."""
 
     read_kinds = Client.read_kinds
 
@@ -168,6 +172,7 @@ class ApiServer:
         self.names = names
 
     def get(self, path: str) -> Any:
+        """Return the resources of the API group, or None if the server does not have the group."""
         assert path == API
         return None if self.names is None else {"resources": [{"kind": name} for name in self.names]}
 

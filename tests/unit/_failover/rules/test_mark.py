@@ -1,4 +1,4 @@
-"""Refusals to mark contexts, by rule, and their messages."""
+"""Test each refusal to mark contexts, and its message."""
 
 from __future__ import annotations
 
@@ -56,18 +56,25 @@ THREE, TWO = PLANES[:3], PLANES[:2]
 
 
 def make_entry(name: str, **changed: str) -> dict[str, str]:
+    """Return the UID, address and CA that are recorded for a context, with the given fields changed."""
     return {"uid": f"uid of {name}", "server": f"https://{name}:6443", "ca_hash": f"CA of {name}", **changed}
 
 
 def make_unreachable(name: str, **changed: str) -> ContextIdentity:
+    """Return the identity of a recorded context whose UID cannot be read, with observed fields changed as given."""
     return ContextIdentity(make_entry(name), make_entry(name, uid="", **changed))
 
 
 def make_reachable(name: str, uid: str) -> ContextIdentity:
+    """Return the identity of a recorded context whose cluster responds with this UID."""
     return ContextIdentity(make_entry(name), make_entry(name, uid=uid))
 
 
 def make_databases(verdict: str = SAFE, *contexts: str, **changed: Any) -> list[AffectedDatabase]:
+    """Return a list with one etcd that has members in these contexts, and whose quorum has this verdict.
+
+    The default contexts are the first three data planes. With the verdict "", the quorum is unknown.
+    """
     quorum = {"verdict": verdict, "message": f"it is {verdict}"} if verdict else None
     return [AffectedDatabase("etcd/one", contexts or (A, B, C), quorum, **changed)]
 
@@ -87,7 +94,10 @@ Summary = list[tuple[str, str]]  # id, context
 
 
 def get_refusals(contexts: tuple[str, ...] = (B,), purpose: str = FAILURE, **changed: Any) -> list[Finding]:
-    """``changed``: facts that differ from BASE. Identities and verdicts are merged; None removes one."""
+    """Return the refusals to mark these contexts, with the facts of ``BASE`` and the given changes.
+
+    Identities and verdicts are merged with those of ``BASE``, and None removes an entry.
+    """
     for key in {"identities", "verdicts"} & changed.keys():
         merged = {**changed[key], **BASE[key], **changed[key]}  # in the order of the changed ones
         changed[key] = {name: value for name, value in merged.items() if value is not None}
@@ -108,7 +118,7 @@ MAJORITY, TOO_MANY = (MAJORITY_MARKED, CONTROL), (MULTIPLE, CONTROL)
 CASES: dict[str, tuple[dict[str, Any], Summary]] = {
     "a dead context": ({}, []),
     "no context": ({"contexts": ()}, []),
-    # D3.1
+    # The operator must have each context, in its arguments and in its kubeconfig.
     "an unknown context": ({"contexts": (UNLISTED,)}, [(UNKNOWN_CONTEXT, UNLISTED)]),
     "an unknown and a dead context": ({"contexts": (UNLISTED, B, UNLISTED)}, [(UNKNOWN_CONTEXT, UNLISTED)]),
     "the control plane": ({"contexts": (CONTROL,)}, [(UNKNOWN_CONTEXT, CONTROL)]),
@@ -122,7 +132,7 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
     ),
     "an operator without contexts": ({"operator_contexts": ()}, [(UNKNOWN_CONTEXT, B)]),
     "an unknown context is marked": ({"marked": (UNLISTED,)}, [(UNKNOWN_CONTEXT, UNLISTED)]),
-    # D3.2
+    # A context must lead to the recorded cluster, and must not be the control plane.
     "the control plane's own cluster": ({"identities": {B: B_IS_CONTROL}}, [(IDENTITY, B), (CONTEXT_DUPLICATE, B)]),
     "the control plane's own cluster, unreachable": (
         {"identities": {B: B_WAS_CONTROL}},
@@ -167,7 +177,7 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
     ),
     "no identity of the control plane": ({"identities": {CONTROL: None}}, [(IDENTITY, CONTROL)]),
     "a new control plane": ({"identities": {CONTROL: ContextIdentity(None, make_entry(CONTROL))}}, []),
-    # D3.3
+    # No two contexts may lead to the same cluster.
     "two others are the same cluster": ({"identities": {A: A_IS_C}}, [(CONTEXT_DUPLICATE, C)]),
     "two others are the same cluster, already marked": (
         {"identities": {A: A_IS_C}, "marked": (B,)},
@@ -206,7 +216,7 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
         },
         [(CONTEXT_DUPLICATE, C), (CONTEXT_DUPLICATE, D)],
     ),
-    # D3.4
+    # A data plane must stay unmarked, and a majority of all clusters should.
     "one of two": ({"operator_contexts": TWO}, []),
     "the only one": ({"operator_contexts": (B,)}, [(NO_DATA_PLANE_LEFT, CONTROL)]),
     "the last one": ({"marked": (A, C)}, [(NO_DATA_PLANE_LEFT, CONTROL)]),
@@ -215,7 +225,7 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
     "half of all, already marked": ({"contexts": (A, B), "marked": (A, B)}, []),
     "all, already marked": ({"contexts": THREE, "marked": THREE}, []),
     "two of three, one already marked": ({"contexts": (A, B), "marked": (A,)}, [MAJORITY]),
-    # D3.5
+    # The verdict must show that the context is unreachable, except for maintenance.
     "only the API server is down": ({"verdicts": {B: API_DOWN}}, []),
     "alive": ({"verdicts": {B: ALIVE}}, [(NOT_DEAD, B)]),
     "alive, for maintenance": ({"verdicts": {B: ALIVE}, "purpose": MAINTENANCE}, []),
@@ -233,7 +243,7 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
     ),
     "no verdict": ({"verdicts": {B: None}}, [(WEAK_EVIDENCE, B)]),
     "alive, already marked": ({"verdicts": {B: ALIVE}, "marked": (B,)}, []),
-    # D3.6
+    # Each database should keep its quorum, and a spare while a change is pending.
     "no quorum": ({"databases": make_databases(LOST)}, [(QUORUM_LOST, B)]),
     "no quorum, and a pending change": ({"databases": make_databases(LOST, **PENDING)}, [(QUORUM_LOST, B)]),
     "no quorum elsewhere": ({"databases": make_databases(LOST, A, C)}, []),
@@ -245,7 +255,7 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
     "unknown quorum": ({"databases": make_databases("", **PENDING)}, []),
     "no member list": ({"databases": make_databases("", is_unknown=True)}, [(QUORUM_LOST, B)]),
     "no member list elsewhere": ({"databases": make_databases("", A, C, is_unknown=True)}, []),
-    # D3.7
+    # No OpsRequest may be running for a database with members there.
     "an operation": ({"databases": make_databases(SAFE, **RUNNING)}, [(STUCK_OPERATION, B)]),
     "an operation, only the API server is down": (
         {"databases": make_databases(SAFE, **RUNNING), "verdicts": {B: API_DOWN}},
@@ -266,7 +276,7 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
     ),
     "an operation elsewhere": ({"databases": make_databases(SAFE, A, C, **RUNNING)}, []),
     "an operation, unknown quorum": ({"databases": make_databases("", **RUNNING)}, [(STUCK_OPERATION, B)]),
-    # D3.8
+    # The contexts that stay unmarked should respond.
     "another is dead": ({"verdicts": {C: DEAD}}, [(OTHER_UNREACHABLE, C)]),
     "another's API server is down": ({"verdicts": {C: API_DOWN}}, [(OTHER_UNREACHABLE, C)]),
     "another is unknown": ({"verdicts": {C: UNKNOWN}}, []),
@@ -279,9 +289,9 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
     "two others are dead": (OTHERS_ARE_DEAD, [(OTHER_UNREACHABLE, A), (OTHER_UNREACHABLE, D)]),
     "one outside the operator is dead": ({"verdicts": {D: DEAD}}, []),
     "another is dead, nothing to mark": ({"verdicts": {C: DEAD}, "marked": (B,)}, []),
-    # D3.9
+    # Nothing but the list of marked contexts may change in the operator.
     "the release differs": ({"release_problem": "another image"}, [(RELEASE_DIFFERS, CONTROL)]),
-    # D3.10
+    # Several contexts should not be marked in one run.
     "two at once": ({"operator_contexts": PLANES, "contexts": (C, B), "verdicts": {C: DEAD}}, [TOO_MANY]),
     "two, one already marked": ({"operator_contexts": PLANES, "contexts": (C, B), "marked": (C,)}, []),
     # All rules: sorted by rule, then by context
@@ -321,6 +331,7 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
 
 
 def summarize(findings: list[Finding]) -> Summary:
+    """Return the id and the context of each refusal."""
     return [(refusal.id, refusal.context) for refusal in findings]
 
 

@@ -1,5 +1,7 @@
-"""The rules for marks and the quorum, compared with a second, independent implementation (the model) for all small
-cases. Each test stops at its first counterexample. The model uses numbers where the rules use names.
+"""Compare the rules for marks and the quorum with a second, independent implementation for all small cases.
+
+That implementation is called the model. It uses numbers where the rules use names. Each test stops at its first
+counterexample.
 """
 
 from __future__ import annotations
@@ -47,13 +49,13 @@ NOT_IN_MODEL = (UNKNOWN_CONTEXT, IDENTITY, CONTEXT_DUPLICATE)
 
 
 def has_quorum(healthy: int, voters: int) -> bool:
-    """Whether more than half of all voters are healthy."""
+    """Return whether more than half of all voters are healthy."""
     return 2 * healthy > voters
 
 
 @cache
 def count_spare(healthy: int, voters: int) -> int:
-    """How many healthy voters may still fail before writes stop. Negative: how many are missing."""
+    """Return how many healthy voters may still fail before writes stop, or as a negative number how many lack."""
     steps = itertools.count()
     if has_quorum(healthy, voters):
         return next(more for more in steps if not has_quorum(healthy - more - 1, voters))
@@ -76,7 +78,11 @@ Plane = tuple[str | None, str]  # verdict, state
 
 
 def expect_plane_risks(planes: Sequence[Plane], *, maintenance: bool, has_view: bool) -> set[str]:
-    """The risks to accept for D3.4, D3.5, D3.8 and D3.10."""
+    """Return the risks that the model expects from the verdicts and the states of the data planes.
+
+    They concern the remaining majority, the verdicts of the contexts to mark, other unreachable contexts, and several
+    marks in one run. ``REFUSED`` stands for a refusal that nobody may accept.
+    """
     verdicts = {state: [verdict for verdict, other in planes if other == state] for state in (UNMARKED, NEW)}
     if not verdicts[NEW]:
         return set()
@@ -97,7 +103,7 @@ Domain = tuple[int, int, int, str]  # voters, healthy voters, learners, state
 
 
 def expect_database_risks(domains: Sequence[Domain], *, pending: bool) -> set[str]:
-    """The risks to accept for D3.6."""
+    """Return the risks that the model expects if a database loses its quorum, or its spare during a change."""
     if NEW not in {state for *_members, state in domains}:
         return set()
     healthy = sum(domain[1] for domain in domains if domain[3] == UNMARKED)
@@ -111,7 +117,10 @@ def expect_database_risks(domains: Sequence[Domain], *, pending: bool) -> set[st
 
 
 def list_layouts(voters: int, learners: int, states: Collection[str], size: int = 5) -> Iterator[tuple[Domain, ...]]:
-    """All ways to distribute the voters and up to this number of learners to domains, each once regardless of names."""
+    """Yield all ways to distribute the voters and up to this number of learners to at most ``size`` domains.
+
+    Each layout comes once, regardless of the names of its domains, for every health of its voters and every state.
+    """
     counts = [(count, more) for count in range(voters + 1) for more in range(learners + 1) if count + more]
     kinds = [
         (count, healthy, more, state) for count, more in counts for healthy in range(count + 1) for state in states
@@ -134,7 +143,10 @@ def list_layouts(voters: int, learners: int, states: Collection[str], size: int 
 
 
 def make_members(domains: Sequence[Domain]) -> list[Member]:
-    """Members in domains d0, d1 and so on. Only the first learner of a domain is healthy."""
+    """Return the member list of a layout, with its domains named d0, d1 and so on.
+
+    Only the first learner of a domain is healthy.
+    """
     members: list[Member] = []
     for index, (voters, healthy, learners, _state) in enumerate(domains):
         domain = f"d{index}"
@@ -144,18 +156,21 @@ def make_members(domains: Sequence[Domain]) -> list[Member]:
 
 
 def choose_size(voters: int) -> int:
-    """The largest number of domains: 5, or 3 for 8 and 9 voters, which have too many layouts otherwise."""
+    """Return the largest number of domains to test: 5, or 3 for 8 and 9 voters, which have too many layouts."""
     return 5 if voters < 8 else 3
 
 
 def get_lost(domains: Sequence[Domain]) -> set[str]:
+    """Return the names of the domains that are marked or are to be marked."""
     return {f"d{index}" for index, domain in enumerate(domains) if domain[3] != UNMARKED}
 
 
 @pytest.mark.parametrize("voters", range(10))
 def test_quorums(voters: int) -> None:
-    """Up to 9 voters and 2 learners, with any health and any set of lost domains. For the number of domains see
-    choose_size."""
+    """Check the quorum of up to 9 voters and 2 learners, with any health and any set of lost domains.
+
+    ``choose_size`` limits the number of domains.
+    """
     for domains in list_layouts(voters, 2, (UNMARKED, MARKED), choose_size(voters)):
         state = calculate_quorum(make_members(domains), get_lost(domains))
         healthy = {f"d{index}": domain[1] for index, domain in enumerate(domains) if domain[1]}
@@ -179,6 +194,7 @@ def test_quorums(voters: int) -> None:
 
 
 def make_identity(name: str) -> ContextIdentity:
+    """Return the identity of a context that responds and is the recorded cluster."""
     entry = {"uid": f"uid of {name}", "server": f"https://{name}", "ca_hash": f"CA of {name}"}
     return ContextIdentity(entry, entry)
 
@@ -187,7 +203,7 @@ IDENTITIES = {name: make_identity(name) for name in ("control", *(f"d{index}" fo
 
 
 def make_request(planes: Sequence[Plane], **changed: Any) -> tuple[list[str], MarkFacts]:
-    """The contexts to mark, and the facts."""
+    """Return the contexts to mark and the facts for ``check_mark``, for data planes named d0, d1 and so on."""
     names = [f"d{index}" for index in range(len(planes))]
     by_name = dict(zip(names, planes, strict=True))
     facts: dict[str, Any] = {
@@ -203,17 +219,19 @@ def make_request(planes: Sequence[Plane], **changed: Any) -> tuple[list[str], Ma
 
 
 def get_risks(refusals: Sequence[Finding]) -> set[str]:
+    """Return the ids of the risks among the refusals, and ``REFUSED`` if there is one that nobody may accept."""
     return {refusal.id if refusal.acceptable else REFUSED for refusal in refusals}
 
 
 @cache
 def describe_quorum(domains: tuple[Domain, ...]) -> dict[str, Any]:
+    """Return the QuorumState of a layout without its lost domains, as a dictionary."""
     return calculate_quorum(make_members(domains), get_lost(domains)).as_dict()
 
 
 @pytest.mark.parametrize("voters", range(1, 10))
 def test_databases(voters: int) -> None:
-    """D3.6 for up to 9 voters, whose contexts are unmarked, to be marked or marked."""
+    """Check the risks for the quorum of up to 9 voters, whose contexts are unmarked, to be marked or marked."""
     for domains in list_layouts(voters, 2 if voters < 4 else 0, (UNMARKED, NEW, MARKED), choose_size(voters)):
         # A domain that is to be marked is as lost as a marked one, so many layouts share their quorum.
         quorum = describe_quorum(tuple((*each[:3], MARKED if each[3] == NEW else each[3]) for each in domains))
@@ -226,7 +244,10 @@ def test_databases(voters: int) -> None:
 
 
 def list_accepted(risks: set[str], planes: int) -> Iterator[set[str]]:
-    """Sets of accepted risks: all for up to 3 planes, else the sufficient one and those that lack one risk."""
+    """Yield the sets of accepted risks to try for a case with this number of data planes.
+
+    For up to 3 data planes these are all sets. For more, they are the sufficient set and those that lack one risk.
+    """
     names = ("failover.majority_marked", "failover.weak_evidence", "failover.multiple", "failover.other_unreachable")
     if planes < 4:
         for size in range(len(names) + 1):
@@ -238,7 +259,10 @@ def list_accepted(risks: set[str], planes: int) -> Iterator[set[str]]:
 
 
 def list_views(planes: Sequence[Plane]) -> tuple[bool, ...]:
-    """Without and with a view from the control plane. For 5 planes both only if a verdict is uncertain."""
+    """Return the values of ``has_control_plane_view`` to try for these data planes.
+
+    Both values are tried, except for 5 data planes of which no context to mark has an uncertain verdict.
+    """
     is_uncertain = any(state == NEW and RISKS_BY_VERDICT[verdict] == _UNCERTAIN for verdict, state in planes)
     return (False, True) if is_uncertain or len(planes) < 5 else (False,)
 
@@ -246,7 +270,7 @@ def list_views(planes: Sequence[Plane]) -> tuple[bool, ...]:
 @pytest.mark.parametrize("purpose", ["failure", "maintenance"])
 @pytest.mark.parametrize("size", range(1, 6))
 def test_data_planes(size: int, purpose: str) -> None:
-    """D3.4, D3.5, D3.8 and D3.10 for up to 5 data planes, with every verdict, state and set of accepted risks.
+    """Check the refusals for up to 5 data planes, with every verdict, state and set of accepted risks.
 
     With 5 data planes, only one of the uncertain verdicts is used. Smaller cases show that all have the same effect.
     """
@@ -282,7 +306,7 @@ def test_layouts_are_complete_and_unique() -> None:
 
 
 def make_random_case(rng: random.Random) -> tuple[list[str], dict[str, Any], str, set[str]]:
-    """The contexts to mark, the facts, the purpose, and the risks according to the model."""
+    """Return a random case: the contexts to mark, the facts, the purpose, and the risks according to the model."""
     states = (UNMARKED, UNMARKED, NEW, MARKED, REPEATED)
     planes = [(rng.choice([*RISKS_BY_VERDICT]), rng.choice(states)) for _ in range(5)]
     purpose, has_view = rng.choice(("failure", "maintenance")), rng.random() < 0.5
@@ -302,7 +326,7 @@ def make_random_case(rng: random.Random) -> tuple[list[str], dict[str, Any], str
 
 
 def make_renamed_facts(names: dict[str, str], known: dict[str, Any], order: list[int]) -> MarkFacts:
-    """The same facts with other names and in another order, including the members."""
+    """Return the facts of a random case with the contexts renamed and reordered, also in the member lists."""
 
     def sort(contexts: Collection[str]) -> list[str]:
         return [names[f"d{index}"] for index in order if f"d{index}" in contexts]

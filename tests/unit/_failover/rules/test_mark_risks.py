@@ -1,4 +1,4 @@
-"""Accepted risks: only by id, never all at once."""
+"""Test that risks are only accepted by their ids, and never all at once."""
 
 from __future__ import annotations
 
@@ -18,11 +18,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report im
 
 
 def make_refusal(risk: str) -> Finding:
+    """Return a refusal with this id, which can be accepted only if the id is a risk."""
     return (Finding if risk in RISKS else FatalFinding)(risk, "k8s-1", "", "", "")
 
 
 def test_all_sets_of_accepted_risks() -> None:
-    """A refusal that is not a risk always blocks. A risk blocks unless its id is accepted."""
+    """Check that a risk blocks unless its id is accepted, and that any other refusal always blocks."""
     refusals = [make_refusal(risk) for risk in (NOT_DEAD, *RISKS)]
     subsets = [subset for size in range(len(RISKS) + 1) for subset in itertools.combinations(RISKS, size)]
     for accepted in [*subsets, ("",), ("force", "all", "*", "failover"), (NOT_DEAD, *RISKS)]:

@@ -1,4 +1,4 @@
-"""Which databases a mark restores."""
+"""Test which databases can write again after a mark, because they only lack Pods."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The command after a refusal, and who has marked a cluster."""
+"""Test the command that is suggested after a refusal, and the name of the person who has marked a cluster."""
 
 from __future__ import annotations
 

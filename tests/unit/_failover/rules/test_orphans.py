@@ -1,4 +1,4 @@
-"""Orphans in a context that has returned, and how they are adopted or deleted."""
+"""Test which objects in a returned context are orphans, and how they are adopted or deleted."""
 
 from __future__ import annotations
 
@@ -31,6 +31,7 @@ NO_MEMBER, NO_ORDINAL = "its Cluster away has no member here", "etcd-etcd has no
 
 
 def make_database(name: str, component: str, replicas: int, placement: tuple[str, ...] = CONTEXTS) -> Database:
+    """Return one component of a Cluster in the namespace ``db``."""
     return Database("db", name, component, placement, replicas)
 
 
@@ -169,7 +170,7 @@ SHARED = ("RoleBinding", "ServiceAccount")
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("cluster", ["gone/old", "db/etcd"])
 def test_remains_of_deleted_clusters(cluster: str, kind: str) -> None:
-    """A Cluster that still has a Pod or a volume keeps everything, in all contexts."""
+    """Check that a deleted Cluster that still has a Pod or a volume keeps all its objects, in all contexts."""
     namespace, name = cluster.split("/")
     service, other = (
         make_object(each, f"{name}-{number}", name, namespace=namespace, context=f"{A},{B}")
@@ -187,7 +188,10 @@ def test_remains_of_deleted_clusters(cluster: str, kind: str) -> None:
 
 @pytest.mark.parametrize("workload", ["db/etcd-etcd", "db/old-etcd", "db/new-etcd", "db/running-etcd"])
 def test_services_for_clients_of_deleted_clusters(workload: str) -> None:
-    """Those of a database that is created again are kept, so that clients can use the same addresses."""
+    """Check that only the Services of a database that is gone for good count as remains.
+
+    The Services of a database that is created again are kept, so that clients can use the same addresses.
+    """
     namespace, name = workload.split("/")
     metadata = {"namespace": namespace, "name": "x", "uid": "1", "labels": {DATABASE_LABEL: name}}
     pod = make_object("Pod", "running-etcd-0", "running")  # its Cluster is not taken over yet
@@ -199,7 +203,10 @@ def test_services_for_clients_of_deleted_clusters(workload: str) -> None:
 
 
 def list_possible_members(replicas: int, placement: tuple[str, ...]) -> set[tuple[int, str]]:
-    """Members by ordinal and context. KubeBlocks does not move a member if the placement is reordered later."""
+    """Return each pair of ordinal and context that a member can have, under any order of the placement.
+
+    KubeBlocks does not move a member if the placement is reordered later.
+    """
     orders = itertools.permutations(placement)
     return {(ordinal, order[ordinal % len(order)]) for order in orders for ordinal in range(replicas)}
 
@@ -226,6 +233,7 @@ def test_members_of_all_small_databases() -> None:
 
 
 def make_component(name: str, owner: str = "etcd", **spec: Any) -> dict[str, Any]:
+    """Return a Component object of the Cluster ``owner`` in the namespace ``db``, with this spec."""
     labels = {INSTANCE: owner, COMPONENT: name}
     return {"metadata": {"namespace": "db", "name": f"{owner}-{name}", "labels": labels}, "spec": spec}
 

@@ -1,4 +1,4 @@
-"""Refusals because of contexts that stay unmarked and do not respond, for failover and failback."""
+"""Test the refusals of failover and failback because of contexts that stay unmarked and do not respond."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""In which order the operator replaces Pods while a context is marked."""
+"""Test in which order the operator replaces Pods while a context is marked."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ ORDERED, PARALLEL = "OrderedReady", "Parallel"
 
 
 def make_instance_set(policy: str | None, original: str | None = None) -> dict[str, Any]:
+    """Return an InstanceSet of ``db/one`` with this ``podManagementPolicy``, and ``original`` as its saved policy."""
     annotations = {"other": "kept"} if original is None else {ORIGINAL: original}
     labels = {"app.kubernetes.io/instance": "one"}
     metadata = {"namespace": "db", "name": "one-etcd", "labels": labels, "annotations": annotations}

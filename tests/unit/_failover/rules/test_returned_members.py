@@ -1,4 +1,4 @@
-"""The states of members in a context that has returned."""
+"""Test the states of members in a context that has returned."""
 
 from __future__ import annotations
 
@@ -24,6 +24,7 @@ B = "k8s-2"
 
 
 def make_member_list(*names: str, by_quorum: bool, healthy: bool = False) -> list[Member]:
+    """Return a member list in which the named members are voters in k8s-2."""
     return [{"name": name, "domain": B, "voter": True, "healthy": healthy, "by_quorum": by_quorum} for name in names]
 
 
@@ -35,7 +36,7 @@ def test_healthy_member_needs_no_traces() -> None:
 
 
 def test_member_that_was_given_up() -> None:
-    """The record of the restore counts, also if the member list is not known."""
+    """Check that a member counts as unlisted if the record of a restore says so, even without the quorum's list."""
     traces = MemberTraces("", ["Bound"], was_recorded=True, is_former=False)
     for by_quorum in (True, False):
         members = make_member_list("a", "b", by_quorum=by_quorum)
@@ -46,7 +47,7 @@ def test_member_that_was_given_up() -> None:
 @pytest.mark.parametrize("is_listed", [True, False])
 @pytest.mark.parametrize("by_quorum", [True, False])
 def test_state_of_a_member_without_an_answer(is_listed: bool, by_quorum: bool) -> None:
-    """All combinations of traces: the state must match them."""
+    """Check that the state of a member that does not answer matches its traces, for all combinations of traces."""
     member_list = make_member_list(*(("a", "b") if is_listed else ("b",)), by_quorum=by_quorum)
     phases: list[list[str]] = [[], [""], ["Bound"], ["Lost"], ["Bound", ""]]
     pods = [("", ""), *itertools.product(("ended", "there"), ("", "removed", "bootstrapped"))]

@@ -1,4 +1,4 @@
-"""Which databases a new control plane may take over, compared with what its operator would do."""
+"""Test which databases a new control plane may take over, compared with what its operator would do."""
 
 from __future__ import annotations
 
@@ -26,11 +26,15 @@ PLACEMENTS = [placement for length in (1, 2, 3) for placement in permutations(CO
 
 
 def make_database(placement: Sequence[str], replicas: int) -> Database:
+    """Return the etcd ``etcd/one`` with this placement and number of members."""
     return Database("etcd", "one", "etcd", placement, replicas)
 
 
 def simulate_operator(placement: Sequence[str], replicas: int, existing: Mapping[str, str]) -> tuple[int, int]:
-    """How many of the existing members it would find, and how many it would start. ``existing``: Pod → context."""
+    """Return how many of the existing members an operator would find, and how many new members it would start.
+
+    ``existing`` maps each Pod to its context.
+    """
     expected = {f"one-etcd-{number}": placement[number % len(placement)] for number in range(replicas)}
     known = sum(existing.get(pod) == context for pod, context in expected.items())
     return known, replicas - known
@@ -38,7 +42,10 @@ def simulate_operator(placement: Sequence[str], replicas: int, existing: Mapping
 
 @pytest.mark.parametrize("replicas", [1, 2, 3, 5])
 def test_all_small_databases(replicas: int) -> None:
-    """No member is forgotten, and the new ones are fewer than the others, so they cannot form an etcd."""
+    """Check that a take-over is allowed exactly if no member is forgotten and the new members are a minority.
+
+    A minority of new members cannot form an etcd of its own.
+    """
     accepted = 0
     for before, requested, asked in product(PLACEMENTS, PLACEMENTS, (1, 2, 3, 5)):
         pods = {f"one-etcd-{number}": before[number % len(before)] for number in range(replicas)}
@@ -63,7 +70,7 @@ def test_reasons() -> None:
 
 
 def test_pods_that_no_cluster_has() -> None:
-    """Somebody has created them in one data plane. They neither prevent a take-over nor count as members."""
+    """Check that Pods which somebody has created in one data plane neither prevent a take-over nor are members."""
     database = make_database(CONTEXTS, 3)
     others = [FoundMember("aaa", "k8s-1"), FoundMember("one-etcd-1", "k8s-1")]
     members = [FoundMember(f"one-etcd-{number}", context) for number, context in enumerate(CONTEXTS)]
@@ -73,6 +80,7 @@ def test_pods_that_no_cluster_has() -> None:
 
 
 def make_object(kind: str, name: str, owner: str = "", uid: str = "old", cluster: str = "one") -> dict[str, Any]:
+    """Return an object of a Cluster that was placed in k8s-1, with an owner of the kind ``owner`` if that is given."""
     labels = {**make_database((), 0).labels, "app.kubernetes.io/instance": cluster}
     references = [{"kind": owner, "name": "one-etcd", "uid": uid, "controller": True}] if owner else []
     annotations = {"apps.kubeblocks.io/multi-cluster-placement": "k8s-1"}
@@ -104,7 +112,10 @@ def test_objects_that_are_no_members() -> None:
 
 
 def test_renamed_contexts() -> None:
-    """The objects have the annotation k8s-1."""
+    """Check that a context counts as renamed if none of its members is annotated with its present name.
+
+    The objects of ``make_object`` have the annotation k8s-1.
+    """
     objects = {"k8s-1": [make_object("Pod", "one-etcd-0")], "north": [make_object("Pod", "one-etcd-1")] * 2}
     assert find_renamed_contexts(objects) == [
         "north was called k8s-1 in KubeBlocks. Set kubeblocks_name to k8s-1 for its host"
@@ -125,7 +136,7 @@ def test_owners_of_the_lost_control_plane_are_replaced() -> None:
 
 
 def test_copy_that_most_data_planes_have() -> None:
-    """A data plane that was unavailable has an older one."""
+    """Check that the majority's copy of a Cluster wins over the older copy of a data plane that was unavailable."""
     copies = {"k8s-1": {"spec": "new"}, "k8s-2": {"spec": "old"}, "k8s-3": {"spec": "new"}}
     assert choose_copy(copies, CONTEXTS, (), is_trusted=True) == ({"spec": "new"}, "")
     assert choose_copy({}, CONTEXTS, (), is_trusted=True)[1].startswith("no data plane has a copy")

@@ -1,4 +1,4 @@
-"""Refusals to unmark contexts, by rule, and their messages."""
+"""Test each refusal to unmark contexts, and its message."""
 
 from __future__ import annotations
 
@@ -56,6 +56,7 @@ RECORDED = {"uid": "uid of k8s-2", "server": "https://k8s-2:6443", "ca_hash": "C
 
 
 def make_members(*states: str, database: str = "etcd/one", first: int = 1) -> list[MemberState]:
+    """Return one member of a database with three voters for each state, numbered from ``first``."""
     return [
         MemberState(f"{database} {database.rpartition('/')[2]}-etcd-{number}", database, state, voters=3)
         for number, state in enumerate(states, first)
@@ -78,7 +79,7 @@ Case = tuple[dict[str, Any], dict[str, Any], list[str]]
 # Name → difference from a healthy context, options, expected refusals.
 CASES: dict[str, Case] = {
     "healthy": ({}, {}, []),
-    # D4.1
+    # The context must have been alive for a whole window, also as seen from the control plane.
     **{
         f"its verdict is {verdict}": ({"verdict": verdict}, {}, [NOT_ALIVE])
         for verdict in (API_DOWN, DATA_DOWN, DEAD, OBSERVER_ISOLATED, UNKNOWN)
@@ -132,7 +133,7 @@ CASES: dict[str, Case] = {
         {},
         [NOT_ALIVE, NOT_ALIVE],
     ),
-    # D4.2
+    # The context must lead to the recorded cluster.
     "rebuilt": ({"identity": ContextIdentity(RECORDED, {**RECORDED, "uid": "new uid"})}, {}, [IDENTITY]),
     "never recorded": ({"identity": ContextIdentity(None, RECORDED)}, {}, [IDENTITY]),
     "recorded without a UID": ({"identity": ContextIdentity({**RECORDED, "uid": ""}, RECORDED)}, {}, [IDENTITY]),
@@ -144,7 +145,7 @@ CASES: dict[str, Case] = {
     ),
     "not in the kubeconfig": ({"identity": ContextIdentity(RECORDED, None)}, {}, [IDENTITY]),
     "another address": ({"identity": ContextIdentity(RECORDED, {**RECORDED, "server": "https://new"})}, {}, []),
-    # D4.3
+    # The operator's credential and the recorded CA must work there.
     "no valid credential": ({"credential_problem": "Unauthorized (HTTP 401)."}, {}, [CREDENTIAL_PROBLEM]),
     "another CA": ({"identity": ContextIdentity(RECORDED, {**RECORDED, "ca_hash": "new"})}, {}, [CREDENTIAL_PROBLEM]),
     "no valid credential, another CA": (
@@ -152,7 +153,7 @@ CASES: dict[str, Case] = {
         {},
         [CREDENTIAL_PROBLEM, CREDENTIAL_PROBLEM],
     ),
-    # D4.4
+    # Orphans must be adopted or deleted, and volumes are only deleted if they are named.
     "orphans": (WITH_ORPHANS, {"orphan_action": REPORT}, [ORPHANS]),
     "orphans, unknown action": (WITH_ORPHANS, {"orphan_action": "ignore"}, [ORPHANS]),
     "adopt orphans": (WITH_ORPHANS, {"orphan_action": ADOPT}, []),
@@ -189,20 +190,21 @@ CASES: dict[str, Case] = {
         [ORPHANS, ORPHANS],
     ),
     "no orphans, another context is unreachable": ({"all_contexts_answered": False}, {"orphan_action": DELETE}, []),
-    # D4.5
+    # Each member must be able to start safely.
     "a member was removed": ({"members": make_members(ANSWERS, REMOVED)}, {}, [MEMBER_PROBLEM]),
     "a member in an unknown state": ({"members": make_members(STATE_UNKNOWN, ANSWERS)}, {}, [MEMBER_PROBLEM]),
     "a member with a volume and no Pod": ({"members": make_members(LISTED, ANSWERS)}, {}, [WEAK_EVIDENCE]),
     "an unknown member with a volume and no Pod": ({"members": make_members(UNLISTED, ANSWERS)}, {}, [WEAK_EVIDENCE]),
     "a member in an undefined state": ({"members": make_members("odd")}, {}, [MEMBER_PROBLEM]),
     "no members": ({"members": []}, {}, []),
-    # D4.6
+    # No member may have an empty disk.
     "an empty disk": ({"members": make_members(EMPTY)}, {}, [EMPTY_DISK]),
     "two empty disks": ({"members": make_members(EMPTY, ANSWERS, EMPTY)}, {}, [EMPTY_DISK, EMPTY_DISK]),
 }
 
 
 def get_refusals(name: str) -> list[Finding]:
+    """Return the refusals to unmark k8s-2 in the named case of ``CASES``."""
     changed, chosen, _expected = CASES[name]
     options: dict[str, Any] = {"orphan_action": REPORT, "delete_claims": ()} | chosen
     return check_unmark({B: replace(HEALTHY, **changed)}, **options)
@@ -324,7 +326,7 @@ OLD_MEMBERS: dict[str, tuple[int, int, int, bool]] = {
 
 @pytest.mark.parametrize("name", OLD_MEMBERS)
 def test_members_that_would_start_with_old_data(name: str) -> None:
-    """Together, they must not have a quorum of their old etcd."""
+    """Check that members with old data are refused if together they would be a quorum of their old etcd."""
     in_b, in_c, replicas, is_refused = OLD_MEMBERS[name]
     member = MemberState("etcd/one one-etcd-1", "etcd/one", UNLISTED, replicas)
     other = replace(member, database="etcd/two")
