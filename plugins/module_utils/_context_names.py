@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Chooses the name of each context in KubeBlocks, because names in kubeconfigs can be long or have characters that
-Kubernetes does not accept. Pure functions."""
+"""Choose the name that each context has in KubeBlocks.
+
+Names in kubeconfigs can be long, or have characters that Kubernetes does not accept. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -19,11 +21,15 @@ Context = Mapping[str, Any]
 
 
 def is_valid_name(name: str) -> bool:
+    """Check whether KubeBlocks can use this name for a context: it must be a label value, and not empty."""
     return len(name) <= _MAX_LENGTH and bool(_VALID.fullmatch(name))
 
 
 def make_valid_name(name: str) -> str:
-    """The name itself if it is valid. Otherwise a similar one, with a hash so that it stays unique."""
+    """Return this name if KubeBlocks can use it for a context, and otherwise a similar name that is valid.
+
+    The similar name ends with a hash of the original, so that it stays unique.
+    """
     if is_valid_name(name):
         return name
     digest = hashlib.sha256(name.encode()).hexdigest()[:_HASH_LENGTH]
@@ -32,19 +38,23 @@ def make_valid_name(name: str) -> str:
 
 
 def is_record_needed(contexts: Sequence[Context]) -> bool:
-    """Whether the names depend on the record. Otherwise all are those in the kubeconfigs, and a request is saved.
+    """Check whether the record of contexts must be read to choose the names of these contexts in KubeBlocks.
 
-    If a requested name was removed from the inventory, the UID of the cluster reveals that.
+    If not, all names are those in the kubeconfigs, and a request is saved. If a name that the user had requested was
+    removed from the inventory, the UID of the cluster reveals that.
     """
     return any(_get_new_name(context) != context["context"] for context in contexts)
 
 
 def choose_names(contexts: Sequence[Context], recorded: Mapping[str, str]) -> dict[str, str]:
-    """Inventory host → its name in KubeBlocks.
+    """Map each inventory host to the name of its context in KubeBlocks.
 
-    A recorded name never changes, because KubeBlocks would lose the members in that cluster. ``contexts``: dictionaries
-    with ``name`` (the host), ``context`` (in the kubeconfig) and optionally ``operator_name`` (requested by the user).
-    ``recorded``: name → its host, empty if it is the name in the kubeconfig.
+    A recorded name never changes, because KubeBlocks would lose the members in that cluster. A new context gets the
+    name that the user has requested, or else that of its host, in a valid form.
+
+    ``contexts`` are dictionaries with ``name`` (the host), ``context`` (the name in the kubeconfig) and optionally
+    ``operator_name`` (the requested name). ``recorded`` maps each recorded name to its host, or to "" if it is the name
+    in the kubeconfig.
     """
     claims = {context["name"]: _find_recorded_name(context, recorded) for context in contexts}
     requests = {context["name"]: context.get("operator_name") or "" for context in contexts}
@@ -62,8 +72,12 @@ def choose_names(contexts: Sequence[Context], recorded: Mapping[str, str]) -> di
 
 
 def make_aliases(contexts: Sequence[Context]) -> dict[str, str]:
-    """What people may call a context → its name in KubeBlocks: that name, the host, and the name in the kubeconfig.
-    Ambiguous ones are missing. ``contexts``: with the chosen name as ``context``."""
+    """Map each name by which people may call a context to the name of that context in KubeBlocks.
+
+    People may use the name in KubeBlocks, the inventory host, and the name in the kubeconfig. A name in KubeBlocks
+    always means its own context, and other names are left out if they are ambiguous. Each of ``contexts`` must have the
+    chosen name as ``context``, and ``kubeconfig_context``.
+    """
     names = {context["context"]: {context["context"]} for context in contexts}
     others: dict[str, set[str]] = {}
     for context in contexts:
@@ -73,11 +87,12 @@ def make_aliases(contexts: Sequence[Context]) -> dict[str, str]:
 
 
 def _get_new_name(context: Context) -> str:
+    """Return the name in KubeBlocks for a context that is not recorded: the requested name, or else its host."""
     return make_valid_name(context.get("operator_name") or context["name"])
 
 
 def _find_recorded_name(context: Context, recorded: Mapping[str, str]) -> str:
-    """The name under which a context was recorded. Empty if it is new."""
+    """Return the name under which a context was recorded, or "" if the context is new."""
     by_host = {host: name for name, host in recorded.items() if host}
     by_kubeconfig = {name: name for name, host in recorded.items() if not host}
     return by_host.get(context["name"]) or by_kubeconfig.get(context["context"], "")

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The contexts of the inventory and their clients."""
+"""Describe the contexts of the inventory, translate their names for KubeBlocks, and make their clients."""
 
 from __future__ import annotations
 
@@ -71,9 +71,14 @@ _CONTROL_TIMEOUT = 15.0  # seconds for one request, if nothing can be done witho
 
 
 def use_operator_names(params: Mapping[str, Any], warn: Callable[[str], None]) -> dict[str, Any]:
-    """A module's options with the names that contexts have in KubeBlocks.
+    """Return a module's options with each context under the name that it has in KubeBlocks.
 
-    ``context`` is that name from here on, and ``kubeconfig_context`` the one in the kubeconfig, which only clients use.
+    In the result, ``context`` is that name, and ``kubeconfig_context`` is the name in the kubeconfig, which only
+    clients use. Options in which people name contexts, such as ``placement``, are translated too.
+
+    This may read the record of contexts from the control plane. If that fails, a module that works on one context gets
+    a ModuleError, and for any other module ``warn`` is called. ModuleError is also raised if the module's own context
+    fits no host.
     """
     entries = params.get("contexts")
     if not entries:
@@ -86,7 +91,10 @@ def use_operator_names(params: Mapping[str, Any], warn: Callable[[str], None]) -
 
 
 def _replace_aliases(options: Mapping[str, Any], aliases: Mapping[str, str]) -> dict[str, Any]:
-    """Also in the options that describe databases."""
+    """Return the options with the contexts that people have named replaced by their names in KubeBlocks.
+
+    The nested options ``preflight`` and ``databases`` are translated too.
+    """
     replaced = dict(options)
     for option in options.keys() & _TYPED_NAMES:
         value = options[option]
@@ -104,8 +112,11 @@ def _replace_aliases(options: Mapping[str, Any], aliases: Mapping[str, str]) -> 
 
 
 def _find_own_entry(params: Mapping[str, Any], contexts: Sequence[Mapping[str, Any]]) -> Mapping[str, Any] | None:
-    """The entry of the context that the module works on. If several kubeconfigs have a context of that name, the path
-    decides, or the address if this is a copy."""
+    """Return the entry of the context that the module works on, or None if there is none.
+
+    If several kubeconfigs have a context of that name, the path of the kubeconfig decides. If the module has got a copy
+    of a kubeconfig, the address of the API server decides. Raises ModuleError if neither fits.
+    """
     context, kubeconfig = params.get("context"), params.get("kubeconfig") or get_default_kubeconfig()
     entries = [entry for entry in contexts if entry["kubeconfig_context"] == context]
     if context is None or len(entries) < 2:
@@ -129,7 +140,11 @@ def _find_own_entry(params: Mapping[str, Any], contexts: Sequence[Mapping[str, A
 
 
 def _find_recorded_names(params: Mapping[str, Any], warn: Callable[[str], None]) -> dict[str, str]:
-    """Modules that work on one context may write, so they need the record. The others show what they can without it."""
+    """Read the recorded names of the contexts from the control plane, and raise or warn if that fails.
+
+    A module that works on one context may write, so it needs the record of contexts, and gets a ModuleError. The other
+    modules get an empty result, and show what they can without the names.
+    """
     control = next((entry for entry in params["contexts"] if entry["plane"] == "control"), None)
     if control is None:
         return {}
@@ -150,7 +165,11 @@ def _find_recorded_names(params: Mapping[str, Any], warn: Callable[[str], None])
 
 
 def read_recorded_names(client: Client, namespace: str) -> dict[str, str]:
-    """Name of each recorded context in KubeBlocks → its inventory host, empty if it has that name in the kubeconfig."""
+    """Read the record of contexts from the control plane, and map each name in KubeBlocks to its inventory host.
+
+    The host is "" if the context has that name in the kubeconfig. The result is empty if the ConfigMap does not exist
+    in the operator's ``namespace``. Raises ApiError, also if its content is invalid.
+    """
     config_map = client.get(f"/api/v1/namespaces/{namespace}/configmaps/{RECORD_CONFIG_MAP}")
     data = (config_map or {}).get("data") or {}
     try:
@@ -162,9 +181,10 @@ def read_recorded_names(client: Client, namespace: str) -> dict[str, str]:
 
 
 class Contexts(dict[str, dict[str, Any]]):
-    """The contexts of the inventory, from a module's options ``contexts`` and ``request_timeout``.
+    """Hold the contexts of the inventory, from a module's options ``contexts`` and ``request_timeout``.
 
-    The keys are the names in KubeBlocks, or with ``by="name"`` the names of the inventory's hosts.
+    This is a dictionary whose values are the entries of ``contexts``. Its keys are the names in KubeBlocks, or with
+    ``by="name"`` the names of the inventory's hosts.
     """
 
     def __init__(self, params: Mapping[str, Any], by: str = "context") -> None:
@@ -173,35 +193,45 @@ class Contexts(dict[str, dict[str, Any]]):
 
     @property
     def control(self) -> str:
-        """The context of the control plane. Empty if there is none."""
+        """Return the name of the control plane's context, or "" if the inventory has none."""
         return next((key for key, entry in self.items() if entry["plane"] == "control"), "")
 
     @property
     def data(self) -> list[str]:
+        """Return the names of the contexts of all data planes."""
         return [key for key, entry in self.items() if entry["plane"] == "data"]
 
     @property
     def failure_domains(self) -> dict[str, str]:
-        """Context → declared failure domain."""
+        """Map each context for which the inventory declares a failure domain to that failure domain."""
         return {key: entry["failure_domain"] for key, entry in self.items() if entry.get("failure_domain")}
 
     @property
     def may_be_control_plane(self) -> list[str]:
-        """The data planes that may be the control plane's own cluster."""
+        """Return the data planes that the inventory allows to be the same cluster as the control plane."""
         return [key for key, entry in self.items() if entry.get("may_be_control_plane")]
 
     def use_recorded_servers(self, record: Mapping[str, Mapping[str, str]]) -> None:
-        """Let Pods query the recorded addresses, unless the inventory has others. This host may know a cluster by an
-        address that Pods cannot reach, so that a living cluster would look dead to them."""
+        """Set the ``server`` of each context to its address in the record of contexts, unless the inventory has one.
+
+        Pods query that address. The Ansible host may know a cluster by an address that Pods cannot reach, so that a
+        living cluster would look dead to them.
+        """
         for key in self.keys() & record.keys():
             self[key] = {**self[key], "server": self[key].get("server") or record[key]["server"]}
 
     def client(self, key: str, timeout: float | None = None) -> Client:
-        """Raises ApiError if the kubeconfig does not have the context."""
+        """Return a Kubernetes client for this context, or raise ApiError if its kubeconfig does not have it.
+
+        ``timeout`` is the seconds for one request, by default the option ``request_timeout``.
+        """
         return Client(make_client_config(self[key], timeout or self.timeout))
 
     def clients(self, timeout: float | None = None) -> dict[str, Client]:
-        """Clients for all contexts that exist in their kubeconfigs."""
+        """Map each context to a Kubernetes client, and leave out the contexts that their kubeconfigs do not have.
+
+        No cluster is contacted. ``timeout`` is the seconds for one request, by default the option ``request_timeout``.
+        """
         clients = {}
         for key in self:
             with suppress(ApiError):

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Connects databases with those that elect their leaders, such as a PostgreSQL with its etcd."""
+"""Connect databases with their coordinators, such as a PostgreSQL with the etcd that has its leader key."""
 
 from __future__ import annotations
 
@@ -19,7 +19,11 @@ from ._module import Module
 
 
 def open_store(module: Module, control: Client, key: str) -> Store | None:
-    """The coordinator namespace/name. None if it does not exist."""
+    """Return an object that manages the users of the coordinator ``key``, or None if it has no Cluster.
+
+    ``key`` is ``namespace/name``. Raises ModuleError if the engine of that Cluster cannot be a coordinator, and
+    ApiError.
+    """
     namespace, _slash, name = key.partition("/")
     cluster = control.get(cluster_path(namespace, name))
     if cluster is None:
@@ -32,13 +36,22 @@ def open_store(module: Module, control: Client, key: str) -> Store | None:
 
 
 def list_dependents(control: Client, key: str = "") -> list[tuple[Dependence, Mapping[str, Any]]]:
-    """Each database with this coordinator, by default with any: how it depends on it, and its Cluster."""
+    """Read the Clusters of the control plane, and return the databases whose coordinator is ``key``.
+
+    ``key`` is ``namespace/name``, and by default any coordinator counts. Each database is a pair of its engine's
+    ``Dependence`` and its Cluster.
+    """
     return select_dependents(list_clusters(control), key)
 
 
 def select_dependents(
     clusters: Mapping[str, Mapping[str, Any]], key: str = ""
 ) -> list[tuple[Dependence, Mapping[str, Any]]]:
+    """Return those databases among these Clusters whose coordinator is ``key``.
+
+    ``key`` and the keys of ``clusters`` are ``namespace/name``. By default any coordinator counts. Each database is a
+    pair of its engine's ``Dependence`` and its Cluster.
+    """
     found = []
     for database in split_databases(clusters, tuple(engine.definition for engine in ENGINES)).supported:
         dependence = get_engine(database.definition).parts.dependence
@@ -49,7 +62,7 @@ def select_dependents(
 
 
 def require_usable_version(control: Client, key: str, version: str) -> None:
-    """Raises ModuleError if a database could not use this version of its coordinator."""
+    """Raise ModuleError if a database that depends on the coordinator ``key`` could not use this version of it."""
     lines = [
         f"{cluster['metadata']['namespace']}/{cluster['metadata']['name']} uses {finding}"
         for dependence, cluster in list_dependents(control, key)
@@ -60,7 +73,11 @@ def require_usable_version(control: Client, key: str, version: str) -> None:
 
 
 def delete_remains(module: Module, control: Client, is_meant: Callable[[str], bool]) -> list[str]:
-    """What deleted databases with a coordinator have left. Returns their keys."""
+    """Delete the remains of databases that had a coordinator and whose Clusters are gone.
+
+    Only the databases whose ``namespace/name`` is accepted by ``is_meant`` count, and only if they have no Pod and no
+    volume left. Returns the ``namespace/name`` of each. In check mode, nothing is deleted.
+    """
     stores = partial(open_store, module, control)
     parts = [engine.parts.dependence for engine in ENGINES if engine.parts.dependence]
     return [key for part in parts for key in part.delete_remains(module, control, stores, is_meant)]

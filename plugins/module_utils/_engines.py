@@ -1,5 +1,8 @@
 # Private to this collection.
-"""The list of database engines, and which of them a Cluster has. No other general code imports an engine."""
+"""List the database engines, and find out which engine and which database a Cluster has.
+
+No other general code imports an engine.
+"""
 
 from __future__ import annotations
 
@@ -24,12 +27,12 @@ ENGINES: list[Engine] = [Etcd(), PostgreSQL()]
 
 
 def find_engine(definition: str) -> Engine | None:
-    """``definition``: name of a ComponentDefinition."""
+    """Return the engine for the ComponentDefinition with this name, or None if it is not supported."""
     return next((engine for engine in ENGINES if definition.startswith(engine.definition)), None)
 
 
 def get_engine(definition: str) -> Engine:
-    """The same, but raises ModuleError if there is none."""
+    """Return the engine for the ComponentDefinition with this name, or raise ModuleError if there is none."""
     engine = find_engine(definition)
     if engine is None:
         known = " or ".join(each.definition for each in ENGINES)
@@ -41,12 +44,17 @@ def get_engine(definition: str) -> Engine:
 
 
 def list_databases(client: Client) -> Databases:
-    """All Clusters of the control plane."""
+    """Read all Clusters of the control plane, and return their components, split into supported ones and others."""
     return split_databases(list_clusters(client), tuple(engine.definition for engine in ENGINES))
 
 
 def list_tls_copies(control: Client, operator_namespace: str) -> list[Copy]:
-    """Of all Clusters in the control plane. Any Cluster can name a coordinator, but not all may get its key."""
+    """Return the Secrets with certificates that the members of all databases in the control plane should have.
+
+    Any Cluster can name a coordinator, but not all may get its key. So a database with a coordinator only counts if
+    this collection has created it, and only gets the files of the coordinator that was recorded for it in
+    ``operator_namespace``.
+    """
     clusters, copies = list_clusters(control), list[Copy]()
     for engine in ENGINES:
         dependence = engine.parts.dependence
@@ -59,20 +67,27 @@ def list_tls_copies(control: Client, operator_namespace: str) -> list[Copy]:
 
 
 def read_links(control: Client, operator_namespace: str) -> dict[str, Sequence[Link]]:
-    """Of all databases that need any, by their keys."""
+    """Read the links of all databases that need any from the control plane, by the ``namespace/name`` of each."""
     readers = [engine.parts.read_links for engine in ENGINES if engine.parts.read_links]
     return {key: links for read in readers for key, links in read(control, operator_namespace).items()}
 
 
 def guess_databases(params: Mapping[str, Any]) -> dict[Engine, Database]:
-    """What the options ``namespace``, ``name`` and ``component`` would mean for each engine. With these, data planes
-    can be queried without waiting for a control plane that may be dead."""
+    """Map each engine to the database that the options ``namespace``, ``name`` and ``component`` would mean.
+
+    No cluster is asked. With these guesses, data planes can be queried without waiting for a control plane that may be
+    dead.
+    """
     names = (params["namespace"], params["name"])
     return {each: Database(*names, params["component"] or each.name, definition=each.definition) for each in ENGINES}
 
 
 def choose_database(cluster: Mapping[str, Any] | None, params: Mapping[str, Any]) -> Database:
-    """What they mean in this Cluster. If there is none, or it has no such component, the database has no members."""
+    """Return the database in this Cluster that the options ``namespace``, ``name`` and ``component`` mean.
+
+    Without a ``component``, the component with the name of an engine is taken. If ``cluster`` is None or has no such
+    component, the result is a database without members.
+    """
     guesses = guess_databases(params)
     for engine, guess in guesses.items():
         if cluster and any(each["name"] == guess.component for each in cluster["spec"].get("componentSpecs") or []):
@@ -84,12 +99,19 @@ def choose_database(cluster: Mapping[str, Any] | None, params: Mapping[str, Any]
 
 
 def read_database(client: Client, params: Mapping[str, Any]) -> Database:
-    """The same from the control plane. Raises ModuleError if it has no members."""
+    """Read the database that the options ``namespace``, ``name`` and ``component`` mean from the control plane.
+
+    Raises ModuleError if its Cluster does not exist, or the database has no members.
+    """
     return choose_database(read_cluster(client, params), params)
 
 
 def read_cluster(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
-    """Its Cluster. Raises ModuleError if it has no members."""
+    """Read the Cluster that the options ``namespace`` and ``name`` mean from the control plane.
+
+    Raises ModuleError if the Cluster does not exist, or if the database that the option ``component`` means has no
+    members or no placement.
+    """
     cluster = client.get(cluster_path(params["namespace"], params["name"]))
     database = choose_database(cluster, params)
     if cluster and database.replicas and database.placement:
@@ -100,7 +122,10 @@ def read_cluster(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def read_named_databases(control: Client, keys: Sequence[str]) -> list[Database]:
-    """Return the databases of these Clusters, each as namespace/name, without those that are gone or being deleted."""
+    """Read the databases of the Clusters ``keys`` from the control plane, without those that are gone.
+
+    Each key is ``namespace/name``. A Cluster that is being deleted counts as gone.
+    """
     databases = []
     for key in keys:
         namespace, _slash, name = key.partition("/")
@@ -113,7 +138,7 @@ def read_named_databases(control: Client, keys: Sequence[str]) -> list[Database]
 def dismiss_members(client: Client, key: str) -> None:
     """Let the members of a Cluster that is deleted stop in this data plane, without waiting for each other.
 
-    ``key``: its namespace/name. Raises ApiError.
+    ``key`` is the ``namespace/name`` of the Cluster. This deletes no Pod. Raises ApiError.
     """
     namespace, _slash, name = key.partition("/")
     for engine in ENGINES:
@@ -122,7 +147,10 @@ def dismiss_members(client: Client, key: str) -> None:
 
 
 def dismiss_member(client: Client, metadata: Mapping[str, Any]) -> None:
-    """Let the Pod with this metadata stop without waiting for its turn. Any Pod may be given."""
+    """Let the Pod with this metadata stop without waiting for its turn, once it is deleted.
+
+    Any Pod may be given. Nothing happens unless it is a member of an engine whose members take turns.
+    """
     component = (metadata.get("labels") or {}).get(COMPONENT_LABEL)
     for engine in ENGINES:
         if engine.name == component and engine.parts.dismiss:
@@ -132,6 +160,10 @@ def dismiss_member(client: Client, metadata: Mapping[str, Any]) -> None:
 def prepare_return(
     module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str] = ()
 ) -> list[str]:
-    """``Returning.prepare`` of all engines."""
+    """Let each engine prepare its members for the return of marked clusters, and return the changed members.
+
+    This is called before the mesh is connected, and again before the marks of the contexts ``returning`` are removed.
+    etcd, for example, sets the data from before a restore aside. See ``Returning.prepare``.
+    """
     parts = [engine.parts.returning for engine in ENGINES if engine.parts.returning]
     return [member for part in parts for member in part.prepare(module, control, clients, returning)]

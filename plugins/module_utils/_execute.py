@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Runs a module: checks which cluster it works on, and returns its result without secrets."""
+"""Run a module: check which cluster it works on, and return its result without secrets."""
 
 from __future__ import annotations
 
@@ -32,12 +32,16 @@ _WITH_OWN_CHECK: set[RunFunction] = set()
 
 
 def check_identity_itself(run: RunFunction) -> RunFunction:
-    """Decorates the ``run()`` of a module for clusters that cannot match the record of contexts."""
+    """Exempt a module's ``run()`` from the check of its cluster's identity, as a decorator.
+
+    This is for a module that works on clusters that cannot match the record of contexts.
+    """
     _WITH_OWN_CHECK.add(run)
     return run
 
 
 def _run_once(run: RunFunction, module: Module, params: dict[str, Any]) -> dict[str, Any]:
+    """Translate the names of contexts in the options, check the cluster's identity, and call ``run``."""
     module.params = use_operator_names(params, module.warn)
     if "context" in module.params and run not in _WITH_OWN_CHECK:
         verify_identity(module)
@@ -45,7 +49,7 @@ def _run_once(run: RunFunction, module: Module, params: dict[str, Any]) -> dict[
 
 
 def _repeat_after_timeouts(run: RunFunction, module: Module) -> dict[str, Any]:
-    """Run a patient module again if a cluster has not answered in time, until the same error has lasted too long."""
+    """Run a module, and if it is patient, repeat it after each timeout until the same error has lasted a minute."""
     params, first_seen = module.params, dict[str, float]()
     for _attempt in range(_MOST_REPETITIONS if module.is_patient else 0):
         began = time.monotonic()
@@ -62,7 +66,11 @@ def _repeat_after_timeouts(run: RunFunction, module: Module) -> dict[str, Any]:
 
 
 def execute(run: RunFunction, module: Module) -> dict[str, Any]:
-    """Run the module and return its result as a task does, also when it failed. Both bodies of a module end here."""
+    """Run a module's ``run()`` and return the result of the task without secrets, also when it has failed.
+
+    An exception becomes a result with ``failed`` and ``msg``. The result always has ``changed``, and has ``warnings``
+    if there are any. A module ends here both when it runs as an action plugin and when it runs in a process of its own.
+    """
     if IMPORT_ERROR:
         return {"failed": True, "changed": False, "msg": MISSING_LIBRARY.format(problem=IMPORT_ERROR)}
     try:
@@ -84,7 +92,10 @@ def execute(run: RunFunction, module: Module) -> dict[str, Any]:
 
 
 def run_module(argument_spec: dict[str, Any], run: RunFunction) -> None:
-    """Run as an ordinary module, in a process of its own."""
+    """Run ``run`` as an ordinary Ansible module in a process of its own, print its result, and exit.
+
+    The lines that it displays are returned in ``output_lines``, for the action plugin to show.
+    """
     ansible_module = AnsibleModule(argument_spec=argument_spec, supports_check_mode=True)
     # Ansible would hide all values of secret options wherever they occur, for example "etcd". The options are not
     # returned.

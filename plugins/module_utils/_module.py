@@ -1,5 +1,5 @@
 # Private to this collection.
-"""What a module's ``run()`` gets, whether it runs as a module or as an action plugin."""
+"""Define what a module's ``run()`` gets, whether it runs as a module or as an action plugin."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ AUTH_OPTIONS: dict[str, dict[str, Any]] = {
 
 @dataclass
 class Module:
-    """The options and modes of one module call, its output, and a folder for files that later tasks need."""
+    """Hold the options and modes of one module call, its output, and a folder for files that later tasks need."""
 
     params: dict[str, Any]
     check_mode: bool = False
@@ -34,27 +34,36 @@ class Module:
     private_folder: str = ""
     # Context → UID of its cluster, as verified before run() is called.
     uids: dict[str, str] = field(default_factory=dict)
-    # It is run again after a timeout. That suits the tasks of site, which go on where an earlier run has ended.
+    # The module is run again after a timeout. That suits the tasks of site, which go on where an earlier run has ended.
     is_patient: bool = False
 
     def warn(self, text: str) -> None:
+        """Add a warning to the result of the task, unless it has the same warning already."""
         if text not in self.warnings:
             self.warnings.append(text)
 
     def display(self, *lines: str) -> None:
-        """Print lines at once, without secrets. The lines of a table are arguments of their own, because a result may
-        leave them out."""
+        """Show lines to the user without secrets, at once unless the module runs in a process of its own.
+
+        Pass each line of a table as an argument of its own, because a result may leave those lines out.
+        """
         for line in lines:
             self.output(hide_secrets(line, SECRETS))
 
     def client(self, at_least: float = 0) -> Client:
-        """A client for the context of this task. ``at_least``: minimum timeout of a request, whatever the user has
-        set."""
+        """Return a Kubernetes client for the context of this task.
+
+        ``at_least`` is the minimum timeout of a request in seconds, whatever the user has set.
+        """
         return Client(make_client_config(self.params, max(self.params["request_timeout"], at_least)))
 
 
 def join_results(*steps: Mapping[str, Any]) -> dict[str, Any]:
-    """The result of a module with several steps. It has the diffs of those that have changed something."""
+    """Merge the results of a module's steps into one result, which is changed if any step has changed something.
+
+    ``diff`` lists the diffs of the steps that have changed something. For any other key, the last step that has it
+    wins.
+    """
     changed = [step for step in steps if step["changed"]]
     diffs = [step["diff"] if isinstance(step["diff"], list) else [step["diff"]] for step in changed if "diff" in step]
     joined = {key: value for step in steps for key, value in step.items()}

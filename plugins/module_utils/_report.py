@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Findings and tables for people to read, without secrets."""
+"""Format findings, tables and values for people to read, and hide the secrets in them."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ DAY = 86400  # seconds
 
 @dataclass(frozen=True)
 class Finding:
-    """Something that was observed in a context, its impact, and how to fix it. Users accept it by its ``id``."""
+    """Describe something that was observed in a context, its impact, and how to fix it.
+
+    Users accept a finding by its ``id``. The ``severity`` is ``fail``, ``warn`` or ``info``.
+    """
 
     id: str
     context: str
@@ -35,6 +38,7 @@ class Finding:
     acceptable: ClassVar[bool] = True
 
     def as_dict(self) -> dict[str, Any]:
+        """Return the fields of this finding and ``acceptable`` as a dictionary, for the result of a module."""
         return {**asdict(self), "acceptable": self.acceptable}
 
     def __str__(self) -> str:
@@ -44,28 +48,33 @@ class Finding:
 
 
 class FatalFinding(Finding):
-    """Nobody may accept it: the run would write to the wrong cluster or to none, or write something unreadable."""
+    """Describe a finding that nobody may accept.
+
+    The run would write to the wrong cluster or to none, or write something unreadable.
+    """
 
     acceptable = False
 
 
 def select_blocking(findings: Iterable[Finding], accept: Iterable[str]) -> list[Finding]:
-    """The findings that stop a run: each ``fail`` that was not accepted, or that nobody may accept."""
+    """Return the findings that stop a run: each ``fail`` whose ID is not in ``accept``, or that nobody may accept."""
     accepted = set(accept)  # `accept` could be a string, which would match substrings
     return [each for each in findings if each.severity == FAIL and not (each.acceptable and each.id in accepted)]
 
 
 def shorten_list(names: Sequence[str], shown: int = 3) -> str:
-    """The first few names, and how many more there are."""
+    """Join the first ``shown`` names and say how many more there are, such as ``a, b, c and 2 more``."""
     return ", ".join(names[:shown]) + (f" and {len(names) - shown} more" if len(names) > shown else "")
 
 
 def describe_end(seconds_left: float) -> str:
+    """Say when something expires, such as ``expires in 2.0 days`` or ``expired 5 minutes ago``."""
     text = describe_duration(abs(seconds_left))
     return f"expired {text} ago" if seconds_left <= 0 else f"expires in {text}"
 
 
 def describe_duration(seconds: float) -> str:
+    """Format seconds as days, hours or minutes, such as ``1.5 days`` or ``3 minutes``."""
     if seconds >= DAY:
         return f"{seconds / DAY:.1f} days"
     if seconds >= 3600:
@@ -74,8 +83,11 @@ def describe_duration(seconds: float) -> str:
 
 
 def format_table(rows: Sequence[Sequence[str]], columns: int = 0) -> list[str]:
-    """Rows of equal length as lines of text, with aligned columns. With ``columns``, the widest cells lose their
-    middle."""
+    """Return rows with equally many cells as lines of text, with aligned columns.
+
+    ``columns`` is the greatest length of a line in characters, or 0 for no limit. To fit that length, the widest cells
+    lose their middle.
+    """
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     while 0 < columns < sum(widths) + 2 * (len(widths) - 1):
         widths[widths.index(max(widths))] -= 1
@@ -83,37 +95,52 @@ def format_table(rows: Sequence[Sequence[str]], columns: int = 0) -> list[str]:
 
 
 def _fit(cell: str, width: int) -> str:
+    """Pad a cell to this width, or replace its middle by an ellipsis if it is too long."""
     end = width // 3  # names often differ only there
     return cell.ljust(width) if len(cell) <= width else f"{cell[: width - end - 1]}…{cell[len(cell) - end :]}"
 
 
 def shorten(cell: str) -> str:
-    """An error for a cell of a table, which must not stretch it."""
+    """Return an error as one line of at most 60 characters without secrets, for a cell of a table."""
     cell = " ".join(hide_secrets(cell, SECRETS).split())  # nobody would recognize half a secret later
     return cell if len(cell) <= _MAX_CELL else f"{cell[: _MAX_CELL - 1]}…"
 
 
 def make_line(text: str) -> str:
-    """What a program in a Pod has printed, for a message: a short line without control characters."""
+    """Turn the output of a program in a Pod into one line for a message.
+
+    The line has at most 300 characters, and neither secrets nor control characters.
+    """
     line = " ".join(hide_secrets(text, SECRETS).split())
     return "".join(filter(str.isprintable, line[:_MAX_LINE]))
 
 
 def remember_secrets(values: Iterable[str]) -> None:
-    """Tokens and passwords that this process uses. They may have any form, and errors of libraries contain them."""
+    """Remember tokens and passwords that this process uses, so that they are hidden in output and results.
+
+    They may have any form, and the errors of libraries contain them. Values with fewer than six characters are ignored.
+    """
     SECRETS.update(value for value in values if len(value) >= MIN_SECRET)
 
 
 def hide_result_secrets(result: dict[str, Any]) -> dict[str, Any]:
-    """The result of a module without secrets. One that succeeds can report errors too, but later tasks use its names
-    and paths."""
+    """Return the result of a module without secrets.
+
+    A module that succeeds can report errors too, but later tasks use the names and paths in its result. So after a
+    success, remembered secrets with fewer than 16 characters are only hidden in ``warnings``, ``problems`` and
+    ``table``.
+    """
     known = {text for text in SECRETS.copy() if result.get("failed") or len(text) >= _MIN_TOKEN}
     texts = ("warnings", "problems", "table")
     return {key: hide_secrets(value, SECRETS if key in texts else known) for key, value in result.items()}
 
 
 def hide_secrets(value: Any, values: Any = None) -> Any:
-    """The same without tokens, keys and passwords in URLs, and without the strings in ``values``."""
+    """Return ``value`` with tokens, private keys, passwords in URLs and the strings in ``values`` hidden.
+
+    Both arguments may be nested in lists and dictionaries. Each secret is replaced by ``*** hidden ***``, but not in
+    the keys of a dictionary. Strings in ``values`` with fewer than six characters are ignored.
+    """
     if isinstance(value, str):
         for text in sorted(_list_strings(values), key=len, reverse=True):
             value = value.replace(text, "*** hidden ***")
@@ -126,7 +153,7 @@ def hide_secrets(value: Any, values: Any = None) -> Any:
 
 
 def _list_strings(values: Any) -> Iterator[str]:
-    """The strings in nested values that may be secrets."""
+    """Yield the strings in nested values that are long enough to be secrets."""
     if isinstance(values, str) and len(values) >= MIN_SECRET:
         yield values
     elif isinstance(values, (dict, list, set)):
@@ -135,4 +162,5 @@ def _list_strings(values: Any) -> Iterator[str]:
 
 
 def format_size(size: int) -> str:
+    """Format a number of bytes in GiB, or in MiB if it is below one GiB, such as ``1.5 GiB``."""
     return f"{size / 2**30:.1f} GiB" if size >= 2**30 else f"{size / 2**20:.1f} MiB"

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Identifies a run of a playbook by its process."""
+"""Identify a run of a playbook by its process, and name the person who has started it."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ _PROGRAMS = ("ansible-playbook", "ansible", "ansible-console")
 
 @dataclass(frozen=True)
 class RunId:
-    """Host, boot ID, process ID and start time, and the PID namespace, since containers can have the same host name.
+    """Identify the process of a run by its host, boot ID, process ID, start time and PID namespace.
 
-    Written as ``host/boot/pid/start/namespace``.
+    The PID namespace is needed because containers can have the same host name. As text, the ID is
+    ``host/boot/pid/start/namespace``.
     """
 
     host: str
@@ -34,6 +35,7 @@ class RunId:
 
     @classmethod
     def parse(cls, text: str) -> RunId | None:
+        """Return the ID that a text ``host/boot/pid/start/namespace`` stands for, or None if it has another form."""
         parts = text.split("/")
         if len(parts) not in (4, 5) or not parts[2].isdigit():  # earlier versions wrote no namespace
             return None
@@ -41,8 +43,11 @@ class RunId:
 
 
 def get_run_id() -> RunId:
-    """The run of the ``ansible-playbook`` or ``ansible`` process above this one. On a remote host there is none, so a
-    new ID is made."""
+    """Return the ID of this run, which is that of the ``ansible-playbook`` or ``ansible`` process above this one.
+
+    On a remote host there is no such process, so each call makes a new random ID. Without ``/proc``, the ID is one that
+    all forks of a process share. In both cases its process ID is 0.
+    """
     if not Path("/proc/self").exists():
         return RunId(socket.gethostname(), _read_boot_id(), 0, _get_memory_mark())
     pid = os.getpid()
@@ -57,12 +62,18 @@ def get_run_id() -> RunId:
 
 
 def make_risk(run: str) -> str:
-    """What a person accepts to confirm that this run has ended. It has no effect on the Lease of another one."""
+    """Return the ID of the risk that a person accepts to confirm that this run has ended: ``lease.held=RUN``.
+
+    Accepting the risk has no effect on the Lease of another run.
+    """
     return f"lease.held={run}"
 
 
 def is_run_alive(run: RunId) -> bool | None:
-    """Whether the process of a run exists. None if this process cannot tell."""
+    """Check whether the process of a run still exists, or return None if this process cannot tell.
+
+    Only a run on the same host, since the same boot and in the same PID namespace can be checked.
+    """
     own = (socket.gethostname(), _read_boot_id(), _read_pid_namespace())
     if run.pid == 0 or run.namespace == "" or (run.host, run.boot, run.namespace) != own:
         return None
@@ -70,12 +81,15 @@ def is_run_alive(run: RunId) -> bool | None:
 
 
 def _get_memory_mark() -> str:
-    """A text that all forks of a process have in common, for systems without ``/proc``: the address of an object that
-    existed before the fork, and the random seed of Python's hashes."""
+    """Return a text that all forks of a process have in common, to identify a run on systems without ``/proc``.
+
+    It comes from the address of an object that existed before the fork, and the random seed of Python's hashes.
+    """
     return f"{hash(str(id(sys.modules))) & 0xFFFFFFFF:08x}"
 
 
 def read_command_line(pid: int) -> list[str]:
+    """Return the words of the command line of a process on this host, or an empty list if it cannot be read."""
     try:
         return Path(f"/proc/{pid}/cmdline").read_bytes().decode(errors="replace").split("\0")
     except OSError:
@@ -83,7 +97,10 @@ def read_command_line(pid: int) -> list[str]:
 
 
 def _read_process_stat(pid: int) -> list[str]:
-    """Fields of ``/proc/PID/stat`` after the process name, which may contain spaces. Empty if the process is gone."""
+    """Return the fields of ``/proc/PID/stat`` after the process name, or an empty list if the process is gone.
+
+    The name is left out because it may contain spaces.
+    """
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     except OSError:
@@ -91,16 +108,19 @@ def _read_process_stat(pid: int) -> list[str]:
 
 
 def _get_parent_pid(pid: int) -> int:
+    """Return the ID of the parent of a process, or 0 if the process is gone."""
     fields = _read_process_stat(pid)
     return int(fields[1]) if fields else 0
 
 
 def _get_start_time(pid: int) -> str:
+    """Return when a process started, in clock ticks since the boot, or "" if it is gone or a zombie."""
     fields = _read_process_stat(pid)
     return fields[19] if fields and fields[0] != "Z" else ""
 
 
 def _read_boot_id() -> str:
+    """Return the first eight characters of the kernel's boot ID, or ``unknown``."""
     try:
         return Path("/proc/sys/kernel/random/boot_id").read_text().strip()[:8]
     except OSError:
@@ -108,7 +128,7 @@ def _read_boot_id() -> str:
 
 
 def _read_pid_namespace() -> str:
-    """The inode of this process's PID namespace. Empty if it is unknown."""
+    """Return the inode number of this process's PID namespace, or "" if it is unknown."""
     try:
         return str(Path("/proc/self/ns/pid").stat().st_ino)
     except OSError:
@@ -116,6 +136,7 @@ def _read_pid_namespace() -> str:
 
 
 def get_user() -> str:
+    """Return the name of the user who runs this process, or a text such as ``user 1000`` if it has none."""
     try:
         return getpass.getuser()
     except (OSError, KeyError):
@@ -123,7 +144,10 @@ def get_user() -> str:
 
 
 def get_author() -> str:
-    """The person and the host. After sudo or su, the person is the one who has logged in."""
+    """Return who runs this process and where, such as ``ann on laptop`` or ``ann (as root) on laptop``.
+
+    After sudo or su, the person is the one who has logged in.
+    """
     user, person = get_user(), os.environ.get("SUDO_USER")
     with suppress(OSError):
         person = person or os.getlogin()
@@ -131,4 +155,5 @@ def get_author() -> str:
 
 
 def get_timestamp() -> str:
+    """Return the present time in UTC, such as ``2026-01-31T12:00:00Z``."""
     return datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The Lease that only one run of a playbook can hold, and the Helm releases that it protects."""
+"""Manage the Lease that only one run of a playbook can hold, and the Helm releases that it protects."""
 
 from __future__ import annotations
 
@@ -31,12 +31,17 @@ _HELM_WAIT_SECONDS = 600
 
 @contextmanager
 def hold_lock(module: Module, client: Client, namespace: str, releases: list[str]) -> Iterator[None]:
-    """Hold the Lease while the block runs. Releases that an interrupted run of this collection left pending are cleared
-    first.
+    """Hold the Lease in this namespace while the block runs, so that no other run makes changes meanwhile.
 
-    Releases of others are not checked: a context can be marked without Helm. If the block fails, the Lease is released
-    and its annotation keeps the names of the releases that Helm left pending, so that the next run may clear them.
-    Inside another such block, nothing happens: the Lease is held already.
+    ``releases`` are the Helm releases that the block will change. This first waits for helm processes of a killed run,
+    and deletes the pending revisions of Helm releases that an interrupted run of this collection has left. Releases of
+    others are not checked, because a context can be marked without Helm.
+
+    The Lease is renewed during the block, and checked before each write. If the block fails, the Lease is released, and
+    its annotation keeps the names of the releases that Helm left pending, so that the next run may clear them. Inside
+    another such block nothing happens, because the Lease is held already.
+
+    Raises ModuleError if another run holds the Lease or takes it over, or if an earlier helm does not end.
     """
     if WRITE_CHECKS:
         yield
@@ -66,7 +71,10 @@ def hold_lock(module: Module, client: Client, namespace: str, releases: list[str
 
 
 def make_lock(module: Module, stack: ExitStack) -> Callable[[], None]:
-    """A function that takes the Lease until the stack is closed. So a run that finds nothing to do takes none."""
+    """Return a function whose first call takes the Lease, which is then held until the stack is closed.
+
+    So a run that finds nothing to do takes no Lease.
+    """
     return cache(
         lambda: stack.enter_context(hold_lock(module, module.client(), module.params["operator_namespace"], []))
     )
@@ -74,23 +82,27 @@ def make_lock(module: Module, stack: ExitStack) -> Callable[[], None]:
 
 @dataclass
 class _HeldLease:
-    """The Lease of this run. ``successor``: who has taken it over. ``unreachable_until``: monotonic time."""
+    """Watch and renew the Lease that this run holds."""
 
     client: Client
     namespace: str
     run_id: str
-    successor: str = ""
-    unreachable_until: float = 0.0
+    successor: str = ""  # the run that has taken the Lease over, or "nobody" if it is free. Empty while it is ours
+    unreachable_until: float = 0.0  # the monotonic time until which the Lease is not checked, after a failed check
 
     def read(self) -> dict[str, Any]:
+        """Read and return the Lease, and note its new holder if this run no longer holds it."""
         lease = read_lease(self.client, self.namespace) or {"spec": {}}
         if (holder := lease["spec"].get("holderIdentity")) != self.run_id:
             self.successor = holder or "nobody"
         return lease
 
     def require(self) -> None:
-        """Raises ModuleError if it was taken over. A control plane that does not respond gives it to nobody else, and
-        must not stop the repair of a database."""
+        """Raise ModuleError if this run no longer holds the Lease.
+
+        The check passes if the control plane does not respond. Such a control plane gives the Lease to nobody else, and
+        must not stop the repair of a database.
+        """
         if not self.successor and time.monotonic() >= self.unreachable_until:
             try:
                 run_limited(self.read, _CHECK_SECONDS)
@@ -100,6 +112,7 @@ class _HeldLease:
             raise make_lost_lease_error(self.client, self.namespace, self.successor)
 
     def renew_until(self, ended: threading.Event) -> None:
+        """Renew the Lease every five minutes until the event is set, and ignore the attempts that fail."""
         while not ended.wait(RENEW_SECONDS):
             with suppress(ApiError, ModuleError):  # the next attempt is still in time, or the next write reports it
                 lease = self.read()
@@ -110,7 +123,7 @@ class _HeldLease:
 
 @contextmanager
 def _keep_lease(lease: _HeldLease) -> Iterator[None]:
-    """Check the Lease before each write of the block. Renew it, because users choose how long the block waits."""
+    """Check the Lease before each write of the block, and renew it, because users choose how long a block waits."""
     ended = threading.Event()
     thread = threading.Thread(target=lease.renew_until, args=(ended,), daemon=True)
     thread.start()
@@ -124,6 +137,7 @@ def _keep_lease(lease: _HeldLease) -> Iterator[None]:
 
 
 def make_lost_lease_error(client: Client, namespace: str, holder: str) -> ModuleError:
+    """Return the error that says that this run stops because ``holder`` has taken its Lease over."""
     return ModuleError(
         f"{client.context}: Lease {namespace}/{LEASE} was taken over, and is held by {holder} now. So this run has "
         "stopped, and changes nothing more. Run it again when the other one has ended."
@@ -131,7 +145,11 @@ def make_lost_lease_error(client: Client, namespace: str, holder: str) -> Module
 
 
 def wait_for_helm(module: Module, client: Client, releases: list[str]) -> None:
-    """Wait for helm processes of a killed playbook. Two at once would damage the release's record."""
+    """Wait until no helm process of a killed playbook on this host works on one of these releases.
+
+    Two helm processes at once would damage the record of the release. Raises ModuleError if a process is still there
+    after ten minutes.
+    """
     for release in releases:
         subject = f"{client.context}: waiting for helm of an earlier run to finish with release {release}"
         processes = wait_until(
@@ -145,23 +163,29 @@ def wait_for_helm(module: Module, client: Client, releases: list[str]) -> None:
 
 
 def _describe_helm_processes(client: Client, release: str) -> list[str]:
+    """Return a text such as ``process 123`` for each helm process on this host that works on this release."""
     return [f"process {number}" for number in find_helm_processes(client, release)]
 
 
 LEASE = "kubeblocks-multicluster"
 LEASE_SECONDS = 1200
 RENEW_SECONDS = 300.0  # between two renewals by a module that holds the Lease while it works
-_CHECK_SECONDS, _SKIP_SECONDS = 3.0, 10.0  # how long a write waits for the Lease, and how long none does after that
+_CHECK_SECONDS, _SKIP_SECONDS = 3.0, 10.0  # how long a write waits for its check, and no write after a failed check
 RELEASES = "kubeblocks.multicluster/releases"  # annotation: the Helm releases that the holder is changing
 
 
 def read_lease(client: Client, namespace: str) -> dict[str, Any] | None:
+    """Read the Lease of the playbooks in this namespace, or return None if it does not exist."""
     lease: dict[str, Any] | None = client.get(f"{_lease_collection_path(namespace)}/{LEASE}")
     return lease
 
 
 def get_lease_holder(lease: dict[str, Any] | None, now: datetime.datetime) -> str:
-    """The holder of the Lease. Empty if it was released, has expired, or its process is known to have ended."""
+    """Return the ID of the run that holds the Lease, or "" if the Lease is free.
+
+    A Lease is free if it does not exist, was released, has expired, or if its process is known to have ended. It does
+    not expire while its process is known to run on this host.
+    """
     spec = (lease or {}).get("spec", {})
     name: str = spec.get("holderIdentity") or ""
     if not name:
@@ -180,20 +204,23 @@ def get_lease_holder(lease: dict[str, Any] | None, now: datetime.datetime) -> st
 def find_interrupted_releases(
     lease: dict[str, Any] | None, now: datetime.datetime, run_id: str, accept: Collection[str] = ()
 ) -> set[str]:
-    """Helm releases that were being changed by this run, by a run that no longer holds the Lease, or by one that has
-    ended according to ``accept``."""
+    """Return the Helm releases that the Lease names as being changed, unless another run may still change them.
+
+    The result is empty while another run than ``run_id`` holds the Lease, unless ``accept`` has the risk that says that
+    the other run has ended.
+    """
     holder = get_lease_holder(lease, now)
     return get_named_releases(lease) if holder in ("", run_id) or make_risk(holder) in accept else set()
 
 
 def get_named_releases(lease: dict[str, Any] | None) -> set[str]:
-    """The Helm releases that the holder of the Lease changes, or that its last holder has not finished."""
+    """Return the Helm releases that the holder of the Lease changes, or that its last holder has not finished."""
     names = ((lease or {}).get("metadata") or {}).get("annotations", {}).get(RELEASES, "")
     return {name for name in names.split(",") if name}
 
 
 def list_unfinished(client: Client, namespace: str, releases: Sequence[str]) -> list[str]:
-    """Those of the releases that helm left pending, because it failed or was stopped."""
+    """Return those of these Helm releases that are pending in this namespace, as after a helm that was stopped."""
     records = list_releases(client, namespace)
     return [item["name"] for item in records if item["name"] in releases and item["status"].startswith("pending-")]
 
@@ -206,8 +233,11 @@ def acquire_lease(
     duration: int = LEASE_SECONDS,
     accept: Collection[str] = (),
 ) -> None:
-    """Acquire the Lease and record which releases will be changed. Raises ModuleError if another run holds it.
-    ``accept``: may have the risk of taking it over."""
+    """Create or take the Lease for this run, and note in it which Helm releases the run will change.
+
+    ``duration`` is the seconds after which the Lease expires without a renewal. Raises ModuleError if another run holds
+    the Lease, unless ``accept`` has the risk of taking it over from that run.
+    """
     lease = require_free_lease(client, namespace, run_id, accept)
     body = _make_lease(namespace, run_id, datetime.datetime.now(datetime.UTC), releases, duration)
     try:
@@ -225,7 +255,11 @@ def acquire_lease(
 def require_free_lease(
     client: Client, namespace: str, run_id: str, accept: Collection[str] = ()
 ) -> dict[str, Any] | None:
-    """The Lease, if there is one. Raises ModuleError if another run holds it that may not have ended."""
+    """Read the Lease, and raise ModuleError if another run holds it that may not have ended.
+
+    Returns the Lease, or None if it does not exist. A run counts as ended if ``accept`` has its risk: see
+    ``make_risk``.
+    """
     lease = read_lease(client, namespace)
     holder = get_lease_holder(lease, datetime.datetime.now(datetime.UTC))
     if holder in ("", run_id) or make_risk(holder) in accept:
@@ -239,7 +273,10 @@ def require_free_lease(
 
 
 def release_lease(client: Client, namespace: str, run_id: str, interrupted: Sequence[str] = ()) -> None:
-    """Release the Lease if this run holds it. ``interrupted``: releases that may be half done."""
+    """Release the Lease if this run holds it, by clearing its holder.
+
+    ``interrupted`` are the Helm releases that may be half done. The Lease keeps their names for the next run.
+    """
     lease = read_lease(client, namespace)
     if lease is None or lease.get("spec", {}).get("holderIdentity") != run_id:
         return
@@ -250,21 +287,24 @@ def release_lease(client: Client, namespace: str, run_id: str, interrupted: Sequ
 
 
 def _lease_collection_path(namespace: str) -> str:
+    """Return the API path of the Leases in this namespace."""
     return f"/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases"
 
 
 def get_lease_minutes(lease: dict[str, Any] | None) -> int:
-    """After how many minutes the Lease of a killed run expires at the latest."""
+    """Return the duration of the Lease in whole minutes, within which the Lease of a killed run expires."""
     return _get_duration(lease) // 60
 
 
 def _get_duration(lease: dict[str, Any] | None) -> int:
+    """Return the duration of the Lease in seconds, or the default if it has none."""
     return int((lease or {}).get("spec", {}).get("leaseDurationSeconds") or LEASE_SECONDS)
 
 
 def _make_lease(
     namespace: str, holder: str, now: datetime.datetime, releases: list[str], duration: int = LEASE_SECONDS
 ) -> dict[str, Any]:
+    """Return the manifest of the Lease with this holder, renewed at ``now``, and with these Helm releases."""
     return {
         "apiVersion": "coordination.k8s.io/v1",
         "kind": "Lease",
@@ -278,14 +318,15 @@ def _make_lease(
 
 
 def _format_time(moment: datetime.datetime) -> str:
+    """Format a time in UTC with microseconds, as the field ``renewTime`` of a Lease needs it."""
     return moment.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
 def find_helm_processes(client: Client, release: str) -> list[int]:
-    """Process IDs of helm on this host that still work on a release. They survive a killed playbook.
+    """Return the IDs of the helm processes on this host that work on this release in the client's cluster.
 
-    A context in another kubeconfig can have the same name. Processes are ignored only if server and CA are known to
-    differ.
+    Such processes survive a killed playbook. A context in another kubeconfig can have the same name, so a process with
+    that context is only ignored if its server and its CA are known to differ.
     """
     pids = []
     for folder in Path("/proc").iterdir():
@@ -303,7 +344,10 @@ def find_helm_processes(client: Client, release: str) -> list[int]:
 
 
 def _uses_cluster(folder: Path, client: Client) -> bool:
-    """Whether a helm process was started for this cluster, according to the environment that kubernetes.core sets."""
+    """Check whether a helm process works on the client's cluster, by the variables that kubernetes.core sets.
+
+    ``folder`` is the folder of the process in ``/proc``.
+    """
     try:
         entries = (folder / "environ").read_bytes().decode(errors="replace").split("\0")
     except OSError:

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads the state of a mesh from Cilium's agents and from kvstoremesh."""
+"""Read the state of a Cilium Cluster Mesh from Cilium's agents and from kvstoremesh."""
 
 from __future__ import annotations
 
@@ -38,8 +38,11 @@ _SEPARATOR = "\f"  # separates their outputs; JSON never contains it
 
 
 def get_mesh_members(contexts: Contexts, control_plane: Client, namespace: str) -> tuple[list[MeshMember], list[str]]:
-    """The members of the mesh that are available, and those that are marked. ``contexts``: by name. ``namespace``: the
-    operator's."""
+    """Return the clusters of the mesh that are available, and the host names of those that are marked.
+
+    ``contexts`` is keyed by the name of the host. The marks are read from the operator's ``namespace`` in the control
+    plane. Raises ApiError.
+    """
     configs = select_members(make_mesh_config(entry) for entry in contexts.values())
     marked_contexts = read_unavailable_contexts(control_plane, namespace)
     marked = [config.context for config in configs if contexts[config.context]["context"] in marked_contexts]
@@ -48,8 +51,12 @@ def get_mesh_members(contexts: Contexts, control_plane: Client, namespace: str) 
 
 
 def read_mesh_state(client: Client, namespace: str, timeout: float, pod_timeout: float) -> MeshState:
-    """The mesh state of one cluster, as ``rules/status.py`` expects it, and its certificates. ``pod_timeout``: seconds
-    for all Pods, which are queried at once."""
+    """Read what one cluster knows about the mesh, by running commands in the Pods of Cilium and kvstoremesh.
+
+    The result also describes the nodes and the certificates. ``namespace`` is that of Cilium. ``timeout`` is the
+    seconds for one command, and ``pod_timeout`` for all Pods of one program, which are queried at once. A Pod that
+    cannot be queried gets a ``problem``. Raises ApiError if objects cannot be read.
+    """
     pods = f"/api/v1/namespaces/{namespace}/pods"
     daemons = client.get(f"/apis/apps/v1/namespaces/{namespace}/daemonsets/cilium") or {}
     config = (client.get(f"/api/v1/namespaces/{namespace}/configmaps/cilium-config") or {}).get("data") or {}
@@ -80,24 +87,25 @@ def read_mesh_state(client: Client, namespace: str, timeout: float, pod_timeout:
 def _query_pods(
     pods: Sequence[Mapping[str, Any]], read: Callable[[Mapping[str, Any]], PodState], timeout: float
 ) -> list[PodState]:
+    """Call ``read`` for all Pods at once, and return their states in order, with a ``problem`` for each failure."""
     answers, problems = query_all(range(len(pods)), lambda number: read(pods[number]), timeout)
     failed = {number: _make_empty_state(pods[number], get_reason(problem)) for number, problem in problems.items()}
     return [{**answers, **failed}[number] for number in range(len(pods))]
 
 
 def _select_pods(pods: Sequence[dict[str, Any]], lost_nodes: Sequence[str]) -> list[dict[str, Any]]:
-    """The Pods that are not on a node that does not respond."""
+    """Return the Pods that are not on one of the lost nodes."""
     return [pod for pod in pods if pod["spec"].get("nodeName") not in lost_nodes]
 
 
 def _read_configured_peers(client: Client, namespace: str) -> list[str]:
-    """The peers that both programs are configured with."""
+    """Return the names that are in both lists of peers: that of the agents and that of kvstoremesh."""
     configured = [set(read_secret(client, namespace, name)) for name in PEER_SECRETS]
     return sorted(set.intersection(*configured))
 
 
 def _read_certificate_days(client: Client, namespace: str) -> dict[str, float | None]:
-    """Secret → days until its certificate expires."""
+    """Map each Secret of the mesh API to the days until its certificate expires, or to None if it has none."""
     secrets = {name: read_secret(client, namespace, name) for name in _CERTIFICATE_SECRETS}
     return {name: get_days_left(files.get("tls.crt", b"")) for name, files in secrets.items()}
 
@@ -115,6 +123,7 @@ def read_overdue_time(client: Client, namespace: str) -> float:
 
 
 def _query_agent(client: Client, pod: Mapping[str, Any], now: datetime.datetime, timeout: float) -> PodState:
+    """Ask one agent of Cilium for its peers, nodes, tunnels and probes, or return why it cannot be asked."""
     state = _make_empty_state(pod)
     if state["problem"]:
         return state
@@ -133,6 +142,7 @@ def _query_agent(client: Client, pod: Mapping[str, Any], now: datetime.datetime,
 
 
 def _query_kvstoremesh(client: Client, pod: Mapping[str, Any], timeout: float) -> PodState:
+    """Ask one Pod of kvstoremesh for the state of its peers, with a diagnosis for each peer that is not ready."""
     state = _make_empty_state(pod)
     if state["problem"]:
         return state
@@ -148,7 +158,7 @@ def _query_kvstoremesh(client: Client, pod: Mapping[str, Any], timeout: float) -
 
 
 def _diagnose_peer(client: Client, pod: Mapping[str, Any], peer: str, timeout: float) -> str:
-    """Why kvstoremesh cannot connect to a peer: the lines of its own diagnosis that report errors."""
+    """Run the diagnosis of kvstoremesh for one peer, and return the errors that it reports as one line."""
     command = (_PROGRAM, "kvstoremesh-dbg", "troubleshoot", peer)
     metadata = pod["metadata"]
     _code, text = client.execute(metadata["namespace"], metadata["name"], _KVSTOREMESH[1], command, timeout)
@@ -156,7 +166,10 @@ def _diagnose_peer(client: Client, pod: Mapping[str, Any], peer: str, timeout: f
 
 
 def _make_empty_state(pod: Mapping[str, Any], problem: str = "") -> PodState:
-    """The state of a Pod before it is queried, or if that fails."""
+    """Return the state of a Pod without any answers, with this problem or else with the problem that it is not Ready.
+
+    The problem stays empty for a Pod that is Ready and has not been queried yet.
+    """
     if not problem and not is_ready(pod):
         problem = f"it is {pod['status'].get('phase', 'unknown')} and not Ready"
     name = pod["metadata"]["name"]
@@ -164,7 +177,10 @@ def _make_empty_state(pod: Mapping[str, Any], problem: str = "") -> PodState:
 
 
 def _run_agent_commands(client: Client, pod: Mapping[str, Any], timeout: float) -> list[Any]:
-    """The outputs of ``_COMMANDS``. One exec for all, since each exec starts half a dozen processes on the node."""
+    """Run ``_COMMANDS`` in the Pod of an agent, and return the parsed JSON output of each.
+
+    They share one exec, because each exec starts half a dozen processes on the node.
+    """
     script = f"; printf '{_SEPARATOR}'; ".join(shlex.join(command) for command in _COMMANDS.values())
     metadata, total_timeout = pod["metadata"], timeout * len(_COMMANDS)
     code, text = client.execute(metadata["namespace"], metadata["name"], _AGENT[1], ("sh", "-c", script), total_timeout)
@@ -179,7 +195,11 @@ def _run_agent_commands(client: Client, pod: Mapping[str, Any], timeout: float) 
 def run_json_command(
     client: Client, pod: Mapping[str, Any], container: str, command: Sequence[str], timeout: float
 ) -> Any:
-    """The JSON output of a program in a container. Raises ApiError with its last line if the output is not JSON."""
+    """Run a command in a container of a Pod, and return its output parsed as JSON.
+
+    ``timeout`` is in seconds. The exit code is ignored if there is JSON. Raises ApiError if the command cannot be run,
+    or with the last line of the output if the output is not JSON.
+    """
     metadata = pod["metadata"]
     code, text = client.execute(metadata["namespace"], metadata["name"], container, command, timeout)
     return _parse_command_output(client, pod, container, command, text, _get_last_line(text) or f"exit code {code}")
@@ -188,7 +208,10 @@ def run_json_command(
 def _parse_command_output(
     client: Client, pod: Mapping[str, Any], container: str, command: Sequence[str], text: str, ending: str
 ) -> Any:
-    """The JSON at the start of an output, which may be followed by warnings. ``ending``: the reason in the error."""
+    """Parse the JSON at the start of an output, which may be followed by warnings.
+
+    Raises ApiError with ``ending`` as the reason if there is no JSON.
+    """
     try:
         return json.JSONDecoder().raw_decode(text.lstrip())[0]
     except ValueError as problem:
@@ -197,4 +220,5 @@ def _parse_command_output(
 
 
 def _get_last_line(text: str) -> str:
+    """Return the last line of a text that is not blank, or "" if there is none."""
     return (text.strip().splitlines() or [""])[-1]

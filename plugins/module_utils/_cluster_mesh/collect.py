@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads what matters for a mesh from a cluster: nodes, networks, an existing Cilium and its CA."""
+"""Read and check what matters for a mesh in each cluster: nodes, networks, an existing Cilium and its CA."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from .rules.config import MeshConfig, check_configs, select_members
 from .rules.helm_values import CERTGEN
 from .rules.members import check_networks, check_nodes
 
-# In every cluster. The control plane's is the original, and always has the private key.
+# Every cluster of the mesh has this Secret. The control plane's is the original, and always has the private key.
 CA_SECRET = "cilium-ca"  # noqa: S105
 
 
@@ -44,17 +44,22 @@ _NETWORK_PLUGINS = {
 
 
 def read_cluster_facts(client: Client, *, has_ca_key: bool) -> dict[str, Any]:
-    """``nodes`` (number), ``ready_addresses`` and ``node_addresses`` (InternalIP), ``kernels``, ``architectures``,
-    ``service_networks``, ``cni``, ``cilium`` (``config``, ``version``, ``values``), ``node_ports`` and ``authority``
-    (None, or the result of ``check_ca``). Private keys are never returned. ``has_ca_key``: whether the CA's key must be
-    there."""
+    """Read the facts of one cluster that decide whether and how it can join the mesh.
+
+    The keys are ``nodes`` (their number), ``node_addresses`` and ``ready_addresses`` (IPv4 InternalIPs), ``kernels``,
+    ``architectures``, ``service_networks``, ``cni`` (other network plugins), ``cilium`` (see ``read_cilium``),
+    ``node_ports`` (port → Service) and ``authority`` (the result of ``check_ca``, or None without a CA).
+
+    ``has_ca_key`` says whether the private key of the CA must be in this cluster. Private keys are never returned.
+    Raises ApiError.
+    """
     nodes = client.list("/api/v1/nodes")
     infos = [node["status"]["nodeInfo"] for node in nodes]
     daemons = client.list("/apis/apps/v1/daemonsets", metadata_only=True)
     plugins = {_NETWORK_PLUGINS[name] for body in daemons if (name := body["metadata"]["name"]) in _NETWORK_PLUGINS}
     cilium = read_cilium(client)
     if not (plugins or cilium) and any(map(is_ready, nodes)):
-        plugins = {"its nodes are ready without Cilium"}  # whatever its name: many distributions have their own
+        plugins = {"its nodes are ready without Cilium"}  # many distributions have a plugin of their own
     return {
         "nodes": len(nodes),
         "node_addresses": get_ipv4_addresses(nodes),
@@ -70,7 +75,11 @@ def read_cluster_facts(client: Client, *, has_ca_key: bool) -> dict[str, Any]:
 
 
 def read_cilium(client: Client) -> dict[str, Any] | None:
-    """None if Cilium is not installed. ``version`` and ``values`` are empty if it was not installed by Helm."""
+    """Read the settings and the version of the Cilium in a cluster, or return None if it has no Cilium.
+
+    The keys are ``config`` (the data of its ConfigMap), and the ``version`` and ``values`` of its Helm release. The
+    last two are empty if Cilium was not installed by Helm. Raises ApiError.
+    """
     config = client.get(f"/api/v1/namespaces/{NAMESPACE}/configmaps/cilium-config")
     records = [record for record in list_releases(client, NAMESPACE) if record["name"] == RELEASE]
     release = read_release(client, NAMESPACE, records[0]["secret"]) if records else {}
@@ -85,12 +94,16 @@ def read_cilium(client: Client) -> dict[str, Any] | None:
 
 
 def get_configured_peers(values: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """The list of clusters in the values of a release."""
+    """Return the entries of the other clusters of the mesh from the Helm values of Cilium."""
     listed = ((values.get("clustermesh") or {}).get("config") or {}).get("clusters") or []
     return [entry for entry in listed if isinstance(entry, Mapping)]
 
 
 def _read_ca(client: Client, *, has_key: bool) -> dict[str, Any] | None:
+    """Read Cilium's CA and return the result of ``check_ca``, or None if the cluster has no such CA.
+
+    A missing private key is only a problem with ``has_key``.
+    """
     files = read_secret(client, NAMESPACE, CA_SECRET)
     if not files:
         return None
@@ -98,7 +111,7 @@ def _read_ca(client: Client, *, has_key: bool) -> dict[str, Any] | None:
 
 
 def _read_node_ports(client: Client) -> dict[int, str]:
-    """NodePort → namespace/name of its Service."""
+    """Map each NodePort that is in use in a cluster to the ``namespace/name`` of its Service."""
     return {
         port["nodePort"]: f"{body['metadata']['namespace']}/{body['metadata']['name']}"
         for body in client.list("/api/v1/services")
@@ -112,12 +125,16 @@ ClusterFacts = dict[str, dict[str, Any]]  # name in the inventory → facts, or 
 
 
 def list_mesh_contexts(contexts: ContextEntries) -> list[str]:
-    """The contexts that are configured as members of the mesh."""
+    """Return the host names of the contexts that the inventory gives an ID in the mesh."""
     return [config.context for config in select_members(make_mesh_config(context) for context in contexts.values())]
 
 
 def query_clusters(contexts: Contexts, names: Sequence[str], deadline: float) -> ClusterFacts:
-    """The facts of each cluster, or ``problem`` if it cannot be queried."""
+    """Read the facts for the mesh from these clusters at once, and return them by host name.
+
+    A cluster that fails, or takes more than ``deadline`` seconds, has only a ``problem``. Raises ModuleError if the
+    Python package cryptography is missing.
+    """
     if names:
         require_cryptography()
 
@@ -129,18 +146,26 @@ def query_clusters(contexts: Contexts, names: Sequence[str], deadline: float) ->
 
 
 def check_mesh(contexts: ContextEntries, clusters: ClusterFacts, certificates: str) -> list[Finding]:
-    """All findings. ``certificates``: who signs them."""
+    """Check the mesh settings of the inventory, also against the facts of the clusters, and return the findings.
+
+    ``clusters`` is the result of ``query_clusters``. ``certificates`` says who signs the certificates: ``certgen`` for
+    Cilium's program, or ``managed`` for this collection.
+    """
     configs = {name: make_mesh_config(context) for name, context in contexts.items()}
     findings = check_configs(configs.values()) + _check_unreachable(clusters)
     return findings + _check_clusters(configs, contexts, select_answered(clusters), certificates)
 
 
 def select_answered(clusters: ClusterFacts) -> ClusterFacts:
+    """Return the facts of only those clusters that could be queried."""
     return {name: entry for name, entry in clusters.items() if "problem" not in entry}
 
 
 def make_mesh_config(context: Mapping[str, Any]) -> MeshConfig:
-    """The mesh configuration of a context. Missing options have the defaults of ``MeshConfig``."""
+    """Return the MeshConfig for an entry of the option ``contexts``, with defaults for what it does not set.
+
+    An entry without ``mesh`` gets the ID 0, and so is not part of the mesh.
+    """
     given = {key: value for key, value in (context.get("mesh") or {"id": 0}).items() if value is not None}
     field_names = {field.name for field in fields(MeshConfig)}
     return MeshConfig(
@@ -154,7 +179,7 @@ def _check_clusters(
     answered: ClusterFacts,
     certificates: str,
 ) -> list[Finding]:
-    """The findings that need facts from the clusters."""
+    """Run the checks of the mesh that need facts from the clusters: networks, nodes, an existing Cilium and CAs."""
     clusters = {name: {**entry, "pools": contexts[name].get("pools") or []} for name, entry in answered.items()}
     findings = check_networks(configs.values(), clusters) + check_nodes(configs.values(), clusters)
     findings += check_existing_clusters(
@@ -167,7 +192,7 @@ def _check_clusters(
 
 
 def _check_dropped_clusters(configs: Mapping[str, MeshConfig], answered: ClusterFacts) -> list[Finding]:
-    """Hosts without an ID whose clusters are in the mesh now."""
+    """Return a finding for each host without an ID in the mesh whose cluster another one still has as a peer."""
     peers = {
         str(peer.get("name"))
         for entry in answered.values()
@@ -187,11 +212,12 @@ def _check_dropped_clusters(configs: Mapping[str, MeshConfig], answered: Cluster
 
 
 def is_managed(context: Mapping[str, Any]) -> bool:
-    """Whether this collection installs Cilium in a cluster."""
+    """Return whether this collection installs Cilium in a context, which it does unless ``manage`` is false."""
     return (context.get("mesh") or {}).get("manage") is not False
 
 
 def _check_unreachable(clusters: ClusterFacts) -> list[Finding]:
+    """Return a finding that nobody may accept for each cluster that could not be queried."""
     return [
         FatalFinding(
             "mesh.unreachable",

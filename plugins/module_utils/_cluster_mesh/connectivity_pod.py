@@ -1,8 +1,9 @@
 # Private to this collection.
-"""The program of the Pods that test a mesh. It responds to the other Pods, and tests the connections to them.
+"""Test the connections to the other test Pods of a mesh, and respond to their tests.
 
-The text of this file is passed to the Pods, so it may only use the standard library of Python 3.10. IPv4 only. A
-question has ``check``, ``target``, ``host``, ``port`` and ``expected``, its answer ``ok``, ``value`` and ``reason``.
+The text of this file is passed to the Pods as their program, so it may only use the standard library of Python 3.10. It
+supports only IPv4. One test is a question with ``check``, ``target``, ``host``, ``port`` and ``expected``. Its answer
+has ``ok``, ``value`` and ``reason``.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ RETRY_SECONDS = 10.0  # failed tests are retried for this time, because new Pods
 # Each question may be retried for half of this time, however late it comes, because one failure on a busy host proves
 # nothing. All questions together may take six times as long.
 ROUND_TRIPS = 20  # round trips, of which the median is reported
-MAX_CONNECTIONS = 100  # maximum of connections to a global Service
+MAX_CONNECTIONS = 100  # the most connections that one test makes to a global Service
 STREAM_SECONDS = 1.0  # seconds of a throughput test
 NOT_TRIED = "skipped: the Pod is not reachable"
 _HEADERS = 28  # bytes of the IPv4 and UDP headers
@@ -38,10 +39,14 @@ _IP_MTU_DISCOVER, _IP_PMTUDISC_DO, _IP_MTU = 10, 2, 14
 
 
 class StreamHandler(socketserver.StreamRequestHandler):
-    """The first line is the request: ``name``, ``echo`` (send every line back) or ``sink`` (report how many bytes
-    arrived)."""
+    """Serve one TCP connection from another test Pod."""
 
     def handle(self) -> None:
+        """Read the request in the first line of the connection, and respond to it.
+
+        ``name`` returns the name of this cluster, ``echo`` sends every further line back, and ``sink`` reads to the end
+        and reports how many bytes have arrived.
+        """
         request = self.rfile.readline().strip()
         if request == b"name":
             self.wfile.write(self.server.name.encode() + b"\n")  # type: ignore[attr-defined]
@@ -59,25 +64,33 @@ class StreamHandler(socketserver.StreamRequestHandler):
 
 
 class DatagramHandler(socketserver.BaseRequestHandler):
-    """Replies with the length of the datagram."""
+    """Serve one UDP datagram from another test Pod."""
 
     def handle(self) -> None:
+        """Reply to a datagram with its length in bytes."""
         data, connection = self.request
         connection.sendto(b"%d" % len(data), self.client_address)
 
 
 class StreamServer(socketserver.ThreadingTCPServer):
+    """Accept TCP connections, each in its own thread, and hold the name of this cluster."""
+
     allow_reuse_address = True
     daemon_threads = True
     name = ""
 
 
 class DatagramServer(socketserver.UDPServer):
+    """Receive UDP datagrams up to the largest possible size."""
+
     max_packet_size = _LARGEST
 
 
 def serve(name: str, host: str = "", port: int = PORT) -> tuple[StreamServer, DatagramServer]:
-    """Answer until stopped. Returns the servers."""
+    """Start a TCP and a UDP server on one port in background threads, and return both servers.
+
+    The servers respond until they are stopped. ``name`` is the cluster that the TCP server says it is in.
+    """
     streams = StreamServer((host, port), StreamHandler)
     streams.name = name
     datagrams = DatagramServer((host, streams.server_address[1]), DatagramHandler)
@@ -87,10 +100,13 @@ def serve(name: str, host: str = "", port: int = PORT) -> tuple[StreamServer, Da
 
 
 def make_questions(source: str, peers: dict[str, str], service: str) -> list[Question]:
-    """The questions of one cluster. It starts with the next cluster in alphabetical order, so that no two clusters
-    query the same one at once.
+    """Return the tests that the Pod in the cluster ``source`` runs against the other clusters.
 
-    ``peers``: cluster → address of its Pod. ``service``: name of the Services, with ``{}`` for the cluster.
+    Each other cluster gets the same checks, and the last question is for the Service of all Pods. The questions start
+    with the next cluster in alphabetical order, so that no two clusters query the same one at once.
+
+    ``peers`` maps each cluster, including ``source``, to the address of its Pod. ``service`` is the name of the
+    Services, with ``{}`` for the part that differs.
     """
     names = sorted(peers)
     first = names.index(source)
@@ -109,8 +125,11 @@ def make_questions(source: str, peers: dict[str, str], service: str) -> list[Que
 
 
 def run_questions(questions: Sequence[Question], retry_seconds: float = RETRY_SECONDS) -> list[dict[str, Any]]:
-    """The answers in the order of the questions. If a Pod cannot be reached, the tests that need a connection are
-    skipped."""
+    """Run these tests one after the other, and return their answers in the same order.
+
+    A failed test is retried as described at RETRY_SECONDS. If the Pod of a cluster cannot be reached, the tests that
+    need a connection to it are skipped, and count as failed.
+    """
     began, answers, unreachable = time.monotonic(), list[dict[str, Any]](), set[str]()
     for question in questions:
         if question["check"] in NEEDS_CONNECTION and question["target"] in unreachable:
@@ -128,6 +147,7 @@ def run_questions(questions: Sequence[Question], retry_seconds: float = RETRY_SE
 
 
 def _run_question(question: Question) -> dict[str, Any]:
+    """Run one test once, and return ``ok``, ``value`` and ``reason``, also if the network fails."""
     ok, value, reason = False, None, ""
     try:
         ok, value, reason = CHECKS[question["check"]](question)
@@ -139,23 +159,33 @@ def _run_question(question: Question) -> dict[str, Any]:
 
 
 def _connect(question: Question) -> socket.socket:
+    """Open a TCP connection to the host and port of a question."""
     return socket.create_connection((question["host"], question["port"]), TIMEOUT)
 
 
 def _read_name(question: Question) -> str:
+    """Ask the test Pod at the address of a question for the name of its cluster."""
     with _connect(question) as connection:
         connection.sendall(b"name\n")
         return connection.makefile().readline().strip()
 
 
 def check_one(question: Question) -> CheckResult:
-    """Whether the expected cluster responds."""
+    """Check that the Pod of the expected cluster responds at the address of a question.
+
+    Returns whether it does, no value, and the reason of a failure. Raises OSError if the connection fails.
+    """
     expected, name = question["expected"][0], _read_name(question)
     return name == expected, None, "" if name == expected else f"{name or 'nothing'} responds instead of {expected}"
 
 
 def check_all(question: Question) -> CheckResult:
-    """Whether all expected clusters, and no others, respond at one address. ``value``: how many responded."""
+    """Check that the Pods of all expected clusters, and no others, respond at the address of one Service.
+
+    The test connects until exactly the expected clusters have responded, and at most MAX_CONNECTIONS times. Returns
+    whether it has succeeded, how many expected clusters have responded, and the reason of a failure. Raises OSError if
+    a connection fails.
+    """
     expected, answered = set(question["expected"]), set()
     for _number in range(MAX_CONNECTIONS):
         answered.add(_read_name(question))
@@ -167,13 +197,17 @@ def check_all(question: Question) -> CheckResult:
 
 
 def check_dns(question: Question) -> CheckResult:
-    """Whether the name resolves."""
+    """Check that the host name of a question resolves, and raise OSError if it does not."""
     addresses = socket.getaddrinfo(question["host"], question["port"], type=socket.SOCK_STREAM)
     return bool(addresses), None, ""
 
 
 def check_packet_size(question: Question) -> CheckResult:
-    """Whether a packet of the path MTU arrives. ``value``: bytes of the largest packet that arrived."""
+    """Check that a UDP packet of the full path MTU reaches another test Pod without being fragmented.
+
+    Returns whether it does, the bytes of the largest packet that has arrived (None if none has), and the reason of a
+    failure.
+    """
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as connection:
         connection.setsockopt(socket.IPPROTO_IP, _IP_MTU_DISCOVER, _IP_PMTUDISC_DO)
         connection.connect((question["host"], question["port"]))
@@ -189,7 +223,7 @@ def check_packet_size(question: Question) -> CheckResult:
 
 
 def _find_largest(connection: socket.socket, full: int) -> int:
-    """The longest datagram that arrives, by bisection. 0 if even the smallest is lost."""
+    """Find by bisection the largest payload below ``full`` bytes that arrives, or 0 if even the smallest is lost."""
     low, high = _SMALLEST, full
     if not _is_delivered(connection, low):
         return 0
@@ -200,7 +234,10 @@ def _find_largest(connection: socket.socket, full: int) -> int:
 
 
 def _is_delivered(connection: socket.socket, size: int) -> bool:
-    """Three attempts, because a datagram may get lost for other reasons."""
+    """Return whether the other Pod confirms a datagram of ``size`` bytes.
+
+    There are three attempts, because a datagram may get lost for other reasons than its size.
+    """
     connection.settimeout(TIMEOUT / 4)
     for _try in range(3):
         try:
@@ -217,7 +254,11 @@ def _is_delivered(connection: socket.socket, size: int) -> bool:
 
 
 def measure_round_trip(question: Question) -> CheckResult:
-    """``value``: median in milliseconds."""
+    """Measure the median round trip to another test Pod in milliseconds, over one TCP connection.
+
+    Returns whether that has worked, the milliseconds, and the reason of a failure. Raises OSError if the connection
+    fails.
+    """
     with _connect(question) as connection:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         connection.sendall(b"echo\n")
@@ -232,7 +273,10 @@ def measure_round_trip(question: Question) -> CheckResult:
 
 
 def measure_throughput(question: Question) -> CheckResult:
-    """``value``: Mbit/s of one stream, as received by the other side."""
+    """Measure the throughput of one TCP stream to another test Pod in Mbit/s, as that Pod receives it.
+
+    Returns whether that has worked, the Mbit/s, and the reason of a failure. Raises OSError if the connection fails.
+    """
     with _connect(question) as connection:
         connection.sendall(b"sink\n")
         started = time.perf_counter()
@@ -259,6 +303,10 @@ NEEDS_CONNECTION = ("packet", "round_trip", "throughput")
 
 
 def main() -> None:
+    """Serve for ever if the first argument is ``serve``, or else run the tests and print the answers as JSON.
+
+    The second argument is the name of this cluster, or for the tests the arguments of ``make_questions`` as JSON.
+    """
     if sys.argv[1] == "serve":
         serve(sys.argv[2])
         threading.Event().wait()

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Finds the clusters to disconnect from the mesh: those that are marked and dead."""
+"""Find the clusters that must be disconnected from the mesh, because they are marked and dead."""
 
 from __future__ import annotations
 
@@ -25,14 +25,18 @@ def find_disconnected(
     members: Iterable[str],
     assume_dead: Collection[str] = (),
 ) -> tuple[list[str], list[str]]:
-    """Names of the clusters to disconnect, and of those that were dead and have returned, but are still marked.
+    """Return the clusters to disconnect from the mesh, and the dead ones that have returned but are still marked.
 
-    If only the API server was down, the members still vote and need the network, so the cluster stays connected. A
-    cluster that has returned must be the one that was marked; its members must catch up before the mark can be removed.
-    Marked clusters with members that were given up in a restore count as dead too, because a person has confirmed it.
-    When they return, they stay disconnected while such a member has a Pod with old data: clients would reach two etcds.
-    Without a Pod it responds to nobody, and the operator only creates one after the mark is removed.
-    ``members``: inventory names of the mesh's members. ``assume_dead``: contexts to treat as marked and dead.
+    Both lists have host names from ``members``, the clusters of the mesh. ``namespace`` is the operator's. The contexts
+    in ``assume_dead`` are treated as marked and dead. Raises ApiError if the control plane cannot be read.
+
+    If only the API server of a marked cluster was down, its database members still vote and need the network, so the
+    cluster stays connected. A cluster only counts as returned if it is the one that was marked. Its database members
+    must then catch up before the mark can be removed.
+
+    A marked cluster with members that were given up in a restore counts as dead too, because a person has confirmed
+    that. When it returns, it stays disconnected while such a member has a Pod with old data, or clients would reach two
+    etcds. Without a Pod the member responds to nobody, and the operator only creates a Pod after the mark is removed.
     """
     marks, restores = read_marks(control_plane, namespace), read_restores(control_plane, namespace)
     given_up, old_members = find_given_up(restores), list_old_members(restores)
@@ -60,6 +64,9 @@ def find_disconnected(
 
 
 def _has_pod(client: Client, database: str, pod: str) -> bool:
-    """``database``: its key in the record of restores."""
+    """Return whether a Pod exists in the namespace of a database, and has not ended.
+
+    ``database`` is its key in the record of restores, which begins with ``namespace/``.
+    """
     body = client.get(f"/api/v1/namespaces/{database.partition('/')[0]}/pods/{pod}")
     return body is not None and not has_ended(body)

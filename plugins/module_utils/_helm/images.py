@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Finds the images in the objects of a chart. Pure functions."""
+"""Find the container images in the rendered objects of a chart.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -12,21 +15,28 @@ _WORKLOADS = ("Deployment", "DaemonSet", "StatefulSet", "Job", "CronJob")
 
 
 def _find_containers(value: Any) -> Iterator[Body]:
-    """Those of Pods and of their templates, wherever they are."""
+    """Yield the containers and init containers of a Pod or of a Pod template that is nested in dictionaries."""
     if isinstance(value, Mapping):
         for key, inner in value.items():
             yield from (inner or []) if key in ("containers", "initContainers") else _find_containers(inner)
 
 
 def _select_releases(releases: Sequence[Body], versions: Collection[str]) -> list[Body]:
-    """For an empty version, KubeBlocks takes the newest."""
+    """Return the entries of ComponentVersions that offer these versions of a database.
+
+    An empty version selects the newest one, as it does in KubeBlocks.
+    """
     offered = [each["serviceVersion"] for each in releases]
     newest = max(offered, key=lambda version: [*map(int, re.findall(r"\d+", version))], default="")
     return [each for each in releases if each["serviceVersion"] in {version or newest for version in versions}]
 
 
 def list_images(objects: Iterable[Body], versions: Collection[str]) -> set[str]:
-    """``versions``: of the databases that are made from an addon among these objects."""
+    """Return the images that the workloads and the KubeBlocks addons among these rendered objects use.
+
+    An addon offers several versions of its database. Only the images for ``versions`` are returned, where "" means the
+    newest.
+    """
     by_kind: dict[str, list[Body]] = {}
     for body in objects:
         by_kind.setdefault(body.get("kind", ""), []).append(body)

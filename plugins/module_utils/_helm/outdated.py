@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Finds out without starting helm that a release needs no upgrade. In doubt, Helm decides."""
+"""Find out without starting helm which Helm releases need no upgrade.
+
+In doubt, a release counts as outdated, so that Helm decides.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,11 @@ from .releases import list_releases, read_release
 
 
 def list_outdated(client: Client, namespace: str, charts: Sequence[Mapping[str, Any]]) -> list[str]:
-    """Releases that may differ from their entry of ``charts``: ``release``, ``ref``, ``version`` and ``values``."""
+    """Return the names of the Helm releases that are not deployed, or may differ from their chart and values.
+
+    Each entry of ``charts`` has the name of its ``release``, the chart's ``ref`` and ``version``, and the ``values``.
+    Raises ApiError.
+    """
     deployed = {
         each["name"]: each["secret"] for each in list_releases(client, namespace) if each["status"] == "deployed"
     }
@@ -31,7 +38,11 @@ def list_outdated(client: Client, namespace: str, charts: Sequence[Mapping[str, 
 
 
 def _is_same_chart(recorded: Mapping[str, Any], ref: str, version: str | None) -> bool:
-    """A published version never changes. The files of a directory can, and Helm does not record those of subcharts."""
+    """Return whether the chart in Helm's record of a release is certainly the chart that ``ref`` names.
+
+    A published version never changes. The files in a directory can change, so they are compared. Helm does not record
+    the files of subcharts, so a directory with subcharts never counts as the same chart.
+    """
     folder, metadata = Path(ref).expanduser(), recorded["metadata"]
     if not folder.exists():
         is_published = "/" not in ref or ref.startswith("oci://")
@@ -50,5 +61,5 @@ def _is_same_chart(recorded: Mapping[str, Any], ref: str, version: str | None) -
 
 
 def _is_inside(folder: Path, name: str) -> bool:
-    """The name comes from a cluster."""
+    """Return whether a relative path stays inside a folder, which matters because the path comes from a cluster."""
     return (folder / name).resolve().is_relative_to(folder.resolve())

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Renders charts with helm, and reads Helm's records in the cluster."""
+"""Run helm to render charts, and read and write the records of releases that Helm keeps in a cluster."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from .._kube.versions import parse_minor
 from .._report import hide_secrets
 
 HELM_TIMEOUT = 60  # seconds
-_HELM_3 = ((3, 17), (4, 0))  # minimum and upper limit
+_HELM_3 = ((3, 17), (4, 0))  # the lowest supported version of helm, and the first unsupported one
 _HELM_4 = ((3, 17), (5, 0))
 
 HelmVersions = tuple[tuple[int, int], tuple[int, int]]
@@ -32,37 +32,47 @@ HelmVersions = tuple[tuple[int, int], tuple[int, int]]
 
 @dataclass
 class RenderedCharts:
-    """``problems``: what went wrong, each with ``kind`` (helm, helm_3, helm_4 or chart), ``what`` and ``message``.
-    ``manifests``: the rendered charts."""
+    """Hold the manifests that helm has rendered, and the problems that occurred."""
 
+    # Each problem has ``kind``, ``what`` (the program or the chart) and ``message``. The kind is helm if the program
+    # cannot be run, helm_3 or helm_4 if its version is outside that supported range, or chart.
     problems: list[dict[str, str]] = field(default_factory=list)
-    manifests: list[str] = field(default_factory=list)
+    manifests: list[str] = field(default_factory=list)  # the YAML text of each rendered chart
 
     def objects(self) -> list[dict[str, Any]]:
-        """The objects of all charts, including hooks. Parsing is slow, so this is done only on demand."""
+        """Parse and return the objects of all rendered charts, including hooks.
+
+        Parsing is slow, so it is done only on demand.
+        """
         return [body for text in self.manifests for body in parse_yaml(text)]
 
     def find_objects(self, kind: str) -> list[dict[str, Any]]:
-        """The objects of one kind. Only these are parsed."""
+        """Return the rendered objects of one kind, without parsing the others."""
         documents = [document for text in self.manifests for document in text.split("\n---\n")]
         return [body for text in documents if f"\nkind: {kind}\n" in f"\n{text}\n" for body in parse_yaml(text)]
 
 
 def get_supported_helm(kubernetes_core: str) -> HelmVersions:
-    """The versions of helm that a version of the collection kubernetes.core supports."""
+    """Return the range of helm versions that a version of the collection kubernetes.core supports.
+
+    The range is the lowest supported and the first unsupported version, each as major and minor number.
+    """
     return _HELM_4 if parse_minor(kubernetes_core) >= (6, 4) else _HELM_3
 
 
 def choose_repository(repository: str, chart: str) -> str:
-    """The repository for a chart that is given by name. Empty for a directory, an archive or a URL."""
+    """Return ``repository`` if a chart is given by its name, and "" if it is a directory, an archive or a URL."""
     return repository if re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_-]*", chart) else ""
 
 
 def render_charts(
     helm: str, charts: Iterable[Mapping[str, Any]], namespace: str, supported: HelmVersions = _HELM_4
 ) -> RenderedCharts:
-    """Render charts (``ref``, ``version``, ``repo``, ``release``, ``values``) for a namespace. No cluster is
-    contacted. ``supported``: versions of helm, others are a problem."""
+    """Render charts for a namespace with ``helm template``, without contacting a cluster.
+
+    Each chart has ``ref``, and optionally ``version``, ``repo``, ``release`` and ``values``. Failures are not raised,
+    but listed in the ``problems`` of the result. A version of helm outside ``supported`` is such a problem too.
+    """
     if shutil.which(helm) is None:
         return RenderedCharts([{"kind": "helm", "what": helm, "message": f"{helm}: command not found"}])
     rendered = RenderedCharts()
@@ -90,8 +100,11 @@ def render_charts(
 def run_helm(
     command: Sequence[str], values: Mapping[str, Any] | None = None, settings: Mapping[str, str] | None = None
 ) -> subprocess.CompletedProcess[str]:
-    """Run helm with values on its standard input and additional environment variables. Raises OSError or
-    TimeoutExpired if it cannot be run."""
+    """Run a helm command with ``values`` on its standard input, and return the process whatever its exit code.
+
+    ``settings`` are additional environment variables. Raises OSError if helm cannot be started, and TimeoutExpired
+    after HELM_TIMEOUT seconds.
+    """
     # run_command of AnsibleModule does not exist in action plugins, and has no timeout.
     return subprocess.run(  # pylint: disable=ansible-bad-function
         command,
@@ -105,7 +118,10 @@ def run_helm(
 
 
 def run_helm_in(client: Client, command: Sequence[str], values: Mapping[str, Any] | None = None) -> str:
-    """Its output, in the cluster of this client. Raises ModuleError."""
+    """Run a helm command against the cluster of this client, and return its standard output.
+
+    Raises ModuleError if this process may not write any more, or if helm cannot be run or fails.
+    """
     check_write()
     settings = {"KUBECONFIG": str(client.config.kubeconfig), "HELM_KUBECONTEXT": client.config.context}
     try:
@@ -118,7 +134,7 @@ def run_helm_in(client: Client, command: Sequence[str], values: Mapping[str, Any
 
 
 def _read_helm_version(helm: str) -> str:
-    """The version of helm, such as ``v3.19.0``, or its output if that is something else."""
+    """Return the version of helm, such as ``v3.19.0``, or else whatever it prints or why it cannot be run."""
     try:
         command = [helm, "version", "--template", "{{.Version}}"]
         process = run_helm(command)
@@ -128,6 +144,7 @@ def _read_helm_version(helm: str) -> str:
 
 
 def _make_template_command(helm: str, chart: Mapping[str, Any], namespace: str) -> Sequence[str]:
+    """Return the command ``helm template`` for one chart, which reads the values from its standard input."""
     command = [helm, "template", chart.get("release") or "release", chart["ref"], "--namespace", namespace]
     command += ["--values", "-"]
     command += ["--version", chart["version"]] if chart.get("version") else []
@@ -136,7 +153,10 @@ def _make_template_command(helm: str, chart: Mapping[str, Any], namespace: str) 
 
 
 def unpack_chart(chart: Mapping[str, Any], folder: Path) -> None:
-    """Write a chart from Helm's record into a directory that helm can read."""
+    """Write the chart from Helm's record of a release into a directory that helm can read.
+
+    Raises ModuleError if a file of the chart would be outside the directory.
+    """
     (folder / "Chart.yaml").write_text(json.dumps(chart["metadata"]))
     (folder / "values.yaml").write_text(json.dumps(chart.get("values") or {}))
     if chart.get("schema"):
@@ -150,12 +170,16 @@ def unpack_chart(chart: Mapping[str, Any], folder: Path) -> None:
 
 
 def release_secret_path(namespace: str, secret: str = "") -> str:
+    """Return the API path of one Secret in which Helm records a release, or of all Secrets of the namespace."""
     return f"/api/v1/namespaces/{namespace}/secrets" + (f"/{secret}" if secret else "")
 
 
 def list_releases(client: Client, namespace: str, status: str = "") -> list[dict[str, Any]]:
-    """The newest revision of each Helm release in a namespace, or the newest one with this status: name, namespace,
-    status, revision and Secret."""
+    """Return the newest revision of each Helm release in a namespace, or the newest one with this ``status``.
+
+    Each entry has ``name``, ``namespace``, ``status``, ``revision`` and ``secret``, the name of the Secret with Helm's
+    record of that revision. The list is sorted by name. Raises ApiError.
+    """
     selector = f"owner=helm,status={status}" if status else "owner=helm"
     newest: dict[str, dict[str, Any]] = {}
     for item in client.list(release_secret_path(namespace), metadata_only=True, labels=selector):
@@ -174,8 +198,11 @@ def list_releases(client: Client, namespace: str, status: str = "") -> list[dict
 
 
 def read_release(client: Client, namespace: str, secret: str) -> dict[str, Any]:
-    """Helm's record of a release with ``chart``, ``config`` (the user's values) and ``manifest``. Empty if it is
-    gone."""
+    """Read Helm's record of one revision from its Secret, or return an empty dictionary if the Secret is gone.
+
+    The record includes ``chart``, ``config`` (the user's values), ``manifest`` and ``info``. Raises ApiError, and
+    ValueError or OSError if the record is damaged or too large.
+    """
     body = client.get(release_secret_path(namespace, secret))
     if body is None:
         return {}
@@ -186,7 +213,11 @@ def read_release(client: Client, namespace: str, secret: str) -> dict[str, Any]:
 
 
 def write_release(client: Client, record: Mapping[str, Any], release: Mapping[str, Any]) -> None:
-    """Replace Helm's record of a revision. ``record``: as listed. ``release``: as read, with changes."""
+    """Overwrite Helm's record of one revision in its Secret, and update the Secret's label ``status``.
+
+    ``record`` is an entry from ``list_releases``. ``release`` is the result of ``read_release``, with changes. Raises
+    ApiError.
+    """
     packed = base64.b64encode(base64.b64encode(gzip.compress(json.dumps(release).encode()))).decode()
     body = {"metadata": {"labels": {"status": release["info"]["status"]}}, "data": {"release": packed}}
     client.patch(release_secret_path(record["namespace"], record["secret"]), body)

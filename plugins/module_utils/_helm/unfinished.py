@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Makes a Helm release ready for the next upgrade if the last one has failed or was killed."""
+"""Make a Helm release ready for the next upgrade after the last one has failed or was killed."""
 
 from __future__ import annotations
 
@@ -9,15 +9,20 @@ from typing import Any
 from .._kube.client import Client
 from .releases import list_releases, read_release, release_secret_path, write_release
 
-# kubernetes.core changes nothing if the user's values are those of the newest record. With this one, they never are.
+# kubernetes.core changes nothing if the user's values equal those in Helm's newest record of the release. With this
+# additional value in the record, they never do.
 _UNFINISHED = {"kubeblocks.multicluster": "unfinished"}
 
 
 def clear_unfinished(client: Client, record: Mapping[str, Any]) -> None:
-    """Change only Helm's records, so that nothing that runs is changed. Can be repeated after an interruption.
+    """Change Helm's records of a failed or interrupted release so that the next upgrade can run.
+
+    ``record`` is the newest revision, from ``list_releases``. The record of an interrupted first installation is
+    deleted. Any other revision becomes ``failed``, and the last deployed one becomes ``superseded``. Nothing that runs
+    is changed, and the call can be repeated after an interruption. Raises ApiError.
 
     Helm finds out what to remove from the last successful revision. So what only the unfinished upgrade has set would
-    remain, and could make the next one fail too. If there is no successful revision, Helm uses the failed one.
+    remain, and could make the next upgrade fail too. If there is no successful revision, Helm uses the failed one.
     """
     if record["status"] == "pending-install":
         # The upgrade hooks of a chart may need objects that do not exist yet. Helm takes over those that do.
@@ -30,6 +35,7 @@ def clear_unfinished(client: Client, record: Mapping[str, Any]) -> None:
 
 
 def _set_status(client: Client, record: Mapping[str, Any], status: str, **values: Any) -> None:
+    """Set the status in Helm's record of one revision, and add ``values`` to the user's values in that record."""
     release = read_release(client, record["namespace"], record["secret"])
     release["info"]["status"] = status
     release["config"] = {**(release.get("config") or {}), **values}

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""CAs, and the certificates that they sign. Private keys stay in Secrets and never appear in output."""
+"""Create and check certificate authorities (CAs), and the certificates that they sign.
+
+Private keys stay in Secrets and never appear in output.
+"""
 
 from __future__ import annotations
 
@@ -23,12 +26,15 @@ try:
     from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
     IMPORT_ERROR = ""
-except ImportError as problem:  # reported by require_cryptography, with the fix
+except ImportError as problem:  # require_cryptography reports this, and how to install the package
     IMPORT_ERROR = str(problem)
 
 
 def get_seconds_left(pem: bytes, choose: Callable[[Sequence[float]], float] = min) -> float | None:
-    """Seconds until the first of these certificates expires, or the one that ``choose`` returns."""
+    """Return the seconds until the first of these PEM certificates expires, or None if they cannot be read.
+
+    ``choose`` gets the seconds of all certificates, and may select another one than the first to expire.
+    """
     try:
         ends = [certificate.not_valid_after_utc for certificate in x509.load_pem_x509_certificates(pem)]
     except (NameError, AttributeError, ValueError):
@@ -46,19 +52,21 @@ _PEM = re.compile(r"-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\s]+)-----END CERTI
 
 @dataclass(frozen=True)
 class CertificateSpec:
-    """A certificate to sign: its Secret, common name, and for servers their names and addresses."""
+    """Describe a certificate that is to be signed."""
 
-    secret: str
+    secret: str  # the name of the Secret that holds the certificate
     common_name: str
-    names: Sequence[str] = ()
-    is_client_too: bool = False
+    names: Sequence[str] = ()  # the DNS names and IP addresses of a server, and empty for a client
+    is_client_too: bool = False  # whether a server may also use the certificate as a client
 
     @property
     def is_server(self) -> bool:
+        """Return whether the certificate is for a server, which is the case if it has DNS names or addresses."""
         return bool(self.names)
 
 
 def require_cryptography() -> None:
+    """Raise ModuleError if the Python package cryptography cannot be imported."""
     if IMPORT_ERROR:
         raise ModuleError(
             f"certificates need the Python package cryptography where the task runs: {IMPORT_ERROR}. "
@@ -67,7 +75,10 @@ def require_cryptography() -> None:
 
 
 def create_ca(common_name: str, days: int = CA_DAYS) -> dict[str, bytes]:
-    """A new CA: ``ca.crt`` and ``ca.key`` (PEM). RSA, because every version of certgen can sign with it."""
+    """Create a self-signed CA, and return its certificate and key as PEM under ``ca.crt`` and ``ca.key``.
+
+    The key is RSA, because every version of Cilium's certgen can sign with RSA.
+    """
     key = rsa.generate_private_key(public_exponent=65537, key_size=2048)
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
     builder = _builder(name, name, key.public_key(), days)
@@ -78,8 +89,11 @@ def create_ca(common_name: str, days: int = CA_DAYS) -> dict[str, bytes]:
 
 
 def check_ca(certificate: bytes, key: bytes | None) -> dict[str, Any]:
-    """``problem`` (empty if the CA is valid), ``fingerprint`` (SHA-256) and ``left`` (seconds). ``key``: None where the
-    CA does not sign."""
+    """Check that a PEM certificate is that of a usable CA, and that the private key belongs to it.
+
+    Returns ``problem`` ("" if there is none), ``fingerprint`` (SHA-256) and ``left`` (seconds until the CA expires). An
+    expired CA is not a ``problem``. ``key`` is None in a place where the CA does not sign.
+    """
     result = {"problem": "", "fingerprint": "", "left": 0.0}
     try:
         parsed = x509.load_pem_x509_certificate(certificate)
@@ -91,6 +105,7 @@ def check_ca(certificate: bytes, key: bytes | None) -> dict[str, Any]:
 
 
 def _find_ca_problem(certificate: Any, key: bytes | None) -> str:
+    """Return why a parsed certificate and its optional key cannot serve as a CA, or "" if they can."""
     try:
         if not certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca:
             return "its certificate is not a CA certificate"
@@ -101,6 +116,7 @@ def _find_ca_problem(certificate: Any, key: bytes | None) -> str:
 
 
 def _find_key_problem(certificate: Any, key: bytes) -> str:
+    """Return why a PEM key is not a usable private key of this certificate, or "" if it is."""
     try:
         private = serialization.load_pem_private_key(key, None)
     except (ValueError, TypeError):
@@ -113,7 +129,11 @@ def _find_key_problem(certificate: Any, key: bytes) -> str:
 
 
 def sign_certificate(ca: dict[str, bytes], spec: CertificateSpec, days: int, own_key: bytes = b"") -> dict[str, bytes]:
-    """``tls.crt``, ``tls.key`` and ``ca.crt`` (PEM). ``own_key``: by default a new one."""
+    """Issue a certificate that is valid for ``days``, and return ``tls.crt``, ``tls.key`` and ``ca.crt`` as PEM.
+
+    ``ca`` has ``ca.crt`` and ``ca.key``. The certificate is for the private key ``own_key``, or by default for a new
+    ECDSA key.
+    """
     issuer = x509.load_pem_x509_certificate(ca["ca.crt"])
     signer: Any = serialization.load_pem_private_key(ca["ca.key"], None)
     key: Any = serialization.load_pem_private_key(own_key, None) if own_key else ec.generate_private_key(ec.SECP256R1())
@@ -136,7 +156,11 @@ def sign_certificate(ca: dict[str, bytes], spec: CertificateSpec, days: int, own
 def find_renewal_reason(
     files: dict[str, bytes], ca_certificate: bytes, spec: CertificateSpec, min_seconds_left: float
 ) -> str:
-    """Why an existing certificate must be replaced. Empty if it is valid for at least ``min_seconds_left`` seconds."""
+    """Return why an existing certificate must be replaced, or "" if it can stay.
+
+    ``files`` is the data of its Secret. The certificate can stay if this CA has signed it and is in the Secret, if it
+    matches its key and has the names of ``spec``, and if it is valid for at least ``min_seconds_left``.
+    """
     try:
         certificate = x509.load_pem_x509_certificate(files["tls.crt"])
         key: Any = serialization.load_pem_private_key(files["tls.key"], None)
@@ -154,6 +178,10 @@ def find_renewal_reason(
 
 
 def is_signed_by(certificate: bytes, ca_certificate: bytes, *, or_same_key: bool = False) -> bool:
+    """Return whether this CA has directly issued a certificate, and False if either PEM text is invalid.
+
+    With ``or_same_key``, a certificate that has the same public key as the CA is accepted too.
+    """
     try:
         own, issuer = map(x509.load_pem_x509_certificate, (certificate, ca_certificate))
         if not (or_same_key and own.public_key() == issuer.public_key()):
@@ -164,7 +192,10 @@ def is_signed_by(certificate: bytes, ca_certificate: bytes, *, or_same_key: bool
 
 
 def is_root(certificate: bytes) -> bool:
-    """Check that this certificate is its own issuer. As in OpenSSL, its signature is ignored, which may use SHA-1."""
+    """Return whether a PEM certificate names itself as its issuer.
+
+    As in OpenSSL, the signature is ignored, because it may use SHA-1.
+    """
     loaded = x509.load_pem_x509_certificate(certificate)
     return loaded.issuer == loaded.subject
 
@@ -183,7 +214,11 @@ def select_chain(text: str) -> str:
 
 
 def find_handshake_problem(certificates_and_key: str, trusted: str) -> str:
-    """Why OpenSSL refuses it for a server or for a client. Empty if it does not."""
+    """Try a TLS handshake in memory, and return why OpenSSL refuses this certificate, or "" if it is accepted.
+
+    Both the server and the client present ``certificates_and_key``, and trust the CAs in ``trusted``. Both texts are
+    PEM. Host names are not checked.
+    """
     connections, pipes = [], [ssl.MemoryBIO(), ssl.MemoryBIO()]
     try:
         for protocol in (ssl.PROTOCOL_TLS_CLIENT, ssl.PROTOCOL_TLS_SERVER):
@@ -205,19 +240,25 @@ def find_handshake_problem(certificates_and_key: str, trusted: str) -> str:
 
 
 def split_certificates(text: str) -> list[str]:
-    """Each one in this text, also if blanks have replaced its line breaks. Keys and all else are left out."""
+    """Return each certificate in a text as well-formed PEM, even if blanks have replaced its line breaks.
+
+    Keys and everything else are left out.
+    """
     bodies = ["".join(body.split()) for body in _PEM.findall(text)]
     lines = ["".join(f"{body[start : start + 64]}\n" for start in range(0, len(body), 64)) for body in bodies]
     return [f"-----BEGIN CERTIFICATE-----\n{each}-----END CERTIFICATE-----\n" for each in lines]
 
 
 def join_certificates(*texts: str) -> str:
-    """Each one once, in their order."""
+    """Join the certificates in these texts into one PEM text, in their order and without duplicates."""
     return "".join(dict.fromkeys(split_certificates("".join(texts))))
 
 
 def find_first_expiry(text: str) -> float:
-    """Of the certificates in this text, in seconds since the epoch. 0 if there are none that can be read."""
+    """Return when the first of the certificates in a PEM text expires, in seconds since the epoch.
+
+    The result is 0 if the text has no certificates, or if they cannot be read.
+    """
     with suppress(NameError, ValueError):
         found = x509.load_pem_x509_certificates(join_certificates(text).encode())
         return min(each.not_valid_after_utc.timestamp() for each in found)
@@ -227,7 +268,8 @@ def find_first_expiry(text: str) -> float:
 def find_overdue_time(text: str, prefix: str = "") -> float:
     """Return when the first certificate in this text has a quarter of its life left, in seconds since the epoch.
 
-    Only those count whose common name begins with ``prefix``. The result is 0 if there are none that can be read.
+    Only certificates whose common name begins with ``prefix`` count. The result is 0 if there are none that can be
+    read.
     """
     with suppress(NameError, ValueError):
         found = x509.load_pem_x509_certificates(join_certificates(text).encode())
@@ -241,20 +283,25 @@ def find_overdue_time(text: str, prefix: str = "") -> float:
 
 
 def read_names(certificate: bytes) -> set[str]:
+    """Return the DNS names and IP addresses of a PEM certificate, or raise ValueError if it is invalid."""
     return _get_names(x509.load_pem_x509_certificate(certificate))
 
 
 def read_common_name(certificate: bytes) -> str:
+    """Return the common name of a PEM certificate, or "" if it has none.
+
+    Raises ValueError if the certificate is invalid.
+    """
     return _get_common_name(x509.load_pem_x509_certificate(certificate))
 
 
 def normalize_name(text: str) -> str:
-    """A host name or address, as ``read_names`` returns it."""
+    """Return a host name or an IP address in canonical form, to compare it with the result of ``read_names``."""
     return str(_make_general_name(text.lower().rstrip(".")).value)
 
 
 def get_days_left(certificate: bytes) -> float | None:
-    """Days until a certificate expires. None if it cannot be parsed."""
+    """Return the days until a PEM certificate expires, or None if it cannot be parsed."""
     try:
         return (x509.load_pem_x509_certificate(certificate).not_valid_after_utc - _now()).total_seconds() / 86400
     except (NameError, ValueError):
@@ -262,7 +309,7 @@ def get_days_left(certificate: bytes) -> float | None:
 
 
 def get_fingerprint(certificate: bytes) -> str:
-    """SHA-256 of a certificate. Empty if it cannot be parsed."""
+    """Return the SHA-256 of a PEM certificate in hexadecimal, or "" if the certificate cannot be parsed."""
     try:
         return x509.load_pem_x509_certificate(certificate).fingerprint(hashes.SHA256()).hex()
     except (NameError, ValueError):
@@ -270,10 +317,12 @@ def get_fingerprint(certificate: bytes) -> str:
 
 
 def _now() -> datetime.datetime:
+    """Return the current time in UTC."""
     return datetime.datetime.now(datetime.UTC)
 
 
 def _builder(subject: Any, issuer: Any, key: Any, days: int) -> Any:
+    """Return a builder for a certificate with this public key that is valid from yesterday until ``days`` from now."""
     now = _now()
     builder = x509.CertificateBuilder().subject_name(subject).issuer_name(issuer).public_key(key)
     builder = builder.serial_number(x509.random_serial_number()).not_valid_before(now - _CLOCK_TOLERANCE)
@@ -281,6 +330,7 @@ def _builder(subject: Any, issuer: Any, key: Any, days: int) -> Any:
 
 
 def _make_key_usage(*, authority: bool) -> Any:
+    """Return the extension KeyUsage for a CA, or for the certificate of a server or client."""
     return x509.KeyUsage(
         digital_signature=True,
         key_encipherment=not authority,
@@ -295,6 +345,7 @@ def _make_key_usage(*, authority: bool) -> Any:
 
 
 def _make_general_name(text: str) -> Any:
+    """Return a text as a subject alternative name: an IP address if it is one, and otherwise a DNS name."""
     try:
         return x509.IPAddress(ipaddress.ip_address(text))
     except ValueError:
@@ -302,6 +353,7 @@ def _make_general_name(text: str) -> Any:
 
 
 def _get_names(certificate: Any) -> set[str]:
+    """Return the DNS names and IP addresses among the subject alternative names of a parsed certificate."""
     try:
         names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
@@ -310,19 +362,23 @@ def _get_names(certificate: Any) -> set[str]:
 
 
 def _get_common_name(certificate: Any) -> str:
+    """Return the common name in the subject of a parsed certificate, or "" if it has none."""
     attributes = certificate.subject.get_attributes_for_oid(NameOID.COMMON_NAME)
     return str(attributes[0].value) if attributes else ""
 
 
 def _encode_public_key(key: Any) -> bytes:
+    """Return a public key as DER, so that two keys can be compared."""
     kind, form = serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
     return bytes(key.public_bytes(kind, form))
 
 
 def _encode_certificate(certificate: Any) -> bytes:
+    """Return a parsed certificate as PEM."""
     return bytes(certificate.public_bytes(serialization.Encoding.PEM))
 
 
 def _encode_private_key(key: Any) -> bytes:
+    """Return a private key as unencrypted PEM in OpenSSL's traditional format."""
     form, clear = serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption()
     return bytes(key.private_bytes(serialization.Encoding.PEM, form, clear))

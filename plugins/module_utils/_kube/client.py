@@ -1,5 +1,8 @@
 # Private to this collection.
-"""A client for one context. Contexts share nothing, and every request has a timeout."""
+"""Send requests to the Kubernetes API server of one context, and run commands in its Pods.
+
+The clients of different contexts share no state, and every request has a timeout.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ from .ownership import FIELD_MANAGER
 from .parallel import run_limited
 from .response import Response, ResponseLimitError, get_retry_pause, read_error_message, read_pages, read_response
 
-with suppress(ImportError):  # reported by _execute.execute, with the fix
+with suppress(ImportError):  # _execute.execute reports a missing package, and how to install it
     import urllib3
     from kubernetes import client as kubernetes_client
 
@@ -43,17 +46,23 @@ APPLY_PATCH = "application/apply-patch+yaml"
 MERGE_PATCH = "application/merge-patch+json"
 JSON_PATCH = "application/json-patch+json"
 STRATEGIC_MERGE_PATCH = "application/strategic-merge-patch+json"
-_LONGEST_RESPONSE = 60.0  # seconds, if something comes all the time
-# Called before each write and each command in a Pod. They raise ModuleError if this process may not do it.
+_LONGEST_RESPONSE = 60.0  # seconds beyond the timeout that a response may take while its data keeps arriving
+# These functions are called before each write and each command in a Pod. They raise ModuleError to forbid it.
 WRITE_CHECKS: list[Callable[[], None]] = []
 
 
 @dataclass
 class Client:
-    """Sends requests to one API server."""
+    """Send requests to one Kubernetes API server.
+
+    Creating a client reads the kubeconfig, and raises ApiError if the context is missing or unusable. Every method that
+    sends a request raises ApiError if the server does not respond or responds with an error. A write or a command in a
+    Pod raises ModuleError if this process may not write any more, or if the context leads to another cluster than
+    ``config.uid``.
+    """
 
     config: ClientConfig
-    requests: int = field(default=0, init=False)
+    requests: int = field(default=0, init=False)  # how many requests and commands this client has sent
     # Seconds that the server's clock is ahead of this host's, from the last response. The header has a resolution of
     # one second.
     clock_offset: float | None = field(default=None, init=False)
@@ -66,25 +75,27 @@ class Client:
 
     @property
     def configuration(self) -> Any:
-        """Of the package kubernetes."""
+        """Return the ``Configuration`` of the package kubernetes, which holds the address and the credential."""
         return self.access.configuration
 
     @property
     def uses_plugin(self) -> bool:
+        """Return whether a credential plugin of the kubeconfig supplies the credential."""
         return self.access.uses_plugin
 
     @property
     def context(self) -> str:
-        """Its name in KubeBlocks, which messages use too."""
+        """Return the name that the context has in KubeBlocks, which messages use too."""
         return self.config.operator_name or self.config.context
 
     @property
     def server(self) -> str:
+        """Return the URL of the API server."""
         return str(self.configuration.host)
 
     @property
     def certificate_authority(self) -> bytes:
-        """The CA certificates that this context trusts (PEM). Empty if it uses the system's."""
+        """Return the CA certificates that this context trusts as PEM, or no bytes if it uses those of the system."""
         path = self.configuration.ssl_ca_cert
         if not path:
             return b""
@@ -92,11 +103,15 @@ class Client:
 
     @property
     def has_credential(self) -> bool:
-        """False until the credential plugin of the kubeconfig has returned one."""
+        """Return False if the kubeconfig has a credential plugin that has not returned a credential yet."""
         return not self.uses_plugin or any([*self.configuration.api_key.values(), self.configuration.cert_file])
 
     def with_token(self, token: str) -> Client:
-        """A client for the same API server that authenticates with this token only. Anonymous if it is empty."""
+        """Return a client for the same API server that authenticates only with this bearer token.
+
+        With an empty token, the new client is anonymous. It impersonates nobody, and does not check the identity of the
+        cluster before it writes.
+        """
         other = self._copy(uses_plugin=False, user="")
         other._unchecked_uid = ""  # another cluster would refuse the token
         other.configuration.cert_file = other.configuration.key_file = None
@@ -106,13 +121,14 @@ class Client:
         return other
 
     def with_server(self, server: str) -> Client:
-        """A client with the same credential and CA for another address."""
+        """Return a client that uses the same credential and CA, but another URL of the API server."""
         other = self._copy()
         other.configuration.host = server
         other.access.choose_proxy()
         return other
 
     def _copy(self, **changed: Any) -> Client:
+        """Return a copy of this client with its own configuration and connections, and these changes to its Access."""
         other = copy.copy(self)
         other.access = replace(self.access, configuration=copy.deepcopy(self.configuration), **changed)
         other._connections = None
@@ -120,43 +136,63 @@ class Client:
 
     @property
     def token(self) -> str:
-        """The bearer token of this client. Empty if it authenticates in another way."""
+        """Return the bearer token of this client, or "" if the client authenticates in another way.
+
+        This may run the credential plugin, and raises CredentialError if the plugin fails.
+        """
         presented = [value for key, value in self._headers().items() if key.lower() == "authorization"]
         return presented[0].removeprefix("Bearer ") if presented and presented[0].startswith("Bearer ") else ""
 
     @property
     def client_certificate(self) -> bytes:
-        """The client certificate (PEM). Empty if it authenticates in another way."""
+        """Return the client certificate as PEM, or no bytes if the client authenticates in another way."""
         path = self.configuration.cert_file
         return Path(path).read_bytes() if path else b""
 
     @property
     def line(self) -> Line:
-        """Of KubeBlocks in this cluster, or the default one. Paths are those of 1.0 with any line. Raises ApiError."""
+        """Return the release series of KubeBlocks in this cluster, or 1.0 if the cluster has no KubeBlocks.
+
+        Callers always write the API paths of 1.0, and the client translates them for an older series. Raises ApiError.
+        """
         return self.read_line() or CURRENT
 
     def read_line(self) -> Line | None:
-        """By the API that has Clusters. None if there is none. Raises ApiError."""
+        """Find out the release series of KubeBlocks from the API version in which the server offers Clusters.
+
+        Returns None if the server offers no Clusters. Once a series is found, it is remembered. Raises ApiError.
+        """
         if not self._line and (found := next(filter(self._has_clusters, LINES), None)):
             # The CRDs of 1.0 also serve the older API, and may have arrived between the two requests.
             self._line = CURRENT if found is not CURRENT and self._has_clusters(CURRENT) else found
         return self._line
 
     def _has_clusters(self, line: Line) -> bool:
+        """Return whether the server offers the kind Cluster in the API version of this release series."""
         return "Cluster" in self.read_kinds(line.get_api(APPS))
 
     def read_kinds(self, api_version: str) -> set[str]:
-        """Those that it serves in this version of a group."""
+        """Return the kinds that the server offers in one version of an API group, such as ``apps/v1``.
+
+        The set is empty if the server does not offer that version.
+        """
         return {each["kind"] for each in (self.get(f"/apis/{api_version}") or {}).get("resources", [])}
 
     def get(self, path: str, *, missing_ok: bool = True) -> Any:
-        """The object at a path. None if it does not exist."""
+        """Read the object at an API path, and return None if it does not exist.
+
+        Without ``missing_ok``, an object that does not exist raises ApiError.
+        """
         return self._request_object("get", path, missing_ok=missing_ok)
 
     def list(
         self, path: str, *, metadata_only: bool = False, labels: str = "", fields: str = ""
     ) -> list[dict[str, Any]]:
-        """The objects at a path, or only their metadata. Empty if the path does not exist."""
+        """Read all objects at an API path, page by page, or only their metadata.
+
+        ``labels`` is a label selector and ``fields`` a field selector. The list is empty if the path does not exist,
+        for example because a CRD is not installed.
+        """
         query = {name: value for name, value in (("labelSelector", labels), ("fieldSelector", fields)) if value}
         accept = METADATA_LIST if metadata_only else JSON
         try:
@@ -167,31 +203,40 @@ class Client:
             raise ApiError(self.context, "list", describe_path(path), str(problem)) from problem
 
     def get_text(self, path: str) -> str:
-        """A response that is not an object, such as metrics through the API server's proxy."""
+        """Read a response that is text and not an object, such as metrics through the proxy of the API server."""
         return self._request("get", path, accept="*/*").data.decode(errors="replace")
 
     def create(self, path: str, body: Any, *, dry_run: bool = False) -> Any:
+        """Create an object in the collection at an API path, and return the object as the server has made it.
+
+        A dry run only checks whether the server would accept the object.
+        """
         return self._request_object("create", path, body=body, query={"dryRun": "All"} if dry_run else {})
 
     def apply(self, path: str, body: Any, *, dry_run: bool = False) -> Any:
-        """Server-side apply as field manager of this collection. A dry run only checks whether the server would accept
-        it."""
+        """Create or update an object by server-side apply, and return the resulting object.
+
+        This collection is the field manager, and takes over conflicting fields from other managers. A dry run only
+        checks whether the server would accept the object.
+        """
         query = {"fieldManager": FIELD_MANAGER, "force": "true"} | ({"dryRun": "All"} if dry_run else {})
         return self._request_object("patch", path, body=body, query=query, content_type=APPLY_PATCH)
 
     def patch(self, path: str, body: Any, content_type: str = MERGE_PATCH, *, dry_run: bool = False) -> Any:
+        """Patch the object at an API path, by default with a JSON merge patch, and return the resulting object."""
         query = {"fieldManager": FIELD_MANAGER} | ({"dryRun": "All"} if dry_run else {})
         return self._request_object("patch", path, body=body, query=query, content_type=content_type)
 
     def replace(self, path: str, body: Any) -> Any:
+        """Replace the whole object at an API path (HTTP PUT), and return the resulting object."""
         return self._request_object("update", path, body=body)
 
     def delete(self, path: str, *, propagation: str = "", uid: str = "", is_forced: bool = False) -> Any:
-        """Delete an object.
+        """Delete the object at an API path, and return the server's response, or None if there was no object.
 
-        ``propagation``: what happens to the objects that it owns (Background, Foreground). ``uid``: delete only the
-        object with this UID; another object of this name causes a conflict (409). ``is_forced``: do not wait for the
-        node of a Pod.
+        ``propagation`` (Background or Foreground) says what happens to the objects that it owns. With ``uid``, only the
+        object with this UID is deleted, and another object of the same name causes a conflict (HTTP 409). With
+        ``is_forced``, the server does not wait for the node of a Pod.
         """
         body: dict[str, Any] = {"propagationPolicy": propagation} if propagation else {}
         body |= {"preconditions": {"uid": uid}} if uid else {}
@@ -202,10 +247,13 @@ class Client:
     def execute(
         self, namespace: str, pod: str, container: str, command: Sequence[str], timeout: float, stdin: str = ""
     ) -> tuple[int, str]:
-        """Run a command in a container. Returns its exit code and output. Raises ApiError if it cannot be run.
+        """Run a command in a container, and return its exit code and its output.
 
-        The command is in the URL, which API servers log. Secrets belong in ``stdin``. It is not closed at its end, so
-        the command must know how much to read.
+        The output is the standard output followed by the error output. Raises ApiError if the command cannot be run, or
+        does not end within ``timeout`` seconds.
+
+        The command is part of the URL, which API servers log, so secrets belong in ``stdin``. The input is not closed
+        at its end, so the command must know how much to read.
         """
         stream = self.open_exec(namespace, pod, container, command, timeout, stdin.encode() if stdin else None)
         try:
@@ -223,8 +271,12 @@ class Client:
         timeout: float,
         stdin: bytes | None = None,
     ) -> ExecStream:
-        """Start a command whose output is read while it runs. ``timeout``: seconds without output after which the
-        connection counts as lost. ``stdin``: the first part of its input. With None it has no input."""
+        """Start a command in a container, and return a stream from which to read its output while it runs.
+
+        After ``timeout`` seconds without output, the connection counts as lost. ``stdin`` is the first part of the
+        input, and with None the command has no input. The caller must close the stream. Raises ApiError if the command
+        cannot be started.
+        """
         self._check_write()
         target = _describe_container(namespace, pod, container)
         try:
@@ -237,7 +289,7 @@ class Client:
         return stream
 
     def _check_write(self) -> None:
-        """Raises ModuleError if this process may not write, or if this is not the expected cluster."""
+        """Raise ModuleError if this process may not write, or if the context leads to an unexpected cluster."""
         if expected := self._unchecked_uid:
             uid = self.get(IDENTITY_PATH, missing_ok=False).get("metadata", {}).get("uid")
             if uid != expected:
@@ -248,6 +300,7 @@ class Client:
     def _connect(
         self, namespace: str, pod: str, container: str, command: Sequence[str], timeout: float, *, has_stdin: bool
     ) -> Any:
+        """Open the WebSocket that runs a command in a container, or raise TimeoutError after ``timeout`` seconds."""
         query = [("container", container), ("stdout", "true"), ("stderr", "true")]
         query += [("stdin", "true")] if has_stdin else []
         query += [("command", word) for word in command]
@@ -259,12 +312,13 @@ class Client:
         return run_limited(lambda: open_websocket(self.access, url, headers), timeout)
 
     def _measure_clock_offset(self, date: str | None, began: float) -> None:
+        """Set ``clock_offset`` from the header Date of the response to a request that was sent at ``began``."""
         with suppress(TypeError, ValueError):
             server = parsedate_to_datetime(date or "").timestamp()
             self.clock_offset = server + 0.5 - (began + time.time()) / 2
 
     def _get_connections(self) -> Any:
-        """The pool of connections. A new one if a credential plugin has returned another client certificate."""
+        """Return the pool of connections, which is replaced when a plugin has returned another client certificate."""
         certificate = self.configuration.cert_file
         if self._connections is None or self._connections[0] != certificate:
             api = kubernetes_client.ApiClient(self.configuration)
@@ -272,7 +326,11 @@ class Client:
         return self._connections[1]
 
     def _headers(self) -> dict[str, str]:
-        """Runs the credential plugin of the kubeconfig if there is one. Raises CredentialError if it fails."""
+        """Return the HTTP headers that identify this client: user agent, credential and user to impersonate.
+
+        This runs the credential plugin of the kubeconfig if there is one, and raises CredentialError if the plugin
+        fails.
+        """
         headers = {"User-Agent": FIELD_MANAGER}
         if self.access.user:
             headers["Impersonate-User"] = self.access.user
@@ -282,6 +340,7 @@ class Client:
         return headers
 
     def _request_object(self, verb: str, path: str, *, missing_ok: bool = False, **request: Any) -> Any:
+        """Send a request, and return the JSON object in the response, or None for a permitted HTTP 404."""
         response = self._request(verb, path, missing_ok=missing_ok, **request)
         if response.status == 404:
             return None
@@ -308,7 +367,11 @@ class Client:
         accept: str = JSON,
         missing_ok: bool = False,
     ) -> Response:
-        """The response of the API server. Raises ApiError if there is none, or if it is an error."""
+        """Send a request and return the response, or raise ApiError if there is none or it is an error.
+
+        ``verb`` is that of Kubernetes, such as ``create`` or ``list``. After HTTP 404, the request is repeated with a
+        translated path if the cluster turns out to have KubeBlocks 0.9.
+        """
         method = {"create": "POST", "update": "PUT", "list": "GET"}.get(verb, verb.upper())
         if method != "GET":
             self._check_write()
@@ -340,7 +403,7 @@ class Client:
         return response
 
     def _send_with_retries(self, method: str, url: str, headers: dict[str, str], body: bytes | None) -> Response:
-        """The first response that is not worth another try, or the last one within the timeout."""
+        """Send a request, repeat it after temporary errors within the timeout, and return the last response."""
         deadline, is_first_read = time.monotonic() + self.config.timeout, method == "GET"
         timeout = urllib3.Timeout(connect=min(5.0, self.config.timeout), read=self.config.timeout)
 
@@ -362,6 +425,7 @@ class Client:
             time.sleep(pause)
 
     def _make_connection_error(self, verb: str, path: str, problem: BaseException) -> ApiError:
+        """Return the ApiError for a server that does not respond, or whose certificate is not accepted."""
         reason = _find_innermost_reason(problem)
         certificate_hint = suggest_certificate_fix(reason)
         state = "has a certificate that is not accepted" if certificate_hint else "does not respond"
@@ -370,17 +434,21 @@ class Client:
 
 
 def check_write() -> None:
-    """Raises ModuleError if this process may not change anything any more."""
+    """Raise ModuleError if this process may not change anything any more, because one of WRITE_CHECKS fails."""
     for check in WRITE_CHECKS:
         check()
 
 
 def _describe_container(namespace: str, pod: str, container: str) -> str:
+    """Return the words that name a container in an error message."""
     return f"Pod {namespace}/{pod} container {container}"
 
 
 def _make_exec_error(context: str, target: str, problem: Exception) -> ApiError:
-    """The API server's own message, which the client hides in the headers of a failed handshake."""
+    """Return the ApiError for a command that could not be started in a container.
+
+    The error gets the API server's own message, which the library hides in the details of a failed handshake.
+    """
     status = int(getattr(problem, "status_code", None) or 0)
     if status:
         reason = read_error_message(
@@ -393,7 +461,7 @@ def _make_exec_error(context: str, target: str, problem: Exception) -> ApiError:
 
 
 def _find_innermost_reason(problem: BaseException) -> str:
-    """The innermost reason, since urllib3 wraps errors three times."""
+    """Return the message of the innermost cause of an error, because urllib3 wraps errors three times."""
     refused = isinstance(problem, urllib3.exceptions.NewConnectionError)  # urllib3 treats it as a timeout
     if isinstance(problem, urllib3.exceptions.TimeoutError) and not refused:
         return "timeout"

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads what identifies a cluster and how to reach it."""
+"""Read what identifies a cluster, how its API server is reached, and the addresses of its nodes."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ with suppress(ImportError):  # the package kubernetes needs it too
 
 
 def get_node_addresses(nodes: Iterable[Mapping[str, Any]]) -> list[str]:
-    """The InternalIP addresses of nodes."""
+    """Return the InternalIP addresses of these Nodes, sorted and without duplicates."""
     return unique_sorted(
         entry["address"]
         for node in nodes
@@ -29,40 +29,46 @@ def get_node_addresses(nodes: Iterable[Mapping[str, Any]]) -> list[str]:
 
 
 def get_ipv4_addresses(nodes: Iterable[Mapping[str, Any]]) -> list[str]:
-    """The same without IPv6, for a mesh."""
+    """Return the InternalIP addresses of these Nodes that are IPv4, because a mesh uses no others."""
     return [address for address in get_node_addresses(nodes) if ":" not in address]
 
 
 def get_primary_address(node: Mapping[str, Any]) -> str:
-    """The first Pod network of a node, else its first InternalIP. In dual-stack clusters, the first has the family that
-    Pods and Services use by default."""
+    """Return the first Pod network of a Node, or else its first InternalIP, or "" if it has neither.
+
+    In a dual-stack cluster, the first one has the IP family that Pods and Services use by default.
+    """
     addresses = [entry["address"] for entry in node["status"].get("addresses") or [] if entry["type"] == "InternalIP"]
     return next(iter([*(node["spec"].get("podCIDRs") or []), *addresses]), "")
 
 
 def is_ready(body: Mapping[str, Any]) -> bool:
-    """Whether a node or Pod has the condition Ready."""
+    """Return whether the condition Ready of a Node or Pod is true."""
     return _get_ready_status(body) == "True"
 
 
 def is_lost(node: Mapping[str, Any]) -> bool:
-    """Whether the kubelet of a node no longer reports to the API server."""
+    """Return whether the kubelet of a Node no longer reports to the API server."""
     return _get_ready_status(node) == "Unknown"
 
 
 def _get_ready_status(body: Mapping[str, Any]) -> str:
-    """True, False or Unknown, as text. Empty without the condition."""
+    """Return the status of the condition Ready as "True", "False" or "Unknown", or "" without that condition."""
     conditions = body["status"].get("conditions") or []
     return next((str(entry["status"]) for entry in conditions if entry["type"] == "Ready"), "")
 
 
 def read_service_networks(client: Client) -> dict[str, Any]:
-    """The networks of Services. Empty before Kubernetes 1.33, which has no API for them."""
+    """Read the networks from which Services get their addresses, and return them as ``service_networks``.
+
+    The list of CIDRs is empty before Kubernetes 1.33, which has no API for them. Raises ApiError.
+    """
     services = client.list("/apis/networking.k8s.io/v1/servicecidrs")
     return {"service_networks": unique_sorted(network for entry in services for network in entry["spec"]["cidrs"])}
 
 
 def unique_sorted(values: Iterable[str]) -> list[str]:
+    """Return these texts sorted, without duplicates and without the empty text."""
     return sorted(set(values) - {""})
 
 
@@ -71,10 +77,13 @@ _REFUSED = (401, 403)  # responses to a request that is not permitted
 
 
 def note_response(client: Client, name: str, responding: set[str]) -> None:
-    """Add the name of a cluster as soon as it is known that its API server responds, which it also does if it refuses a
-    request. Raises ApiError if it does not respond, or if there is no credential."""
+    """Add ``name`` to the set ``responding`` as soon as the API server of this client is known to respond.
+
+    A server that refuses a request responds too. Raises ApiError if the server does not respond, or if there is no
+    valid credential. In the second case the name may have been added all the same.
+    """
     try:
-        if not client.has_credential:  # its plugin may fail, or take long
+        if not client.has_credential:  # ask anonymously first, because the credential plugin may fail or take long
             _require_response(read_version, client.with_token(""))
             responding.add(name)
         read_version(client)
@@ -83,12 +92,12 @@ def note_response(client: Client, name: str, responding: set[str]) -> None:
             responding.add(name)
         raise
     responding.discard(name)
-    _require_response(read_cluster_uid, client)  # needs the API server's own etcd
+    _require_response(read_cluster_uid, client)  # unlike the version, this needs the API server's own etcd
     responding.add(name)
 
 
 def _require_response(request: Callable[[Client], str], client: Client) -> None:
-    """Raises ApiError if the API server does not respond."""
+    """Send a request, and raise its ApiError unless the API server has only refused the user (401 or 403)."""
     try:
         request(client)
     except ApiError as problem:
@@ -97,7 +106,10 @@ def _require_response(request: Callable[[Client], str], client: Client) -> None:
 
 
 def read_cluster_uid(client: Client) -> str:
-    """UID of the namespace kube-system, which identifies the cluster."""
+    """Read the identity of a cluster, which is the UID of its namespace ``kube-system``.
+
+    Raises ApiError.
+    """
     uid = client.get(IDENTITY_PATH, missing_ok=False).get("metadata", {}).get("uid")
     if not uid:
         raise ApiError(client.context, "get", describe_path(IDENTITY_PATH), f"{client.server} responds without a UID")
@@ -105,27 +117,38 @@ def read_cluster_uid(client: Client) -> str:
 
 
 def require_cluster_uid(client: Client, expected_uid: str, action: str) -> None:
-    """Raises ModuleError if a context leads to another cluster than expected, so that nothing is written there."""
+    """Raise ModuleError if a context leads to another cluster than expected, so that nothing is written there.
+
+    ``action`` names in the message what is refused, such as ``write``. Raises ApiError if the UID cannot be read.
+    """
     uid = read_cluster_uid(client)
     if uid != expected_uid:
         raise make_other_cluster_error(client.context, action, expected_uid, uid)
 
 
 def read_cluster_identity(client: Client) -> dict[str, str]:
-    """UID of kube-system, server address, and SHA-256 of the CA certificate."""
+    """Read the UID of a cluster, and return it together with the address and the CA of its API server.
+
+    The keys are ``uid`` (of the namespace ``kube-system``), ``server`` and ``ca_hash`` (SHA-256 of the CA certificate).
+    Raises ApiError.
+    """
     return {"uid": read_cluster_uid(client), **get_server_identity(client)}
 
 
 def get_server_identity(client: Client) -> dict[str, str]:
-    """Server address and SHA-256 of the CA certificate, from the kubeconfig alone."""
+    """Return the URL of the API server and the SHA-256 of its CA certificate, from the kubeconfig alone.
+
+    The keys are ``server`` and ``ca_hash``.
+    """
     return {"server": client.server, "ca_hash": hashlib.sha256(client.certificate_authority).hexdigest()}
 
 
 def find_recorded_server(client: Client, recorded: Mapping[str, str]) -> str:
-    """The recorded address of a cluster if it still works from here, else that of the kubeconfig.
+    """Return the recorded URL of an API server if it still leads to that cluster from here, else the kubeconfig's.
 
-    Hosts may know a cluster by different addresses. The operator keeps one of them, because a change restarts it. The
-    credential is only sent to the other address if a private CA vouches for it.
+    ``recorded`` is the cluster's entry in the record of contexts, and may be empty. Different Ansible hosts may know a
+    cluster by different addresses. The operator keeps one of them, because a change restarts the operator. The
+    credential is only sent to the recorded address if the same private CA vouches for that address.
     """
     own = get_server_identity(client)
     if not recorded or recorded["server"] == own["server"] or recorded["ca_hash"] != own["ca_hash"]:
@@ -140,23 +163,30 @@ def find_recorded_server(client: Client, recorded: Mapping[str, str]) -> str:
 
 
 def trusts_public_ca(client: Client) -> bool:
-    """Whether a context trusts a CA that signs for anybody: the system's, or a public one in the kubeconfig."""
+    """Return whether a context trusts a CA that signs for anybody.
+
+    That is the case if the context uses the CAs of the system, or if the kubeconfig has a public CA.
+    """
     own = _parse_certificates(client.certificate_authority)
     return not own or not own.isdisjoint(_parse_certificates(Path(certifi.where()).read_bytes()))
 
 
 def _parse_certificates(pem: bytes) -> set[bytes]:
+    """Return the base64 text of each certificate in a PEM file, without white space."""
     return set(re.findall(rb"-----BEGINCERTIFICATE-----(.+?)-----END", re.sub(rb"\s", b"", pem)))
 
 
 def read_version(client: Client) -> str:
-    """Version of the API server."""
+    """Read the version of the API server, such as ``v1.33.1``, or raise ApiError."""
     return str(client.get("/version", missing_ok=False).get("gitVersion", ""))
 
 
 def get_api_endpoint(client: Client, server: str = "") -> dict[str, str]:
-    """How others reach this API server: ``server`` (the kubeconfig's unless given), ``ca`` (base64), and ``tls_name``
-    if its certificate has another name."""
+    """Return the address and the CA with which others reach the API server of this client.
+
+    The keys are ``server``, which is that of the kubeconfig unless one is given, ``ca`` (base64), and ``tls_name`` if
+    the kubeconfig expects another name in the certificate.
+    """
     tls_name = client.configuration.tls_server_name
     return {
         "server": server or client.server,
@@ -166,11 +196,11 @@ def get_api_endpoint(client: Client, server: str = "") -> dict[str, str]:
 
 
 def read_in_cluster_endpoint(client: Client) -> dict[str, str]:
-    """How a Pod reaches the API server of its own cluster: ``server`` and ``ca`` (base64).
+    """Read how a Pod reaches the API server of its own cluster, and return ``server`` and ``ca`` (base64).
 
     The server is a name, never an address: KubeBlocks 1.0.2 takes a context whose server is exactly ``https://<address
-    of the Service kubernetes>:443`` for the cluster that it runs in. It then watches no Pod there, and a database with
-    a member there never leaves the phase ``Creating``.
+    of the Service kubernetes>:443`` for the cluster that it runs in. KubeBlocks then watches no Pod there, and a
+    database with a member there never leaves the phase ``Creating``. Raises ApiError.
     """
     authority = client.get("/api/v1/namespaces/default/configmaps/kube-root-ca.crt", missing_ok=False)
     return {"server": _IN_CLUSTER_SERVER, "ca": base64.b64encode(authority["data"]["ca.crt"].encode()).decode()}

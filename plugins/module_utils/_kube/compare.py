@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Whether an object is as it should be. A pure function."""
+"""Compare an observed Kubernetes object with the desired one.
+
+The function is pure.
+"""
 
 from __future__ import annotations
 
@@ -9,8 +12,12 @@ from .quantities import has_quantities
 
 
 def contains(observed: Any, desired: Any) -> bool:
-    """Whether ``observed`` has everything in ``desired``. Dictionaries may have more keys; lists and values must be
-    equal."""
+    """Return whether ``observed`` has everything that ``desired`` has, at any depth.
+
+    An observed dictionary may have more keys, and may lack a key whose desired value is None or an empty list or
+    dictionary. Lists must have the same length and order. Other values must be equal, except that ``requests`` and
+    ``limits`` are compared as quantities.
+    """
     if isinstance(desired, dict):
         return isinstance(observed, dict) and all(
             contains(observed.get(key), value)

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads CRDs from a file, a directory or a URL, and which of them this collection has applied to a cluster."""
+"""Read the CRDs of KubeBlocks from a file, a directory or a URL, and read the record of the applied CRDs."""
 
 from __future__ import annotations
 
@@ -18,26 +18,37 @@ from .objects import parse_yaml
 
 RECORD_CONFIG_MAP = "kubeblocks-multicluster-crds"
 _DOWNLOAD_SECONDS = 60.0
-# Those without which no database works, to notice that a file has only some of them.
+# No database works without these CRDs. They are listed to notice a source that is incomplete.
 _NEEDED = {f"{name}.apps.kubeblocks.io" for name in ("clusters", "componentdefinitions", "components")}
 _NEEDED |= {"componentversions.apps.kubeblocks.io", "instancesets.workloads.kubeblocks.io"}
 _SUFFIXES = (".yaml", ".yml", ".json")
 
 
 def read_crd_record(client: Client, namespace: str) -> dict[str, Any]:
-    """The applied CRDs: ``version`` (see get_crd_version) and ``generations`` by name. Empty if there is no record."""
+    """Read from a cluster the record of the CRDs that this collection has applied there.
+
+    The record has ``version`` (see ``get_crd_version``) and ``generations``, the generation of each CRD by its name.
+    The result is empty if there is no record. Raises ApiError.
+    """
     config_map = client.get(f"/api/v1/namespaces/{namespace}/configmaps/{RECORD_CONFIG_MAP}") or {}
     record: dict[str, Any] = json.loads((config_map.get("data") or {}).get("record", "{}"))
     return record
 
 
 def get_crd_version(source: str) -> str:
-    """Changes with the CRDs: the URL, or a hash of the files. Raises ModuleError."""
+    """Return a text that changes whenever the CRDs of a source change: its URL, or the SHA-256 of its files.
+
+    Nothing is downloaded. Raises ModuleError if the files cannot be read.
+    """
     return source if _is_url(source) else hashlib.sha256(_read_files(source).encode()).hexdigest()
 
 
 def read_crds(source: str, timeout: float = _DOWNLOAD_SECONDS) -> list[dict[str, Any]]:
-    """``timeout``: seconds without data from a URL. Raises ModuleError if there is anything else than CRDs."""
+    """Read the CRDs of KubeBlocks from a file, a directory or a URL, and return them without their status.
+
+    A download fails after ``timeout`` seconds without data. Raises ModuleError if the source cannot be read, contains
+    anything other than CRDs, or lacks a CRD that every database needs.
+    """
     text = _download(source, timeout) if _is_url(source) else _read_files(source)
     try:
         bodies = parse_yaml(text)
@@ -66,11 +77,12 @@ def read_crds(source: str, timeout: float = _DOWNLOAD_SECONDS) -> list[dict[str,
 
 
 def _is_url(source: str) -> bool:
+    """Return whether a source of CRDs is an HTTP or HTTPS URL, and not a path."""
     return source.startswith(("https://", "http://"))
 
 
 def _read_files(source: str) -> str:
-    """The content of a file, or of all YAML and JSON files in a directory."""
+    """Return the text of a file, or of all YAML and JSON files in a directory, or raise ModuleError."""
     path = Path(source).expanduser()
     try:
         paths = sorted(each for each in path.iterdir() if each.suffix in _SUFFIXES) if path.is_dir() else [path]
@@ -84,6 +96,7 @@ def _read_files(source: str) -> str:
 
 
 def _download(source: str, timeout: float) -> str:
+    """Download the text at a URL, or raise ModuleError."""
     try:
         with open_url(source, timeout=timeout) as response:
             text: str = response.read().decode(errors="replace")

@@ -1,7 +1,7 @@
 # Private to this collection.
-"""Runs the credential plugins of kubeconfigs, such as ``aws eks get-token``.
+"""Run the credential plugins of kubeconfigs, such as ``aws eks get-token``.
 
-The package kubernetes runs them without a time limit, and sends requests without a credential if they fail.
+The package kubernetes would run them without a time limit, and would send requests without a credential if they fail.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _SECRET_NAME = re.compile(r"secret|password|token|key", re.IGNORECASE)
 
 
 class _PluginError(Exception):
-    """Why a plugin returned no credential, and what to do."""
+    """Report why a plugin has returned no credential, with a hint about what to do."""
 
     def __init__(self, reason: str, hint: str = "") -> None:
         super().__init__(reason)
@@ -39,14 +39,15 @@ class _PluginError(Exception):
 
 @dataclass
 class _Credential:
-    """What a plugin returned last, or why it failed. The lock prevents several logins at once for the same user."""
+    """Hold the credential that a plugin has returned last, or the reason why the plugin has failed."""
 
     status: dict[str, Any] = field(default_factory=dict)
     problem: _PluginError | None = None
     runs: int = 0
-    lock: threading.Lock = field(default_factory=threading.Lock)
+    lock: threading.Lock = field(default_factory=threading.Lock)  # prevents several logins at once for the same user
 
     def is_valid(self) -> bool:
+        """Return whether there is a credential that has not expired."""
         expiry = self.status.get("expirationTimestamp")
         return bool(self.status) and (not expiry or datetime.fromisoformat(expiry) > datetime.now(UTC))
 
@@ -58,7 +59,7 @@ _PROCESSES: list[subprocess.Popen[str]] = []
 
 @contextmanager
 def limited_plugins() -> Iterator[None]:
-    """At the end, kill the plugins that are still running."""
+    """Kill the credential plugins that are still running when this context manager ends."""
     try:
         yield
     finally:
@@ -68,16 +69,19 @@ def limited_plugins() -> Iterator[None]:
 
 @dataclass(frozen=True)
 class CredentialPlugin:
-    """``settings``: the entry ``exec`` of a user. ``cluster``: the entry of the cluster. ``timeout``: of requests."""
+    """Get the credential for one context from the program that the kubeconfig names."""
 
     context: str
-    settings: Mapping[str, Any]
-    cluster: Mapping[str, Any]
-    timeout: float
+    settings: Mapping[str, Any]  # the entry ``exec`` of the user in the kubeconfig
+    cluster: Mapping[str, Any]  # the entry of the cluster in the kubeconfig
+    timeout: float  # seconds for one request. The plugin gets as long, but at least _MIN_TIMEOUT
 
     def get_credential(self) -> dict[str, Any]:
-        """The status of an ExecCredential: a token, or a client certificate with its key. Runs the plugin only if
-        there is none yet or it has expired. Raises CredentialError."""
+        """Return a token, or a client certificate with its key, as the ``status`` of an ExecCredential.
+
+        The plugin only runs if there is no credential yet, or if the credential has expired. Raises CredentialError if
+        the plugin fails.
+        """
         information = json.dumps(self._make_information())
         with _LOCK:
             credential = _CREDENTIALS.setdefault(json.dumps(self.settings) + information, _Credential())
@@ -95,7 +99,7 @@ class CredentialPlugin:
             return credential.status
 
     def _make_information(self) -> dict[str, Any]:
-        """The content of KUBERNETES_EXEC_INFO."""
+        """Return the ExecCredential that the plugin gets as its input in ``KUBERNETES_EXEC_INFO``."""
         spec: dict[str, Any] = {"interactive": False}  # Ansible's workers have no terminal
         if self.settings.get("provideClusterInfo"):
             cluster = dict(self.cluster)
@@ -109,7 +113,7 @@ class CredentialPlugin:
         return {"apiVersion": self.settings.get("apiVersion"), "kind": "ExecCredential", "spec": spec}
 
     def _run(self, information: str) -> str:
-        """What the plugin prints."""
+        """Run the plugin and return its standard output, or raise _PluginError if it fails or takes too long."""
         variables = {entry["name"]: str(entry["value"]) for entry in self.settings.get("env") or []}
         seconds = max(self.timeout, _MIN_TIMEOUT)
         try:
@@ -137,6 +141,7 @@ class CredentialPlugin:
         return output
 
     def _parse(self, output: str) -> dict[str, Any]:
+        """Return the ``status`` of the ExecCredential that the plugin has printed, or raise _PluginError."""
         with suppress(ValueError, KeyError, TypeError):
             answer = json.loads(output)
             status: dict[str, Any] = answer["status"]
@@ -146,7 +151,7 @@ class CredentialPlugin:
         raise _PluginError(f"it did not return an ExecCredential of {self.settings.get('apiVersion')}")
 
     def _hide_secrets(self, text: str) -> str:
-        """The message of the plugin on one line, without secrets from its arguments and environment."""
+        """Return the end of the plugin's message as one line, without secrets from its arguments and environment."""
         arguments = [str(argument) for argument in self.settings.get("args") or []]
         pairs = [(entry["name"], str(entry["value"])) for entry in self.settings.get("env") or []]
         pairs += [(name, value) for name, _separator, value in (argument.partition("=") for argument in arguments)]
@@ -155,6 +160,7 @@ class CredentialPlugin:
         return " ".join(hide_secrets(text, secrets).split())[-_MAX_REASON:]
 
     def _make_error(self, problem: _PluginError) -> CredentialError:
+        """Turn a failure of the plugin into a CredentialError that names the context and the program."""
         reason = f"{Path(self.settings['command']).name}: {problem.reason}"
         default = f"Log in again until this works: kubectl --context {self.context} version"
         return CredentialError(
@@ -163,5 +169,6 @@ class CredentialPlugin:
 
 
 def _kill(process: subprocess.Popen[str]) -> None:
+    """Kill a plugin together with the programs that it has started."""
     with suppress(ProcessLookupError):
         os.killpg(process.pid, signal.SIGKILL)

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Tokens of ServiceAccounts and permissions of credentials."""
+"""Request and inspect tokens of ServiceAccounts, and check the permissions and the expiry of credentials."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from .rbac import ALL_PERMISSIONS, Permission
 
 
 def parse_token_claims(token: str) -> dict[str, Any]:
-    """The claims of a ServiceAccount token, without verifying it. Empty if it is not such a token."""
+    """Return the claims of a JSON Web Token without verifying it, or an empty dictionary for any other text."""
     try:
         payload = token.split(".")[1]
         claims = json.loads(base64.urlsafe_b64decode(payload + "=" * (-len(payload) % 4)))
@@ -27,8 +27,11 @@ def parse_token_claims(token: str) -> dict[str, Any]:
 
 
 def find_renewal_reason(claims: Mapping[str, Any], account_uid: str, now: float) -> str:
-    """Why a token must be replaced: it has expired, half of its lifetime is over, or it belongs to another account.
-    Empty if it is good."""
+    """Return why the token with these claims must be replaced, or "" if it can stay.
+
+    A token must be replaced if it is missing, has expired, has passed half of its lifetime, or belongs to another
+    ServiceAccount than the one with ``account_uid``. ``now`` is in seconds since the epoch.
+    """
     if not claims.get("exp"):
         return "there is none"
     owner = claims.get("kubernetes.io", {}).get("serviceaccount", {}).get("uid")
@@ -41,7 +44,11 @@ def find_renewal_reason(claims: Mapping[str, Any], account_uid: str, now: float)
 
 
 def find_missing_permissions(client: Client, get_permissions: Callable[[], Sequence[Permission]]) -> list[Permission]:
-    """The permissions that this credential lacks. One review if it may do everything, else one for each permission."""
+    """Ask the API server which of the needed permissions the credential of this client lacks, and return them.
+
+    If the credential may do everything, one access review is enough, and ``get_permissions`` is not called. Otherwise
+    there is one review for each permission. Raises ApiError.
+    """
     if is_allowed(client, ALL_PERMISSIONS):
         return []
     permissions = get_permissions()
@@ -51,18 +58,24 @@ def find_missing_permissions(client: Client, get_permissions: Callable[[], Seque
 
 
 def is_allowed(client: Client, permission: Permission) -> bool:
+    """Ask the API server by a SelfSubjectAccessReview whether this client has a permission.
+
+    Raises ApiError.
+    """
     review = client.create("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", permission.review())
     return bool(review["status"].get("allowed"))
 
 
 def service_account_path(namespace: str, name: str) -> str:
-    """Where a ServiceAccount is."""
+    """Return the API path of a ServiceAccount."""
     return f"/api/v1/namespaces/{namespace}/serviceaccounts/{name}"
 
 
 def create_token(client: Client, namespace: str, name: str, seconds: int) -> str:
-    """Request a token for a ServiceAccount. The server may grant a shorter lifetime than ``seconds``. Raises
-    ApiError."""
+    """Request a token for a ServiceAccount from the API server, and return the token.
+
+    The server may grant a shorter lifetime than ``seconds``. Raises ApiError.
+    """
     body = {
         "apiVersion": "authentication.k8s.io/v1",
         "kind": "TokenRequest",
@@ -73,7 +86,10 @@ def create_token(client: Client, namespace: str, name: str, seconds: int) -> str
 
 
 def get_token_lifetime(token: str) -> dict[str, float] | None:
-    """``left`` and ``lifetime`` of a token in seconds. None if it does not expire."""
+    """Return the remaining and the whole lifetime of a token in seconds, as ``left`` and ``lifetime``.
+
+    The result is None if the token does not expire, or is not a JSON Web Token.
+    """
     claims = parse_token_claims(token)
     if not claims.get("exp"):
         return None
@@ -81,7 +97,11 @@ def get_token_lifetime(token: str) -> dict[str, float] | None:
 
 
 def read_expiry(client: Client) -> dict[str, Any]:
-    """``authority_left`` and ``credential_left`` in seconds, None if unknown or if a plugin renews the credential."""
+    """Return the seconds until the CA and the credential of a client expire.
+
+    The keys are ``authority_left`` and ``credential_left``. A value is None if it is unknown, or if a plugin renews the
+    credential.
+    """
     authority_left = get_seconds_left(client.certificate_authority, _choose_authority)
     if client.uses_plugin:
         return {"authority_left": authority_left, "credential_left": None}
@@ -91,5 +111,8 @@ def read_expiry(client: Client) -> dict[str, Any]:
 
 
 def _choose_authority(seconds_left: Sequence[float]) -> float:
-    """The next one to expire. After a rotation, a kubeconfig may still have an expired one, which does no harm."""
+    """Return the seconds left of the next CA to expire, or of the last one if all have expired.
+
+    After a rotation, a kubeconfig may still have an expired CA, which does no harm.
+    """
     return min((seconds for seconds in seconds_left if seconds > 0), default=max(seconds_left))

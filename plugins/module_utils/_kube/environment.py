@@ -1,8 +1,8 @@
 # Private to this collection.
-"""Environment variables that lead kubernetes.core or helm to another cluster than the kubeconfig of a task does.
+"""Keep environment variables from leading kubernetes.core or helm to another cluster than the kubeconfig.
 
-AWX sets some of them for a credential of type Kubernetes. They count more than the kubeconfig, and change its
-credential or its checks of certificates.
+AWX sets some of these variables for a credential of type Kubernetes. They take precedence over the kubeconfig of a
+task, and also change its credential or its checks of certificates.
 """
 
 from __future__ import annotations
@@ -36,19 +36,23 @@ os.environ.update({settings!r})
 
 
 def make_environment() -> dict[str, str]:
-    """This process's environment without them."""
+    """Return the environment of this process without the variables that would override the kubeconfig."""
     return {name: value for name, value in os.environ.items() if name not in _NAMES}
 
 
 def prepare_task_environment(access: Access, context: str, folder: str) -> dict[str, str]:
-    """The ``environment`` of a task, with which its module runs without them, and with the proxy and the user to
-    impersonate that other requests use.
+    """Return the ``environment`` for an Ansible task with which kubernetes.core connects as our client does.
 
-    ``folder``: for a private file. Without one, raises ModuleError if that matters.
+    The task's module then runs without the variables that would override the kubeconfig, and with the same HTTP proxy
+    and the same user to impersonate as other requests. For that, a ``sitecustomize.py`` is written below the private
+    ``folder``, and the result sets ``PYTHONPATH``.
+
+    Without a folder the result is empty, and ModuleError is raised if such a variable is set or a user must be
+    impersonated.
     """
     if folder:
         own, others = tempfile.mkdtemp(dir=folder, prefix="python."), os.environ.get("PYTHONPATH", "")
-        settings = _make_settings(access) | {"PYTHONPATH": others}  # credential plugins must not run it again
+        settings = _make_settings(access) | {"PYTHONPATH": others}  # credential plugins must not run _STARTUP again
         Path(own, "sitecustomize.py").write_text(_STARTUP.format(names=_NAMES, settings=settings))
         return {"PYTHONPATH": os.pathsep.join(filter(None, [own, others]))}
     present = [name for name in _NAMES if name in os.environ]
@@ -66,12 +70,12 @@ def prepare_task_environment(access: Access, context: str, folder: str) -> dict[
 
 
 def _make_settings(access: Access) -> dict[str, str]:
-    """What kubernetes.core would do in another way than kubectl."""
+    """Return the variables that make kubernetes.core impersonate and choose an HTTP proxy as kubectl does."""
     proxy = access.choose_proxy()
     settings = {"K8S_AUTH_IMPERSONATE_USER": access.user}
     if proxy:
         settings |= {"K8S_AUTH_PROXY": proxy.url, "K8S_AUTH_PROXY_HEADERS_PROXY_BASIC_AUTH": proxy.user}
-        settings["K8S_AUTH_NO_PROXY"] = "none.invalid"  # or it could exclude a proxy of the kubeconfig
+        settings["K8S_AUTH_NO_PROXY"] = "none.invalid"  # or NO_PROXY could exclude the kubeconfig's HTTP proxy
     elif any(name.lower() in ("http_proxy", "https_proxy", "all_proxy") for name in os.environ):
         settings["K8S_AUTH_NO_PROXY"] = split_server(access.configuration.host)[0]
     return {name: value for name, value in settings.items() if value}

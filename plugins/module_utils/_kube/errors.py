@@ -1,5 +1,5 @@
 # Private to this collection.
-"""The errors of this collection and their messages."""
+"""Define the exceptions of this collection, and word their messages and hints."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ CRD_FIX = "Set kubeblocks_crds to a file, a directory or a URL that can be read 
 
 
 class ApiError(Exception):
-    """An error at one context: ``<context>: cannot <verb> <target>: <reason>. <hint>``.
+    """Report that an action in one context has failed.
 
-    ``status`` is the HTTP status, 0 if there was no response.
+    The message has the form ``<context>: cannot <verb> <target>: <reason>. <hint>``. ``status`` is the HTTP status, or
+    0 if there was no response.
     """
 
     def __init__(self, context: str, verb: str, target: str, reason: str, *, hint: str = "", status: int = 0) -> None:
@@ -31,21 +32,31 @@ class ApiError(Exception):
 
     @property
     def is_timeout(self) -> bool:
-        """Whether the answer has only not come in time. The request may well have had its effect."""
+        """Return whether the reason is that the response has not come in time.
+
+        The request may have had its effect all the same.
+        """
         return bool(_TIMEOUT.search(self.reason))
 
     def format_message(self) -> str:
+        """Return the whole message, with context, action, reason, HTTP status and hint."""
         code = f" (HTTP {self.status})" if self.status else ""
         hint = f" {self.hint}" if self.hint else ""
         return f"{self.context}: cannot {self.verb} {self.target}: {self.reason.rstrip('.')}{code}.{hint}"
 
 
 class CredentialError(ApiError):
-    """The kubeconfig has no valid credential for a context. ``status`` is 0 if the API server was not asked."""
+    """Report that the kubeconfig has no valid credential for a context.
+
+    ``status`` is 0 if the API server was not asked, because the credential plugin has failed.
+    """
 
 
 class ModuleError(Exception):
-    """Ends a module with a message, and optionally with results so far."""
+    """Signal that an Ansible module must fail with this message.
+
+    The keyword arguments are the results so far, which the module returns together with the message.
+    """
 
     def __init__(self, text: str, /, **result: Any) -> None:
         super().__init__(text)
@@ -53,11 +64,12 @@ class ModuleError(Exception):
 
     @property
     def is_timeout(self) -> bool:
-        """Whether its message passes on such an error of a cluster."""
+        """Return whether the message says that the response of a cluster has not come in time."""
         return bool(_TIMEOUT.search(str(self)))
 
 
 def make_other_cluster_error(context: str, action: str, expected_uid: str, uid: str) -> ModuleError:
+    """Return the error for an action that is refused because a context now leads to another cluster."""
     return ModuleError(
         f"{context}: cannot {action}: this context was cluster {expected_uid or 'unknown'} and is now {uid}. Check "
         "whether it was renamed or rebuilt, then run again."
@@ -65,12 +77,16 @@ def make_other_cluster_error(context: str, action: str, expected_uid: str, uid: 
 
 
 def lacks_credential(status: int, reason: str) -> bool:
-    """Whether an API server refused a request because it does not know the user."""
+    """Return whether an API server has refused a request because it does not know the user."""
     return status == 401 or (status == 403 and "system:anonymous" in reason)
 
 
 def suggest_fix(status: int, verb: str, resource: str, reason: str = "") -> str:
-    """What to do about an HTTP status. Empty if there is no advice."""
+    """Return a sentence that says what to do about an error of an API server, or "" if there is no advice.
+
+    ``status`` is the HTTP status, and ``reason`` the server's message. ``verb`` and ``resource`` name the permission
+    that the request needs.
+    """
     if "denied the request" in reason:  # an admission webhook also responds with 403, and gives the reason
         return ""
     if lacks_credential(status, reason):
@@ -83,7 +99,10 @@ def suggest_fix(status: int, verb: str, resource: str, reason: str = "") -> str:
 
 
 def suggest_certificate_fix(reason: str) -> str:
-    """What to do if the certificate of an API server is refused. Empty if the reason is something else."""
+    """Return what to do about a refused certificate of an API server, or "" if the error is of another kind.
+
+    ``reason`` is the text of the connection error.
+    """
     if "certificate verify failed" not in reason:
         return ""
     if any(word in reason for word in _STRICT_CHECKS):
@@ -102,12 +121,12 @@ def suggest_certificate_fix(reason: str) -> str:
 
 
 def get_reason(problem: Exception) -> str:
-    """The reason alone, for messages that already name context and target."""
+    """Return the reason of an error without context and target, for a message that already names them."""
     return problem.reason if isinstance(problem, ApiError) else str(problem)
 
 
 def describe_path(path: str) -> str:
-    """An API path for people: resource, namespace and name."""
+    """Turn an API path into words for a message, such as ``pods postgresql/db-0``."""
     parts = path.strip("/").split("/")
     parts = parts[2:] if parts[0] == "api" else parts[3:] if parts[0] == "apis" else parts
     if parts[:1] == ["namespaces"] and len(parts) > 2:
@@ -116,7 +135,7 @@ def describe_path(path: str) -> str:
 
 
 def describe_resource(path: str) -> str:
-    """The same with its API group and namespace, as in a message about permissions."""
+    """Name the resource of an API path as a permission does, such as ``jobs.batch in namespace etcd``."""
     parts = path.strip("/").split("/")
     group = "" if parts[0] == "api" else f".{parts[1]}" if len(parts) > 1 else ""
     rest = parts[2:] if parts[0] == "api" else parts[3:]
@@ -128,7 +147,11 @@ def describe_resource(path: str) -> str:
 
 
 def is_access_problem(problem: Exception) -> bool:
-    """Whether it is one of this host's kubeconfig or rights, so that it says nothing about the cluster."""
+    """Return whether an error comes from this host's kubeconfig or rights, and so says nothing about the cluster.
+
+    This is true for a missing credential, for an HTTP status from 400 to 428, and for every ApiError without a status
+    except that the server does not respond.
+    """
     if not isinstance(problem, ApiError):
         return False
     return (

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Reads the output of a command in a container while it runs. It may be binary, and larger than the memory."""
+"""Read the output of a command in a container while the command runs.
+
+The output may be binary, and larger than the memory.
+"""
 
 from __future__ import annotations
 
@@ -16,18 +19,20 @@ from .errors import ApiError
 from .kubeconfig import Access
 from .response import MAX_BYTES
 
-with suppress(ImportError):  # reported by _execute.execute, with the fix
+with suppress(ImportError):  # _execute.execute reports a missing package, and how to install it
     from websocket import ABNF, WebSocket, WebSocketConnectionClosedException, WebSocketTimeoutException
 
 _PROTOCOLS = ["v5.channel.k8s.io", "v4.channel.k8s.io"]
 # The first byte of each message is its channel.
 STDIN, STDOUT, STDERR, STATUS = 0, 1, 2, 3
-_LOG_BYTES = 2**20  # of the error output that are kept
+_LOG_BYTES = 2**20  # how much of the end of the error output is kept
 
 
 def open_websocket(access: Access, url: str, headers: Mapping[str, str]) -> Any:
-    """The connection for a command, with the same proxy, certificates and headers as other requests. ``url``: with http
-    or https. Raises the errors of the package websocket."""
+    """Open the WebSocket for a command, with the same HTTP proxy, certificates and headers as other requests.
+
+    ``url`` begins with ``http`` or ``https``. Raises the errors of the package websocket.
+    """
     configuration, proxy = access.configuration, access.choose_proxy()
     settings = {
         "cert_reqs": ssl.CERT_REQUIRED if configuration.verify_ssl else ssl.CERT_NONE,
@@ -52,10 +57,10 @@ def open_websocket(access: Access, url: str, headers: Mapping[str, str]) -> Any:
 
 
 class ExecStream:
-    """A running command. Each method raises ApiError if the connection is lost.
+    """Read from and write to a command that runs in a container.
 
-    ``timeout``: seconds without any output after which the connection counts as lost, so the command should write
-    something to its error output from time to time.
+    Reading and writing raise ApiError if the connection is lost. After ``timeout`` seconds without any output the
+    connection counts as lost, so the command should write to its error output from time to time.
     """
 
     def __init__(self, connection: Any, context: str, target: str, timeout: float) -> None:
@@ -63,11 +68,12 @@ class ExecStream:
         self._log = self._status = b""
         self._end, self._received = math.inf, 0
         connection.settimeout(timeout)
-        # Both limits also have to hold within a message, which can announce any length.
+        # The limits of size and time also have to hold within a message, which can announce any length.
         frames = connection.frame_buffer
         frames.recv = partial(self._receive, frames.recv)
 
     def _receive(self, receive: Callable[[int], bytes], size: int) -> bytes:
+        """Receive bytes from the socket, and raise ApiError if the message is too large or the time is over."""
         data = receive(size)
         self._received += len(data)
         if self._received > MAX_BYTES:
@@ -77,7 +83,10 @@ class ExecStream:
         return data
 
     def read(self) -> bytes:
-        """The next part of the standard output. Empty when the command has ended."""
+        """Return the next part of the standard output, or no bytes when the command has ended.
+
+        Error output that arrives in the meantime is kept in ``log``. Raises ApiError.
+        """
         while True:
             self._received = 0
             try:
@@ -105,8 +114,10 @@ class ExecStream:
                 self._status = (self._status + data)[-_LOG_BYTES:]
 
     def read_all(self, seconds: float) -> str:
-        """The rest of the output, and then the error output. Raises ApiError if the command does not end in time, or if
-        there is more than one response may have."""
+        """Wait until the command ends, and return the rest of its standard output followed by its error output.
+
+        Raises ApiError if the command does not end within ``seconds``, or if its output is larger than MAX_BYTES.
+        """
         self._end, output = time.monotonic() + seconds, bytearray()
         while part := self.read():
             output += part
@@ -115,7 +126,10 @@ class ExecStream:
         return output.decode(errors="replace") + self.log
 
     def write(self, data: bytes) -> None:
-        """Write to the standard input. It cannot be closed, so the command must know how much to read."""
+        """Write to the standard input of the command, or raise ApiError if the connection is lost.
+
+        The input cannot be closed, so the command must know how much to read.
+        """
         try:
             self._connection.send(bytes([STDIN]) + data, ABNF.OPCODE_BINARY)
         except (OSError, WebSocketConnectionClosedException, WebSocketTimeoutException) as problem:
@@ -123,28 +137,38 @@ class ExecStream:
 
     @property
     def log(self) -> str:
-        """The end of the error output so far."""
+        """Return the error output that has been received so far, or its last MiB if there was more."""
         return self._log.decode(errors="replace")
 
     @property
     def exit_code(self) -> int:
-        """The exit code, after ``read`` has returned nothing. Raises ApiError if the command may still be running."""
+        """Return the exit code of the command, which is known after ``read`` has returned no bytes.
+
+        Raises ApiError if the API server has reported no exit code. The command may then still be running.
+        """
         code, reason = parse_exit_code(self._status)
         if reason:
             raise self._make_error(reason)
         return code
 
     def close(self) -> None:
-        """Close the connection. A command that still writes gets an error then."""
+        """Close the connection, and ignore any error in doing so.
+
+        A command that still writes output gets an error then.
+        """
         with suppress(Exception):
             self._connection.close(timeout=1)
 
     def _make_error(self, reason: str) -> ApiError:
+        """Return an ApiError with this reason that names the container of the command."""
         return ApiError(self._context, "execute in", self._target, reason, hint="Run again.")
 
 
 def parse_exit_code(status: str | bytes) -> tuple[int, str]:
-    """The exit code of a command, and why there is none. ``status``: what the API server reports at its end."""
+    """Parse the status that the API server sends at the end of a command into an exit code and a problem.
+
+    The problem is "" if the exit code is known. Otherwise it says why there is none, and the code 0 means nothing.
+    """
     if not status:
         return 0, "the connection was lost before the command ended"
     try:

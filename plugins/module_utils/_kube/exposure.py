@@ -1,8 +1,8 @@
 # Private to this collection.
-"""How members are exposed outside their cluster: annotations for each cloud, and checks of load balancers. Pure
-functions.
+"""Choose the annotations of load balancers for each cloud, and check how members are exposed through them.
 
-Source of the annotations: the clouds' documentation. ``internal`` is an address in the user's own network.
+The functions are pure, except that ``is_on_internet`` resolves DNS names. The source of the annotations is the
+documentation of the clouds. The scope ``internal`` means an address in the user's own network.
 """
 
 from __future__ import annotations
@@ -64,8 +64,8 @@ CLOUDS: dict[str, dict[str, dict[str, str]]] = {
 }
 # Start of the providerID of nodes → name of the annotations of their cloud.
 PROVIDERS = {"aws": "aws", "azure": "aks", "gce": "gke", "alicloud": "ack", "volcengine": "vke"}
-_ACK_ID = re.compile(r"[a-z]{2}-[a-z]+[a-z0-9-]*\.i-")  # region and ID of the machine
-# These create no load balancers on the internet. Every other provider may.
+_ACK_ID = re.compile(r"[a-z]{2}-[a-z]+[a-z0-9-]*\.i-")  # a providerID of Alibaba Cloud: region and ID of the machine
+# These providers create no load balancers on the internet. Every other provider may.
 _WITHOUT_CLOUD = (
     "k3s",
     "rke2",
@@ -100,7 +100,10 @@ SHARING_ANNOTATIONS = frozenset(
 
 
 def make_annotations(clouds: Iterable[str], scope: str, annotations: Mapping[str, str]) -> dict[str, str]:
-    """The annotations of a LoadBalancer Service: the presets of all given clouds, then the user's own."""
+    """Return the annotations of a LoadBalancer Service: the presets of these clouds, overridden by the user's.
+
+    ``scope`` is ``internal`` or ``internet``.
+    """
     presets = chain.from_iterable(CLOUDS[cloud][scope].items() for cloud in clouds)
     return {**dict(presets), **annotations}
 
@@ -115,8 +118,12 @@ def check_load_balancers(
     several: bool = True,
     has_tls: bool = False,
 ) -> list[Finding]:
-    """Checks load balancers with one Service per member. ``owner``: shown in findings. ``several``: whether more than
-    one member gets these annotations."""
+    """Check the settings for load balancers of which each member of an etcd gets its own.
+
+    Returns findings if the members would share one address, if the cloud VKE lacks a subnet, or if etcd would be on the
+    internet without TLS and that risk is not in ``accepted``. The findings name ``owner`` as their context. ``several``
+    says whether more than one member gets these annotations.
+    """
     findings: list[Finding] = []
     shared = sorted(set(make_annotations(clouds, scope, annotations)) & SHARING_ANNOTATIONS)
     if shared and several:
@@ -155,9 +162,11 @@ def check_load_balancers(
 def check_clouds(
     context: str, providers: Iterable[str], settings: tuple[Iterable[str], str, Mapping[str, str]], prefix: str
 ) -> list[Finding]:
-    """Checks that internal load balancers get the annotation for this, because many clouds create public ones without.
+    """Return a finding for each cloud of the nodes that would get no annotation for an internal load balancer.
 
-    ``providers``: of the nodes. ``settings``: clouds, scope and the user's annotations. ``prefix``: of their variable.
+    Many clouds create a public load balancer without that annotation. ``providers`` are the prefixes of the nodes'
+    ``providerID``. ``settings`` are the named clouds, the scope and the user's annotations. ``prefix`` begins the name
+    of the variable with those annotations, such as ``etcd_peer``.
     """
     clouds, scope, annotations = settings
     if scope == INTERNET or any(map(_selects_internal, annotations.items())):
@@ -177,7 +186,7 @@ def check_clouds(
 
 
 def _selects_internal(annotation: tuple[str, str]) -> bool:
-    """Whether an annotation asks for an internal load balancer, as far as its words tell."""
+    """Guess from the words in its key and value whether an annotation asks for an internal load balancer."""
     # Hetzner's "use-private-ip" is about the nodes' addresses: the load balancer's own stays public.
     text = "=".join(map(str, annotation)).lower().replace("use-private-ip", "")
     words = ("internal", "intranet", "private", "disable-public-network")
@@ -185,7 +194,10 @@ def _selects_internal(annotation: tuple[str, str]) -> bool:
 
 
 def find_clouds(providers: Iterable[str]) -> dict[str, str]:
-    """The clouds of the nodes, with the name of their annotations, empty if it is not known."""
+    """Map the cloud providers of nodes to the names of their presets in CLOUDS, or to "" if there is no preset.
+
+    ``providers`` are the prefixes of the nodes' ``providerID``. Providers that are no cloud, such as k3s, are left out.
+    """
     clouds = {}
     for provider in filter(None, providers):
         known = next((prefix for prefix in PROVIDERS if provider.startswith(prefix)), "")
@@ -196,7 +208,10 @@ def find_clouds(providers: Iterable[str]) -> dict[str, str]:
 
 
 def check_client_port(scope: str) -> list[Finding]:
-    """Peers with addresses on the internet: the client port is opened there only if that is accepted."""
+    """Return a note that etcd's client port stays closed if the members' load balancers are on the internet.
+
+    The port is only opened there if the user accepts this finding.
+    """
     if scope != INTERNET:
         return []
     return [
@@ -212,7 +227,11 @@ def check_client_port(scope: str) -> list[Finding]:
 
 
 def check_database_ports(key: str) -> list[Finding]:
-    """For a PostgreSQL whose members have addresses on the internet."""
+    """Return the finding that the load balancers of a PostgreSQL are on the internet.
+
+    The finding is always returned, so the caller decides whether it applies. ``key`` is the database as
+    ``namespace/name``.
+    """
     return [
         Finding(
             CLIENT_PORT_ON_INTERNET,
@@ -225,12 +244,18 @@ def check_database_ports(key: str) -> list[Finding]:
 
 
 def is_on_internet(scope: str, addresses: Iterable[str]) -> bool:
-    """Whether a Service is reachable from the internet: as requested, or because of one of its addresses."""
+    """Return whether a Service is on the internet, because its scope says so or one of its addresses is public.
+
+    Addresses that are DNS names are resolved.
+    """
     return scope == INTERNET or any(_is_public_address(address) for address in addresses)
 
 
 def _is_public_address(address: str) -> bool:
-    """``address``: an IP address or a DNS name, as load balancers of AWS have. False if the name is not known yet."""
+    """Return whether an IP address is public, or whether a DNS name resolves to a public address.
+
+    The load balancers of AWS have DNS names. The result is False for a name that does not resolve yet.
+    """
     try:
         return any(ipaddress.ip_address(entry[4][0]).is_global for entry in socket.getaddrinfo(address, None))
     except (OSError, ValueError):

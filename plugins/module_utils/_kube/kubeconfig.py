@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Reads kubeconfigs. Nothing is ever written back to them."""
+"""Read kubeconfigs, and turn a context into the settings with which its API server is reached.
+
+Nothing is ever written back to a kubeconfig.
+"""
 
 from __future__ import annotations
 
@@ -24,8 +27,11 @@ from .versions import parse_minor
 
 
 def describe_unusable_version(version: str) -> str:
-    """The problem with a version of the package kubernetes. Older ones ignore certificates inside a kubeconfig for some
-    requests. 36.0.0 sends no tokens, and 36.0.1 none of credential plugins. Empty if the version can be used."""
+    """Return a complaint about a version of the Python package kubernetes, or "" if the version can be used.
+
+    Versions before 35 ignore the certificates inside a kubeconfig for some requests. 36.0.0 sends no tokens, and 36.0.1
+    sends no tokens of credential plugins.
+    """
     is_usable = parse_minor(version) >= (35, 0) and version not in ("36.0.0", "36.0.1")
     return "" if is_usable else f"version {version} is installed"
 
@@ -48,7 +54,7 @@ try:
         KeyError,
         AttributeError,
     )
-except ImportError as problem:  # reported by _execute.execute, with the fix
+except ImportError as problem:  # _execute.execute reports a missing package, and how to install it
     IMPORT_ERROR = str(problem)
 
 _CACHE_LOCK = threading.Lock()
@@ -60,16 +66,19 @@ _PATHS = ("certificate-authority", "client-certificate", "client-key", "tokenFil
 
 
 def hide_entry(message: str) -> str:
-    """An error of the package kubernetes without the entry of the kubeconfig, which may contain secrets."""
+    """Remove the quoted entry of a kubeconfig from an error message of the package kubernetes.
+
+    The entry may contain secrets.
+    """
     return re.sub(r" in [^ ]*\{.*", "", message, flags=re.DOTALL)
 
 
 @contextmanager
 def temporary_key_files() -> Iterator[None]:
-    """Keep the keys of kubeconfigs in a temporary directory while this lasts, because OpenSSL reads keys only from
-    files.
+    """Keep the keys from kubeconfigs in a temporary directory, which is deleted when this context manager ends.
 
-    The package kubernetes deletes such files when a process exits, which Ansible's workers skip.
+    OpenSSL reads keys only from files. The package kubernetes deletes such files in an exit handler, which Ansible's
+    workers skip.
     """
     with tempfile.TemporaryDirectory(prefix="kubeblocks.multicluster.") as folder:
         _KEY_FOLDERS.append(folder)
@@ -81,19 +90,21 @@ def temporary_key_files() -> Iterator[None]:
 
 @dataclass(frozen=True)
 class ClientConfig:
-    """How to connect to a context: its name in the kubeconfig, path of the kubeconfig, timeout of a request in seconds,
-    its name in KubeBlocks if that differs, and the UID of the only cluster that may be written to, if it is known."""
+    """Name the context that a client connects to, with its kubeconfig and its timeout."""
 
-    context: str
-    kubeconfig: str
-    timeout: float = 10.0
-    operator_name: str = ""
-    uid: str = ""
+    context: str  # the name of the context in the kubeconfig
+    kubeconfig: str  # one path, or several joined as in KUBECONFIG
+    timeout: float = 10.0  # seconds for one request
+    operator_name: str = ""  # the name of the context in KubeBlocks, if that differs
+    uid: str = ""  # the identity of the only cluster that may be written to, if it is known
 
 
 def _load_kubeconfig(kubeconfig: str) -> Any:
-    """A kubeconfig, or several joined like ``KUBECONFIG``, merged into one. Cached, since parsing takes longer than a
-    request. Raises the errors of the package kubernetes."""
+    """Parse a kubeconfig, or merge several whose paths are joined as in ``KUBECONFIG``.
+
+    The result is cached until a file changes, because parsing takes longer than a request. Raises the errors of the
+    package kubernetes.
+    """
     paths = [Path(path).expanduser() for path in kubeconfig.split(os.pathsep) if path]
     state = tuple((str(path), path.stat().st_mtime_ns, path.stat().st_size) for path in paths if path.exists())
     with _CACHE_LOCK:
@@ -107,14 +118,16 @@ def _load_kubeconfig(kubeconfig: str) -> Any:
 
 
 def _has_content(path: Path) -> bool:
-    """Whether a kubeconfig has more than comments. An empty one counts as missing."""
+    """Return whether a kubeconfig has more than comments, because an empty kubeconfig counts as missing."""
     lines = [line.partition("#")[0].strip() for line in path.read_text().splitlines()]
     return any(line not in ("", "---", "{}", "null") for line in lines)
 
 
 def _find_entries(kubeconfig: str, name: str) -> dict[str, Any]:
-    """The entries of a context, its cluster and its user, by their lists. Raises the errors of the package
-    kubernetes."""
+    """Return the entries of a context, its cluster and its user, as ``contexts``, ``clusters`` and ``users``.
+
+    ``users`` is missing if the context has no user. Raises the errors of the package kubernetes.
+    """
     merged = _load_kubeconfig(kubeconfig)
     context = merged["contexts"].get_with_name(name)
     cluster = merged["clusters"].get_with_name(context["context"]["cluster"])
@@ -123,8 +136,12 @@ def _find_entries(kubeconfig: str, name: str) -> dict[str, Any]:
 
 
 def find_replaced_entries(config: ClientConfig) -> dict[str, str]:
-    """Entries that the file of a context has, but that come from another file of ``KUBECONFIG``, because the first one
-    counts: kind and name → both files, in words. Empty if they are equal, or if the kubeconfig cannot be read."""
+    """Find the cluster or user of a context that an entry of the same name in another kubeconfig overrides.
+
+    If several files of ``KUBECONFIG`` have an entry of one name, the first one counts. The result maps kind and name,
+    such as ``user admin``, to the words ``<other file> and not from <file of the context>``. It is empty if the entries
+    are equal, or if the kubeconfig cannot be read.
+    """
     replaced = {}
     with suppress(*_KUBECONFIG_ERRORS):
         entries = _find_entries(config.kubeconfig, config.context)
@@ -139,14 +156,18 @@ def find_replaced_entries(config: ClientConfig) -> dict[str, str]:
 
 
 def _resolve(entry: Any) -> dict[str, Any]:
-    """The content of an entry. Relative paths start at the kubeconfig."""
+    """Return a copy of an entry of a kubeconfig with absolute paths, and with no white space around its token.
+
+    Relative paths start at the directory of the kubeconfig.
+    """
     folder = Path(entry.path).absolute().parent
     copied: dict[str, Any] = copy.deepcopy(entry.value)
     settings = copied.get("cluster") or copied.get("user") or {}
     for name in _PATHS:
         if settings.get(name):
             settings[name] = str(folder / settings[name])
-    # Many programs end a token with a new line, which kubernetes.core would send. As in kubectl, a file counts more.
+    # Many programs end a token with a line break, which kubernetes.core would send. As in kubectl, ``tokenFile`` takes
+    # precedence over ``token``.
     if settings.get("tokenFile"):
         text = Path(settings["tokenFile"]).read_text()
         if text != text.strip() or "token" in settings:
@@ -161,15 +182,17 @@ def _resolve(entry: Any) -> dict[str, Any]:
 
 
 def _make_kubeconfig(name: str, entries: dict[str, Any]) -> dict[str, Any]:
-    """A kubeconfig with one context and absolute paths."""
+    """Return the content of a kubeconfig that has only these entries of one context, with absolute paths."""
     lists = {kind: [_resolve(entry)] for kind, entry in entries.items()}
     return {"apiVersion": "v1", "kind": "Config", "current-context": name, "users": [], **lists}
 
 
 def write_portable_kubeconfig(config: ClientConfig, folder: str) -> str:
-    """The path of a kubeconfig for kubernetes.core, which reads only one file and copies it to another directory.
+    """Return the path of a kubeconfig with this context that kubernetes.core can use.
 
-    If several files are joined, or if there are relative paths, this is a private copy in ``folder``.
+    kubernetes.core reads only one file, and copies it to another directory. So if several files are joined, or if there
+    are relative paths, a private kubeconfig is written into ``folder``. Raises ModuleError if that is needed and
+    ``folder`` is empty.
     """
     paths = [path for path in config.kubeconfig.split(os.pathsep) if path]
     entries = _find_entries(config.kubeconfig, config.context)
@@ -188,15 +211,17 @@ def write_portable_kubeconfig(config: ClientConfig, folder: str) -> str:
 
 
 def _load(configuration: Any, content: dict[str, Any]) -> None:
-    """Set server and credential from a kubeconfig with one context. Nothing is written back to the user's
-    kubeconfig."""
+    """Set the server and the credential in ``configuration`` from a kubeconfig that has one context.
+
+    Nothing is written back to the user's kubeconfig. Raises ValueError if the token has an invalid character.
+    """
     folder = _KEY_FOLDERS[-1] if _KEY_FOLDERS else None
     # The package remembers the name of a file before it has written it. Another thread with the same certificate or key
     # would read an empty file.
     with _FILE_LOCK:
         for group, name in _FILES:
             for entry in content[f"{group}s"]:
-                with suppress(*_KUBECONFIG_ERRORS):  # reported below
+                with suppress(*_KUBECONFIG_ERRORS):  # the loader below raises the same error
                     FileOrData(entry[group], name, temp_file_path=folder).as_file()
     KubeConfigLoader(content, config_base_path="", temp_file_path=folder).load_and_set(configuration)
     tokens = [value.partition(" ")[2] for value in configuration.api_key.values() if value]
@@ -206,14 +231,17 @@ def _load(configuration: Any, content: dict[str, Any]) -> None:
 
 
 def _list_secrets(user: dict[str, Any]) -> list[str]:
-    """Those of a user that are not sent as they are."""
+    """Return the secrets of a user in a kubeconfig that are not sent as they are, such as a password."""
     provider = (user.get("auth-provider") or {}).get("config") or {}
     values = [user.get("password"), *(value for name, value in provider.items() if name.endswith(("token", "secret")))]
     return [str(value) for value in values if value]
 
 
 def _load_with_plugin(configuration: Any, content: dict[str, Any], plugin: CredentialPlugin) -> None:
-    """The plugin runs before the first request, so that it delays only the requests to its context."""
+    """Set the server in ``configuration``, and install a hook that gets the credential from a plugin.
+
+    The plugin does not run until the first request, so that it delays only the requests to its own context.
+    """
     current: dict[str, Any] = {}
 
     def refresh(configuration: Any) -> None:
@@ -228,7 +256,7 @@ def _load_with_plugin(configuration: Any, content: dict[str, Any], plugin: Crede
             if credential.get(field):
                 user[f"{name}-data"] = base64.b64encode(credential[field].encode()).decode()
         _load(configuration, {**content, "users": [{**content["users"][0], "user": user}]})
-        configuration.refresh_api_key_hook = refresh  # the package has replaced it
+        configuration.refresh_api_key_hook = refresh  # _load has let the package kubernetes replace the hook
         current = credential
 
     _load(configuration, content)
@@ -238,16 +266,18 @@ def _load_with_plugin(configuration: Any, content: dict[str, Any], plugin: Crede
 
 @dataclass(frozen=True)
 class Access:
-    """How to reach an API server. ``configuration``: of the package kubernetes. ``uses_plugin``: whether a plugin
-    returns the credential. ``proxy_url``: in the kubeconfig. ``user``: to impersonate, empty if there is none."""
+    """Hold the address, the credential and the other settings with which one API server is reached."""
 
-    configuration: Any
-    uses_plugin: bool
-    proxy_url: str
-    user: str
+    configuration: Any  # the Configuration of the package kubernetes
+    uses_plugin: bool  # whether a credential plugin supplies the credential
+    proxy_url: str  # the HTTP proxy that the kubeconfig names, or empty
+    user: str  # the user to impersonate, or empty
 
     def choose_proxy(self) -> Proxy | None:
-        """Let requests use the proxy that kubectl would use, or none. Returns it. Raises ValueError."""
+        """Configure requests to use the HTTP proxy that kubectl would use, and return it, or None if there is none.
+
+        Raises ValueError if the URL of the HTTP proxy is invalid or not supported.
+        """
         proxy = choose_proxy(self.configuration.host, self.proxy_url, os.environ)
         self.configuration.proxy = proxy.url if proxy else None
         self.configuration.no_proxy = ""
@@ -257,7 +287,11 @@ class Access:
 
 
 def load_access(config: ClientConfig) -> Access:
-    """Raises ApiError if the kubeconfig does not have the context, or has something that is not supported."""
+    """Read from the kubeconfig how the API server of a context is reached, without contacting the server.
+
+    Raises ApiError with the verb ``find`` if the kubeconfig does not have the context, and with the verb ``read`` if
+    the context has something invalid or unsupported.
+    """
     configuration = kubernetes_client.Configuration()
     try:
         content = _make_kubeconfig(config.context, _find_entries(config.kubeconfig, config.context))
@@ -267,7 +301,7 @@ def load_access(config: ClientConfig) -> Access:
             raise ValueError(f"{', '.join(unsupported)} of its user is not supported, only as")
         proxy_url = content["clusters"][0]["cluster"].pop("proxy-url", None) or ""
         plugin = user.pop("exec", None)
-        uses_plugin = bool(plugin) and not user.keys() & {"auth-provider", "token", "tokenFile"}  # these come first
+        uses_plugin = bool(plugin) and not user.keys() & {"auth-provider", "token", "tokenFile"}  # these override it
         if uses_plugin:
             cluster = content["clusters"][0]["cluster"]
             _load_with_plugin(configuration, content, CredentialPlugin(config.context, plugin, cluster, config.timeout))
@@ -294,7 +328,10 @@ def load_access(config: ClientConfig) -> Access:
 
 
 def list_contexts(kubeconfig: str) -> list[str]:
-    """Names of the contexts in a kubeconfig, or in several joined like ``KUBECONFIG``. Empty if it cannot be read."""
+    """Return the sorted names of the contexts in a kubeconfig, or in several joined as in ``KUBECONFIG``.
+
+    The list is empty if the kubeconfig cannot be read.
+    """
     if not any(Path(path).expanduser().exists() for path in kubeconfig.split(os.pathsep)):
         return []
     try:
@@ -305,8 +342,11 @@ def list_contexts(kubeconfig: str) -> list[str]:
 
 
 def get_server_and_ca(kubeconfig: str, context: str) -> tuple[str, str]:
-    """Server and CA of a context. Empty strings if they are not set. No command or file that the kubeconfig names is
-    used, so it may belong to another user."""
+    """Return the URL of the API server and the CA of a context, as the kubeconfig has them.
+
+    The CA is base64 data or a path. A value is "" if it is not set or cannot be read. No command or file that the
+    kubeconfig names is used, so the kubeconfig may belong to another user.
+    """
     try:
         merged = _load_kubeconfig(kubeconfig)
         names = {entry["name"]: entry["context"]["cluster"] for entry in merged.safe_get("contexts") or []}
@@ -319,7 +359,12 @@ def get_server_and_ca(kubeconfig: str, context: str) -> tuple[str, str]:
 
 
 def make_client_config(context: dict[str, Any], timeout: float) -> ClientConfig:
-    """Client configuration from options with ``context`` and ``kubeconfig``."""
+    """Return the ClientConfig for a module's options or one entry of its contexts.
+
+    The dictionary has ``context`` and optionally ``kubeconfig``. If it also has ``kubeconfig_context``, that is the
+    name in the kubeconfig, ``context`` is the name in KubeBlocks, and ``uid`` may name the only cluster to write to.
+    ``timeout`` is in seconds.
+    """
     kubeconfig = context.get("kubeconfig") or get_default_kubeconfig()
     if "kubeconfig_context" in context:
         return ClientConfig(
@@ -329,5 +374,5 @@ def make_client_config(context: dict[str, Any], timeout: float) -> ClientConfig:
 
 
 def get_default_kubeconfig() -> str:
-    """``KUBECONFIG`` or ``~/.kube/config``, like kubectl."""
+    """Return the kubeconfig that kubectl would use: the value of ``KUBECONFIG``, or else ``~/.kube/config``."""
     return os.environ.get("KUBECONFIG") or str(Path.home() / ".kube" / "config")

@@ -1,7 +1,7 @@
 # Private to this collection.
-"""What differs between the release lines of KubeBlocks. All other code is written for 1.0.
+"""Describe what differs between the release series of KubeBlocks.
 
-Source: the programs, charts and etcd addons of 1.0.2 and 0.9.0.
+All other code is written for 1.0. The source of these facts is the programs, charts and etcd addons of 1.0.2 and 0.9.0.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from .rbac import RBAC_GROUP, Rule
 from .versions import is_full_version, parse_minor
 
 APPS, WORKLOADS, OPERATIONS = "apps.kubeblocks.io/v1", "workloads.kubeblocks.io/v1", "operations.kubeblocks.io/v1alpha1"
-# What a line may lack, in words.
+# The features that a release series may lack, in the words that messages use.
 TLS, POSTGRESQL, REPAIR, RESTORE, TAKEOVER = "TLS", "PostgreSQL", "repair", "restore", "a new control plane"
 METRICS = "metrics"
 ETCD_SETTINGS, POD_SETTINGS = "another version or other settings of etcd", "settings for the Pods of members"
@@ -23,34 +23,32 @@ ETCD_SETTINGS, POD_SETTINGS = "another version or other settings of etcd", "sett
 
 @dataclass(frozen=True, eq=False)
 class Line:
-    """``defaults``: for the roles. ``agent_ports``: by name. ``apis``: one of 1.0 → its counterpart.
-    ``peer_infix``: in the name of a member's Service. ``keeps_ports``: whether a port that is added to that stays.
-    ``needs_stubs``: see _kubeblocks/stubs.py. ``operator_rules`` and ``user_rules``: what these need in a data
-    plane besides those of 1.0. ``lacks``: feature → what to do without it."""
+    """Describe one release series of KubeBlocks, such as 0.9, by how it differs from 1.0."""
 
     name: str
-    defaults: Mapping[str, Any] = field(repr=False)
-    agent_ports: Mapping[str, int]
-    apis: Mapping[str, str] = field(default_factory=dict)
-    peer_infix: str = ""
-    keeps_ports: bool = True
-    needs_stubs: bool = False
-    operator_rules: Sequence[Rule] = ()
-    user_rules: Sequence[Rule] = ()
-    lacks: Mapping[str, str] = field(default_factory=dict)
+    defaults: Mapping[str, Any] = field(repr=False)  # the defaults of the Ansible roles that depend on the series
+    agent_ports: Mapping[str, int]  # the ports of KubeBlocks' agent in the Pod of a member, by name
+    apis: Mapping[str, str] = field(default_factory=dict)  # an API version of 1.0 → its counterpart in this series
+    peer_infix: str = ""  # what the name of a member's Service has in addition to the name of its Pod
+    keeps_ports: bool = True  # whether KubeBlocks leaves a port in place that was added to a member's Service
+    needs_stubs: bool = False  # whether data planes need stubs, see _kubeblocks/stubs.py
+    operator_rules: Sequence[Rule] = ()  # RBAC rules that the operator needs in a data plane, besides those for 1.0
+    user_rules: Sequence[Rule] = ()  # RBAC rules that the user needs in a data plane, besides those for 1.0
+    lacks: Mapping[str, str] = field(default_factory=dict)  # a missing feature → what to do without it
 
     def get_api(self, api: str) -> str:
+        """Return the API version that this release series has in place of an API version of 1.0."""
         return self.apis.get(api, api)
 
     def translate(self, path: str) -> str:
-        """``path``: of objects, as 1.0 has it."""
+        """Translate the API path of objects from the form of KubeBlocks 1.0 to that of this release series."""
         for api, own in self.apis.items():
             if path.startswith(f"/apis/{api}/"):
                 return path.replace(api, own, 1)
         return path
 
     def list_refusals(self, features: Collection[str]) -> list[tuple[str, str]]:
-        """The reason and the cure, for each of them that it lacks."""
+        """Return a pair of reason and remedy for each of these features that this release series lacks."""
         return [
             (f"this collection does not offer {feature} with KubeBlocks {self.name}", cure)
             for feature, cure in self.lacks.items()
@@ -58,7 +56,10 @@ class Line:
         ]
 
     def require(self, subject: str, *features: str) -> None:
-        """Raises ModuleError."""
+        """Raise ModuleError if this release series lacks one of these features.
+
+        The message has a line for each missing feature, which begins with ``subject``.
+        """
         if refusals := self.list_refusals(features):
             raise ModuleError("\n".join(f"{subject}: {reason}. {cure}." for reason, cure in refusals))
 
@@ -73,9 +74,9 @@ OLDER = Line(
     {
         "etcd_chart_version": "0.9.0",
         "etcd_definition": "etcd-0.9.0",
-        # Or it would install eight addons, and its hook for CRDs would stop the operator in each upgrade.
+        # Otherwise the chart would install eight addons, and its hook for CRDs would stop the operator in each upgrade.
         "operator_values": {"addonController": {"enabled": False}, "crd": {"enabled": False}},
-        "images": ["docker.io/msoap/shell2http:1.16.0", "quay.io/coreos/etcd:v3.5.6"],  # no value changes these
+        "images": ["docker.io/msoap/shell2http:1.16.0", "quay.io/coreos/etcd:v3.5.6"],  # fixed in the charts
     },
     {"lorry-http-port": 3501, "lorry-grpc-port": 50001, "role-probe": 36501},
     apis={APPS: f"{APPS}alpha1", WORKLOADS: f"{WORKLOADS}alpha1", OPERATIONS: f"{APPS}alpha1"},
@@ -90,7 +91,7 @@ OLDER = Line(
             ("apps.kubeblocks.io", "clusters", "get list create patch delete"),
             ("", "pods services configmaps secrets persistentvolumeclaims serviceaccounts", "list"),
             (RBAC_GROUP, "rolebindings", "list"),
-            (RBAC_GROUP, "clusterroles", "escalate"),  # that of database Pods has many rights
+            (RBAC_GROUP, "clusterroles", "escalate"),  # the ClusterRole of database Pods has many rights
         )
     ],
     lacks={
@@ -111,13 +112,18 @@ LINES = (CURRENT, OLDER)
 
 
 def is_supported(version: str) -> bool:
+    """Return whether this collection supports a version of KubeBlocks: 0.9.0, or a complete version of 1.0."""
     return version == "0.9.0" or (parse_minor(version) == parse_minor(CURRENT.name) and is_full_version(version))
 
 
 def find_line(version: str) -> Line:
-    """That of a version of KubeBlocks. preflight refuses those that have none."""
+    """Return the release series of a version of KubeBlocks.
+
+    Every version outside 0.9 counts as 1.0. preflight refuses the versions that are not supported.
+    """
     return OLDER if parse_minor(version) == parse_minor(OLDER.name) else CURRENT
 
 
 def get_cluster_line(cluster: Mapping[str, Any]) -> Line:
+    """Return the release series that the ``apiVersion`` of a Cluster belongs to, or 1.0 if it is unknown."""
     return next((line for line in LINES if line.get_api(APPS) == cluster.get("apiVersion")), CURRENT)

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Builds MetalLB's objects from module options. Pure functions."""
+"""Build the objects that configure MetalLB from the options of a module.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,10 @@ _FIELDS = {
 
 
 def make_objects(params: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Pool, peers and advertisements, in the order in which they refer to each other."""
+    """Return MetalLB's address pool, BGP peers and advertisements for the options of a module.
+
+    Each object comes after the objects that it refers to.
+    """
     pool = {
         "addresses": [complete_range(text) for text in params["addresses"]],
         "autoAssign": params["auto_assign"],
@@ -42,12 +48,13 @@ def make_objects(params: Mapping[str, Any]) -> list[dict[str, Any]]:
 def _make_object(
     params: Mapping[str, Any], version: str, kind: str, name: str, spec: Mapping[str, Any]
 ) -> dict[str, Any]:
+    """Return one object of MetalLB in the namespace from the options, with the labels of this collection."""
     metadata = {"namespace": params["namespace"], "name": name, "labels": dict(OWN_LABELS)}
     return {"apiVersion": version, "kind": kind, "metadata": metadata, "spec": dict(spec)}
 
 
 def _make_spec(options: Mapping[str, Any]) -> dict[str, Any]:
-    """The options that were set, with MetalLB's field names."""
+    """Turn the options that are set, except ``name``, into a spec with MetalLB's field names."""
     given = {
         key: value
         for key, value in options.items()
@@ -60,5 +67,6 @@ def _make_spec(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _to_camel_case(key: str) -> str:
+    """Convert a name such as ``hold_time`` to camel case, such as ``holdTime``."""
     first, *rest = key.split("_")
     return first + "".join(word.title() for word in rest)

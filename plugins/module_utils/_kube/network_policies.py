@@ -1,5 +1,8 @@
 # Private to this collection.
-"""What NetworkPolicies mean for a Pod. Pure functions."""
+"""Work out which NetworkPolicies apply to a Pod, and which ports their rules allow.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,11 @@ Policy = Mapping[str, Any]
 
 
 def select_isolating(policies: Iterable[Policy], labels: Mapping[str, str], direction: str) -> list[Policy]:
-    """If there are any, a Pod with these labels only gets what one of them allows. ``direction``: ingress or egress."""
+    """Return the NetworkPolicies that restrict the traffic of a Pod with these labels in one direction.
+
+    ``direction`` is ``ingress`` or ``egress``. If there are any such policies, the Pod only gets the traffic that one
+    of them allows.
+    """
     return [
         policy
         for policy in policies
@@ -21,7 +28,7 @@ def select_isolating(policies: Iterable[Policy], labels: Mapping[str, str], dire
 
 
 def is_selected(selector: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
-    """Whether a label selector of Kubernetes selects these labels."""
+    """Return whether a label selector of Kubernetes selects an object with these labels."""
     exact = selector.get("matchLabels") or {}
     return all(labels.get(key) == value for key, value in exact.items()) and all(
         _matches(expression, labels) for expression in selector.get("matchExpressions") or []
@@ -29,6 +36,7 @@ def is_selected(selector: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
 
 
 def _matches(expression: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
+    """Return whether these labels satisfy one entry of ``matchExpressions``."""
     key, operator = str(expression["key"]), str(expression["operator"])
     if operator in ("Exists", "DoesNotExist"):
         return (key in labels) is (operator == "Exists")
@@ -36,12 +44,16 @@ def _matches(expression: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
 
 
 def has_port(rule: Mapping[str, Any], port: int, names: Mapping[str, int]) -> bool:
-    """Whether a rule allows this port for its peers, with any protocol. ``names``: of the ports of the Pod."""
+    """Return whether a rule of a NetworkPolicy allows this port for its peers, with any protocol.
+
+    ``names`` maps the names of the Pod's ports to their numbers, because a rule may give a port by name.
+    """
     entries = rule.get("ports") or [{}]
     return any(_covers(entry, port, names) for entry in entries)
 
 
 def _covers(entry: Mapping[str, Any], port: int, names: Mapping[str, int]) -> bool:
+    """Return whether one entry in the ``ports`` of a rule includes this port, by number, name or range."""
     first = entry.get("port")
     if first is None:  # all ports of a protocol
         return True

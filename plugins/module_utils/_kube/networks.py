@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Parses and formats addresses and networks."""
+"""Parse, check and format addresses, URLs and ranges of addresses."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 
 def format_host_port(address: Mapping[str, Any]) -> str:
-    """``host:port``, with brackets around an IPv6 address."""
+    """Format the ``host`` and ``port`` of a dictionary as ``host:port``, with brackets around an IPv6 address."""
     host = str(address["host"])
     return f"[{host}]:{address['port']}" if ":" in host else f"{host}:{address['port']}"
 
@@ -21,7 +21,10 @@ _URL = re.compile(r"https?://(?:\[([0-9a-f]*:[0-9a-f:.]+)\]|([^\[\]:/?#@]+)):([0
 
 
 def is_host(text: str) -> bool:
-    """Whether a text is an IP address or a DNS name, and nothing else. What a cluster returns can be any text."""
+    """Return whether a text is an IP address or a DNS name, and nothing else.
+
+    A cluster can return any text where an address is expected.
+    """
     if _DNS_NAME.fullmatch(text):
         return True
     try:
@@ -31,6 +34,7 @@ def is_host(text: str) -> bool:
 
 
 def is_ip(text: str) -> bool:
+    """Return whether a text is an IPv4 or IPv6 address."""
     try:
         ipaddress.ip_address(text)
     except ValueError:
@@ -39,7 +43,10 @@ def is_ip(text: str) -> bool:
 
 
 def is_local(host: str) -> bool:
-    """Whether it means something else in each cluster, or to each node."""
+    """Return whether a host name or address means something different in each cluster or on each node.
+
+    Examples are the name of a Service, a name without a dot, and a loopback or link-local address.
+    """
     if not is_ip(host):
         return host.rstrip(".").endswith((".svc", ".local", "localhost")) or "." not in host
     address = ipaddress.ip_address(host)
@@ -47,19 +54,22 @@ def is_local(host: str) -> bool:
 
 
 def is_url(text: str) -> bool:
-    """Whether a text is ``scheme://host:port``, and nothing else."""
+    """Return whether a text is ``http://host:port`` or ``https://host:port``, and nothing else."""
     match = _URL.fullmatch(text)
     return match is not None and is_host(match[1] or match[2]) and int(match[3]) < 2**16
 
 
 def split_server(server: str) -> tuple[str, int]:
-    """Host and port of an API server's URL."""
+    """Return the host and the port in the URL of an API server.
+
+    The default port is 443. Raises ValueError if the URL cannot be parsed.
+    """
     parts = urlsplit(server)
     return parts.hostname or "", parts.port or 443
 
 
 def find_server_problem(server: str) -> str:
-    """Why a text is not a valid URL of an API server. Empty if it is valid."""
+    """Return why a text cannot be parsed as the URL of an API server, or "" if it can."""
     try:
         split_server(server)
     except ValueError as problem:
@@ -71,7 +81,10 @@ Network = Any  # an IPv4Network or IPv6Network
 
 
 def parse_networks(text: str) -> list[Network]:
-    """The networks of a CIDR or of a range ``first-last``. Raises ValueError."""
+    """Return the networks that make up a CIDR, a single address or a range ``first-last``.
+
+    Raises ValueError if the text is invalid, and TypeError for a range from an IPv4 to an IPv6 address.
+    """
     if "-" not in text:
         return [ipaddress.ip_network(text.strip(), strict=False)]
     first, last = (ipaddress.ip_address(part.strip()) for part in text.split("-"))
@@ -79,13 +92,19 @@ def parse_networks(text: str) -> list[Network]:
 
 
 def complete_range(text: str) -> str:
-    """MetalLB accepts a single address only as a network."""
+    """Turn a single address into a network such as ``10.0.0.1/32``, and return a range or CIDR as it is.
+
+    MetalLB accepts a single address only as a network. Raises ValueError if a single address is invalid.
+    """
     is_single = "-" not in text and "/" not in text
     return str(ipaddress.ip_network(text.strip())) if is_single else text
 
 
 def is_in_ranges(address: str, ranges: Iterable[str]) -> bool:
-    """Whether an address is in one of these ranges. False for DNS names; invalid ranges are ignored."""
+    """Return whether an IP address is in one of these ranges or CIDRs.
+
+    The result is False for a DNS name. Invalid ranges are ignored.
+    """
     try:
         parsed = ipaddress.ip_address(address)
     except ValueError:
@@ -94,7 +113,7 @@ def is_in_ranges(address: str, ranges: Iterable[str]) -> bool:
 
 
 def find_range_problem(text: str) -> str:
-    """Why a text is not a valid range. Empty if it is valid."""
+    """Return why a text is not a valid range or CIDR, or "" if it is valid."""
     try:
         parse_networks(text)
     except (ValueError, TypeError) as problem:

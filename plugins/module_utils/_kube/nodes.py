@@ -1,16 +1,25 @@
 # Private to this collection.
-"""Which nodes a Pod can use. Pure functions."""
+"""Decide on which nodes a Pod can be scheduled.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-# Kubernetes and network plugins set them for a while: on a new node, and during a drain.
+# Kubernetes and network plugins set taints with these prefixes for a while: on a new node, and during a drain.
 _PASSING_TAINTS = ("node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "node.cilium.io/", "ToBeDeletedBy")
 
 
 def is_tolerated(taint: Mapping[str, Any], tolerations: Iterable[Mapping[str, Any]]) -> bool:
+    """Return whether a Pod with these tolerations can run on a node with this taint.
+
+    A taint with the effect ``PreferNoSchedule`` counts as tolerated, and so does a taint that Kubernetes or a network
+    plugin sets only for a while.
+    """
+
     def matches(each: Mapping[str, Any]) -> bool:
         if each.get("effect") not in (None, "", taint["effect"]):
             return False
@@ -26,7 +35,7 @@ def is_tolerated(taint: Mapping[str, Any], tolerations: Iterable[Mapping[str, An
 
 
 def count_usable_nodes(nodes: Iterable[Mapping[str, Any]], spec: Mapping[str, Any]) -> int:
-    """Return how many of these Node objects have the labels that this spec of a Pod selects, and no other taints."""
+    """Count the Nodes that match the node selector in the spec of a Pod, and whose taints the Pod tolerates."""
     selector, tolerations = spec.get("nodeSelector") or {}, spec.get("tolerations") or []
     return sum(
         selector.items() <= (node["metadata"].get("labels") or {}).items()

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Compares desired objects with observed ones. The difference decides what is written and what ``--diff`` shows."""
+"""Compare desired Kubernetes objects with observed ones, and write the difference.
+
+The difference also decides what ``--diff`` shows. The module further builds API paths, and decodes Secrets and YAML.
+"""
 
 from __future__ import annotations
 
@@ -60,7 +63,7 @@ HIDDEN = "*** hidden ***"
 
 
 def object_path(body: dict[str, Any]) -> str:
-    """The API path of an object."""
+    """Return the API path of an object, whose kind must be listed in KINDS."""
     metadata = body["metadata"]
     namespaced = KINDS[body["apiVersion"], body["kind"]][1]
     namespace = metadata["namespace"] if namespaced else ""
@@ -68,14 +71,14 @@ def object_path(body: dict[str, Any]) -> str:
 
 
 def collection_path(api_version: str, kind: str, namespace: str = "") -> str:
-    """The API path of all objects of a kind, in one namespace or in all."""
+    """Return the API path of all objects of a kind from KINDS, in one namespace or in the whole cluster."""
     root = f"/api/{api_version}" if "/" not in api_version else f"/apis/{api_version}"
     middle = f"/namespaces/{namespace}" if namespace else ""
     return f"{root}{middle}/{KINDS[api_version, kind][0]}"
 
 
 def restrict_to(observed: Any, desired: Any) -> Any:
-    """The part of ``observed`` that ``desired`` has too, for ``--diff``."""
+    """Return ``observed`` without the keys that ``desired`` does not have, at any depth, for ``--diff``."""
     if isinstance(desired, dict) and isinstance(observed, dict):
         return {key: restrict_to(observed[key], value) for key, value in desired.items() if key in observed}
     if isinstance(desired, list) and isinstance(observed, list) and len(observed) == len(desired):
@@ -84,34 +87,46 @@ def restrict_to(observed: Any, desired: Any) -> Any:
 
 
 def hide_secret_data(body: Any) -> Any:
-    """The object with all values of a Secret hidden. None stays None, because it marks a deleted key."""
+    """Return a Secret with all its values hidden, and any other object as it is.
+
+    A value of None stays None, because it stands for a deleted key.
+    """
     if isinstance(body, dict) and body.get("kind") == "Secret":
         return {**body, **{key: _hide_values(body[key] or {}) for key in ("data", "stringData") if key in body}}
     return body
 
 
 def _hide_values(data: Mapping[str, Any]) -> dict[str, str | None]:
+    """Return the data of a Secret with a placeholder for each value that is not None."""
     return {key: None if value is None else HIDDEN for key, value in data.items()}
 
 
 def decode_secret(secret: Mapping[str, Any] | None) -> dict[str, str]:
-    """The decoded data of a Secret. Empty if there is none. Never print it."""
+    """Return the data of a Secret decoded as text, or an empty dictionary if there is no Secret.
+
+    Never print the result.
+    """
     entries = ((secret or {}).get("data") or {}).items()
     return {key: base64.b64decode(value).decode(errors="replace") for key, value in entries}
 
 
 @dataclass(frozen=True)
 class Change:
-    """An object to create or update. ``observed`` is None if it does not exist."""
+    """Describe an object that must be created or updated."""
 
-    observed: dict[str, Any] | None
+    observed: dict[str, Any] | None  # None if the object does not exist yet
     desired: dict[str, Any]
 
     @property
     def method(self) -> str:
+        """Return ``create`` if the object does not exist yet, and ``apply`` if it does."""
         return "create" if self.observed is None else "apply"
 
     def result(self) -> dict[str, Any]:
+        """Return the entry for this change in the list ``objects`` that a module returns.
+
+        The keys are ``api_version``, ``kind``, ``namespace``, ``name``, ``method`` and ``changed``.
+        """
         metadata = self.desired["metadata"]
         return {
             "api_version": self.desired["apiVersion"],
@@ -123,7 +138,10 @@ class Change:
         }
 
     def diff(self) -> dict[str, Any]:
-        """Before and after for ``--diff``: only the desired fields, with secrets hidden."""
+        """Return the object before and after the change in the form of Ansible's ``--diff``.
+
+        Only the desired fields are shown, and the values of a Secret are hidden.
+        """
         before = {} if self.observed is None else restrict_to(self.observed, self.desired)
         name = self.desired["metadata"]["name"]
         header = f"{self.desired['kind']} {name}"
@@ -137,14 +155,19 @@ class Change:
 
 @dataclass(frozen=True)
 class Removal:
-    """An object of this collection that is no longer needed."""
+    """Describe an object of this collection that must be deleted, because it is no longer needed."""
 
     observed: dict[str, Any]
 
     def result(self) -> dict[str, Any]:
+        """Return the entry for this deletion in the list ``objects`` that a module returns.
+
+        The keys are those of ``Change.result``, and ``method`` is ``delete``.
+        """
         return {**Change(None, self.observed).result(), "method": "delete"}
 
     def diff(self) -> dict[str, Any]:
+        """Return the deleted object in the form of Ansible's ``--diff``, with the values of a Secret hidden."""
         header = f"{self.observed['kind']} {self.observed['metadata']['name']}"
         before = hide_secret_data({key: self.observed[key] for key in ("kind", "spec", "data") if key in self.observed})
         return {"before_header": header, "after_header": header, "before": before, "after": {}}
@@ -154,6 +177,10 @@ Writes = list[tuple[Client, "Change | Removal"]]
 
 
 def write_steps(writes: Sequence[tuple[Client, Change | Removal]]) -> None:
+    """Apply each Change and delete each Removal, in this order and each with its own client.
+
+    An object is only deleted if it still has the observed UID. The first ApiError ends the writes, and is raised.
+    """
     for client, step in writes:
         if isinstance(step, Change):
             client.apply(object_path(step.desired), step.desired)
@@ -162,7 +189,11 @@ def write_steps(writes: Sequence[tuple[Client, Change | Removal]]) -> None:
 
 
 def await_deployment(client: Client, desired: dict[str, Any], timeout: float, display: Callable[[str], None]) -> None:
-    """Until it only has new Pods, and all are ready. Raises ModuleError."""
+    """Wait until a Deployment has only Pods of its current template, and all of them are ready.
+
+    ``display`` gets lines about the progress. Raises ModuleError after ``timeout`` seconds, and ApiError if the
+    Deployment cannot be read.
+    """
     name = "{namespace}/{name}".format(**desired["metadata"])
 
     def find_missing() -> list[str]:
@@ -177,7 +208,10 @@ def await_deployment(client: Client, desired: dict[str, Any], timeout: float, di
 
 
 def summarize_steps(steps: Sequence[Change | Removal]) -> dict[str, Any]:
-    """``changed``, ``objects`` and ``diff`` of a module."""
+    """Return the result of a module for these changes and removals.
+
+    The keys are ``changed``, ``objects`` and, if there are any steps, ``diff``.
+    """
     result: dict[str, Any] = {"changed": bool(steps), "objects": [step.result() for step in steps]}
     return result | ({"diff": [step.diff() for step in steps]} if steps else {})
 
@@ -185,8 +219,12 @@ def summarize_steps(steps: Sequence[Change | Removal]) -> dict[str, Any]:
 def plan_changes(
     observed: Sequence[dict[str, Any] | None], desired: Sequence[dict[str, Any]], manager: str = ""
 ) -> list[Change]:
-    """The objects that must be written, in the order of ``desired``. With ``manager``, also those with fields that it
-    applied earlier and that are no longer desired."""
+    """Return a Change for each desired object that is missing or differs from the observed one.
+
+    The two lists have the same order, which the result keeps, and None stands for an object that does not exist. With a
+    field ``manager``, an object also differs if it has fields that this manager applied earlier and that are no longer
+    desired.
+    """
     return [
         Change(one, other)
         for one, other in zip(observed, desired, strict=True)
@@ -195,7 +233,11 @@ def plan_changes(
 
 
 def select_applicable(changes: Sequence[Change], missing_namespaces: Collection[str]) -> list[dict[str, Any]]:
-    """The desired objects that the API server accepts in a dry run, which creates none of the others."""
+    """Return the desired objects of these changes that can be checked by a dry run.
+
+    A dry run creates nothing, so the API server would refuse an object in a missing namespace, and a binding to a role
+    that is itself new. Those objects are left out.
+    """
     new = [_get_key(change.desired, change.desired) for change in changes if change.observed is None]
     return [
         body
@@ -206,24 +248,32 @@ def select_applicable(changes: Sequence[Change], missing_namespaces: Collection[
 
 
 def _get_key(body: Mapping[str, Any], role: Mapping[str, Any]) -> tuple[str, str, str]:
-    """Kind, namespace and name of an object, or of the role that it binds."""
+    """Return kind, namespace and name of an object or of the role that it binds.
+
+    ``role`` is either the object ``body`` itself or its ``roleRef``.
+    """
     name = role.get("name") or role["metadata"]["name"]
     return role["kind"], "" if role["kind"] == "ClusterRole" else body["metadata"].get("namespace", ""), name
 
 
 def get_applied_fields(body: Mapping[str, Any], manager: str) -> Mapping[str, Any]:
-    """The fields that this manager applied, in the notation of the API."""
+    """Return the fields of an object that a field manager has set by server-side apply.
+
+    The result has the notation of ``managedFields``, such as ``{"f:spec": {"f:ports": {}}}``, and is empty if there are
+    none.
+    """
     entries = body["metadata"].get("managedFields") or []
     applied = [entry for entry in entries if entry.get("manager") == manager and entry.get("operation") == "Apply"]
     return applied[0].get("fieldsV1") or {} if applied else {}
 
 
 def has_stale_fields(observed: Mapping[str, Any], desired: Mapping[str, Any], manager: str) -> bool:
-    """Whether the object has fields that this manager applied and that are no longer desired."""
+    """Return whether an object has fields that this field manager has applied and that are no longer desired."""
     return _has_stale_fields(get_applied_fields(observed, manager), desired)
 
 
 def _has_stale_fields(owned: Mapping[str, Any], desired: Any) -> bool:
+    """Return whether a tree in the notation of ``managedFields`` names a field that ``desired`` lacks."""
     # Lists are compared in `contains`.
     names = {key.removeprefix("f:"): inner for key, inner in owned.items() if key.startswith("f:")}
     return isinstance(desired, dict) and any(
@@ -235,13 +285,16 @@ SecretData = dict[str, bytes]
 
 
 def read_secret(client: Client, namespace: str, name: str) -> SecretData:
-    """The decoded data of a Secret. Empty if it does not exist."""
+    """Read a Secret, and return its data decoded as bytes, or an empty dictionary if it does not exist.
+
+    Raises ApiError.
+    """
     secret = client.get(f"/api/v1/namespaces/{namespace}/secrets/{name}")
     return {key: base64.b64decode(value) for key, value in ((secret or {}).get("data") or {}).items()}
 
 
 def parse_yaml(text: str) -> list[Any]:
-    """All documents that are not empty. Raises ValueError if the text is not valid YAML."""
+    """Return all documents in a YAML text that are not empty, or raise ValueError if the text is invalid."""
     try:
         return [body for body in yaml.load_all(text, Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader)) if body]
     except yaml.YAMLError as problem:

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Tells objects that this collection created from those of others, which it must not change."""
+"""Distinguish the objects that this collection has created from those of others, which it must not change."""
 
 from __future__ import annotations
 
@@ -13,23 +13,29 @@ OWN_LABELS = {"app.kubernetes.io/managed-by": "kubeblocks.multicluster"}
 
 
 def make_selector(labels: Mapping[str, str]) -> str:
-    """The label selector for objects that have all these labels."""
+    """Return the label selector for objects that have all these labels, such as ``a=1,b=2``."""
     return ",".join(f"{key}={value}" for key, value in labels.items())
 
 
 def is_own_object(body: Mapping[str, Any]) -> bool:
-    """Whether this collection created the object."""
+    """Return whether an object has the label that says that this collection has created it."""
     return OWN_LABELS.items() <= (body["metadata"].get("labels") or {}).items()
 
 
 def require_own_objects(context: str, observed: Iterable[Mapping[str, Any] | None]) -> None:
-    """Raises ModuleError with a line for each that is somebody else's. None stands for one that does not exist."""
+    """Raise ModuleError if one of these objects was not created by this collection.
+
+    The message has a line for each such object. None stands for an object that does not exist, and is accepted.
+    """
     if foreign := [body for body in observed if body and not is_own_object(body)]:
         raise ModuleError("\n".join(describe_foreign_object(context, body) for body in foreign))
 
 
 def describe_foreign_object(context: str, body: Mapping[str, Any], labels: Mapping[str, str] | None = None) -> str:
-    """The error for an object that this collection must not change. ``labels``: those of its own objects."""
+    """Return the error message for an object that this collection must not change, because it is somebody else's.
+
+    The message suggests adding ``labels``, which are by default those of all objects of this collection.
+    """
     metadata = body["metadata"]
     name = "/".join(filter(None, [metadata.get("namespace"), metadata["name"]]))
     return (

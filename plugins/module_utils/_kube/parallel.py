@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Queries many contexts at once. A slow or dead context delays the others only until the deadline."""
+"""Query many contexts at once, so that a slow or dead context delays the others only until a deadline."""
 
 from __future__ import annotations
 
@@ -17,10 +17,13 @@ Answer = TypeVar("Answer")
 def query_all(
     keys: Iterable[Key], query: Callable[[Key], Answer], deadline: float
 ) -> tuple[dict[Key, Answer], dict[Key, Exception]]:
-    """Run the query for every key, each in its own thread. Returns results and errors by key; a timeout is an error
-    too.
+    """Call ``query`` for every key, each in its own thread, and return the results and the errors by key.
 
-    Threads that take too long are abandoned. They are daemons, and each of their requests has its own timeout.
+    Each key is in exactly one of the two dictionaries. A query that has not ended after ``deadline`` seconds gets a
+    TimeoutError. Any exception other than ApiError and ModuleError becomes a ModuleError.
+
+    Threads that take too long are abandoned, and not stopped. They are daemons, and each of their requests has its own
+    timeout.
     """
     pending = list(keys)
     answers: dict[Key, Answer] = {}
@@ -49,7 +52,10 @@ def query_all(
 
 
 def run_limited(call: Callable[[], Answer], seconds: float) -> Answer:
-    """The result of a call that may never return. Raises its error, or TimeoutError."""
+    """Call a function that may never return in a thread, and wait at most ``seconds`` for its result.
+
+    Raises the exception of the function, or TimeoutError. After a timeout, the thread goes on as a daemon.
+    """
     answers, problems = list[Answer](), list[Exception]()
 
     def work() -> None:
@@ -69,8 +75,11 @@ def run_limited(call: Callable[[], Answer], seconds: float) -> Answer:
 
 
 def query_with_retry(keys: Iterable[Key], query: Callable[[Key], Answer], deadline: float) -> dict[Key, Answer]:
-    """The results alone. Keys without a result are retried once, so that a slow response does not look like a dead
-    context."""
+    """Call ``query`` for every key in parallel, repeat the failed calls once, and return the results by key.
+
+    A key that fails twice is left out. Each of the two rounds may take ``deadline`` seconds. The second round keeps a
+    slow response from looking like a dead context.
+    """
     answers, unanswered = query_all(keys, query, deadline)
     retried, _failed = query_all(unanswered, query, deadline)
     return answers | retried

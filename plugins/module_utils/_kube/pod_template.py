@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Gives the template of a Pod the settings that the user has chosen for all Pods. Pure functions."""
+"""Give the template of a Pod the settings that the user has chosen for all Pods.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ METADATA = "metadata"  # the one setting that is not a field of the spec. It has
 def make_template(
     spec: Mapping[str, Any], settings: Mapping[str, Any], metadata: Mapping[str, Any] | None = None
 ) -> dict[str, Any]:
-    """Return the ``metadata`` and the ``spec`` of a Pod.
+    """Return the ``metadata`` and the ``spec`` of a Pod, with the user's settings for all Pods merged in.
 
     ``settings`` replace fields of ``spec``. The labels and annotations in ``metadata`` are ours, and no setting
     replaces them, because Services and Deployments find the Pod by them.

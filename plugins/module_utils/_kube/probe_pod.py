@@ -1,8 +1,9 @@
 # Private to this collection.
-"""Runs a short-lived Pod that answers one question.
+"""Run a probe, which is a short-lived Pod that answers one question from inside a cluster.
 
-It belongs to a Job with a deadline, so the cluster deletes it if this host cannot. The answer is the Pod's termination
-message, so no permission to read logs is needed.
+The Pod belongs to a Job with a deadline, so the cluster deletes it if this host cannot. The answer is the Pod's
+termination message, so no permission to read logs is needed. The module also has the scripts that measure connection
+times and check API servers.
 """
 
 from __future__ import annotations
@@ -60,20 +61,27 @@ done
 wait
 """
 )
-# For a Pod that runs only this script.
+# The command for a Pod that runs only this script. Its output becomes the termination message.
 CONNECT_COMMAND = f"{{ {CONNECT_SCRIPT} }} > /dev/termination-log"
 
 
 def make_connect_environment(
     targets: Mapping[str, tuple[str, int]], *, tries: int = 5, limit: int = 4
 ) -> dict[str, str]:
-    """``targets``: name without blanks → host and port. ``limit``: seconds for all attempts at one target."""
+    """Return the environment variables that make CONNECT_SCRIPT time TCP connections to these targets.
+
+    ``targets`` maps a name without blanks to a host and a port. The script connects ``tries`` times to each target, and
+    has ``limit`` seconds for all attempts at one target.
+    """
     words = " ".join(f"{name},{host},{port}" for name, (host, port) in targets.items())
     return {"TARGETS": words, "TRIES": str(tries), "LIMIT": str(limit)}
 
 
 def parse_connect_times(text: str, names: Sequence[str]) -> dict[str, list[float]]:
-    """Parses lines ``name microseconds…`` into milliseconds per attempt. Empty for a name that is missing."""
+    """Parse the output of CONNECT_SCRIPT, and return for each name the milliseconds that each connection took.
+
+    Each line of the output is a name followed by microseconds. The list is empty for a target that was not reached.
+    """
     lines = {words[0]: words[1:] for line in text.splitlines() if (words := line.split())}
     tries = {name: [word for word in lines.get(name, []) if word.isdigit()] for name in names}
     return {name: [int(word) / 1000 for word in words] for name, words in tries.items()}
@@ -87,23 +95,24 @@ WITHOUT_SIDECAR = {
     "annotations": {"linkerd.io/inject": "disabled", "consul.hashicorp.com/connect-inject": "false"},
 }
 PROBE_CONTAINER, PROBE_PREFIX = "probe", "kubeblocks-multicluster-probe-"
-_DEFAULT_DEADLINE = 40  # deadline of the Pod, unless the caller waits longer
+_DEFAULT_DEADLINE = 40  # seconds that the Pod may run, unless the caller waits longer
 _IMAGE_ERRORS = ("ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull", "RegistryUnavailable")
 
 
 @dataclass(frozen=True)
 class ProbePod:
-    """The command, image and environment of the Pod, in an existing namespace. ``settings``: such as
-    imagePullSecrets and tolerations, see ``make_template``. ``memory``: its limit. ``folders``: path → one more
-    volume."""
+    """Describe the Pod of a probe: its namespace, image, command and environment.
+
+    The namespace must exist.
+    """
 
     namespace: str
     image: str
     command: Sequence[str]
     environment: Mapping[str, str]
-    settings: Mapping[str, Any] = field(default_factory=dict)
-    memory: str = "256Mi"
-    folders: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    settings: Mapping[str, Any] = field(default_factory=dict)  # such as tolerations or pull Secrets, see make_template
+    memory: str = "256Mi"  # the memory limit of the container
+    folders: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)  # mount path → an additional volume
 
 
 AnswerReader = Callable[
@@ -112,7 +121,10 @@ AnswerReader = Callable[
 
 
 class ProbeError(Exception):
-    """The Pod gave no answer. ``kind``: ``image`` if its image cannot be pulled, else ``no_answer``."""
+    """Report that the Pod of a probe has given no answer.
+
+    ``kind`` is ``image`` if the image cannot be pulled, and otherwise ``no_answer``.
+    """
 
     def __init__(self, kind: str, message: str) -> None:
         super().__init__(message)
@@ -120,7 +132,7 @@ class ProbeError(Exception):
 
 
 def get_probe_permissions(namespace: str) -> list[Permission]:
-    """The permissions that running a probe needs."""
+    """Return the permissions that are needed to run a probe in a namespace."""
     return [
         *(Permission(verb, "batch", "jobs", namespace=namespace) for verb in ("create", "delete")),
         Permission("list", "", "pods", namespace=namespace),
@@ -128,16 +140,22 @@ def get_probe_permissions(namespace: str) -> list[Permission]:
 
 
 def run_probe(client: Client, probe: ProbePod, seconds: float) -> str:
-    """The answer of the Pod. Raises ProbeError. The Job is deleted in any case."""
+    """Run a probe as a Job, wait at most ``seconds`` for its Pod to end, and return its termination message.
+
+    The Job is deleted in any case. Raises ProbeError if the Pod fails or does not end in time, and ApiError if a
+    request fails.
+    """
     with _probe_job(client, probe, max(_DEFAULT_DEADLINE, int(seconds))) as name:
         return _wait_for_answer(client, probe, name, seconds, _get_message_if_ended)
 
 
 @contextmanager
 def running_pod(client: Client, probe: ProbePod, seconds: float, patience: float) -> Iterator[str]:
-    """The name of a Pod that runs while this block does, for use with exec. Raises ProbeError.
+    """Start the Pod of a probe, yield its name once it runs, and delete its Job when the block ends.
 
-    Its command must wait. ``seconds``: deadline of the Pod. ``patience``: how long it may take to start.
+    The Pod is meant for running commands in it, so its own command must wait. ``seconds`` is the deadline of the Pod,
+    and ``patience`` is how many seconds it may take to start. Raises ProbeError if the Pod does not start, and ApiError
+    if a request fails.
     """
     with _probe_job(client, probe, int(seconds)) as name:
         yield _wait_for_answer(client, probe, name, patience, _get_name_if_running)
@@ -145,6 +163,7 @@ def running_pod(client: Client, probe: ProbePod, seconds: float, patience: float
 
 @contextmanager
 def _probe_job(client: Client, probe: ProbePod, seconds: int) -> Iterator[str]:
+    """Create the Job of a probe with a deadline of ``seconds``, yield its name, and delete it afterwards."""
     name = f"{PROBE_PREFIX}{uuid.uuid4().hex[:8]}"
     jobs = f"/apis/batch/v1/namespaces/{probe.namespace}/jobs"
     client.create(jobs, _make_job(probe, name, seconds))
@@ -156,7 +175,10 @@ def _probe_job(client: Client, probe: ProbePod, seconds: int) -> Iterator[str]:
 
 
 def _wait_for_answer(client: Client, probe: ProbePod, name: str, seconds: float, read_answer: AnswerReader) -> str:
-    """Wait until ``read_answer`` returns something. Raises ProbeError with the last state of the Pod."""
+    """Wait until ``read_answer`` gets an answer from the Pod of the Job ``name``, and return the answer.
+
+    Raises ProbeError at once if an image cannot be pulled, and after ``seconds`` with the last state of the Pod.
+    """
     answers: list[str] = []
 
     def missing() -> list[str]:
@@ -186,11 +208,15 @@ def _wait_for_answer(client: Client, probe: ProbePod, name: str, seconds: float,
 
 
 def _get_name_if_running(pod: Mapping[str, Any], state: Mapping[str, Any]) -> str | None:
+    """Return the name of the Pod if its container is running, and None otherwise."""
     return str(pod["metadata"]["name"]) if "running" in state else None
 
 
 def _get_message_if_ended(_pod: Mapping[str, Any], state: Mapping[str, Any]) -> str | None:
-    """Raises ProbeError if the Pod failed."""
+    """Return the termination message of the container, or None if the container has not ended yet.
+
+    Raises ProbeError if the container has failed.
+    """
     ended = state.get("terminated")
     if ended and ended["exitCode"] == 0:
         return str(ended.get("message", ""))
@@ -200,11 +226,15 @@ def _get_message_if_ended(_pod: Mapping[str, Any], state: Mapping[str, Any]) -> 
 
 
 def _first_line(text: str) -> str:
+    """Return the first line of a text, cut to 200 characters."""
     return text.split("\n", maxsplit=1)[0][:200]
 
 
 def make_probe_template(probe: ProbePod, name: str = "") -> dict[str, Any]:
-    """Return the ``metadata`` and the ``spec`` of the Pod. ``name`` is that of its Job."""
+    """Return the ``metadata`` and the ``spec`` of the Pod of a probe, which runs without privileges.
+
+    ``name`` is the name of its Job.
+    """
     folders = {"/tmp": {"name": "tmp", "emptyDir": {}}, **probe.folders}  # noqa: S108 - the container's own
     container = {
         "name": PROBE_CONTAINER,
@@ -231,11 +261,15 @@ def make_probe_template(probe: ProbePod, name: str = "") -> dict[str, Any]:
 def make_job_template(
     spec: Mapping[str, Any], settings: Mapping[str, Any], labels: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Return the template of a Pod that ends by itself, and so must not get a sidecar. See ``make_template``."""
+    """Return the template of a Pod that ends by itself, and so must not get the sidecar of a service mesh.
+
+    ``make_template`` explains how ``settings`` are merged in.
+    """
     return make_template(spec, settings, {**WITHOUT_SIDECAR, "labels": {**labels, **WITHOUT_SIDECAR["labels"]}})
 
 
 def _make_job(probe: ProbePod, name: str, seconds: int) -> dict[str, Any]:
+    """Return the Job that runs the Pod of a probe once, for at most ``seconds``."""
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",
@@ -266,13 +300,21 @@ cat /tmp/said.*
 
 
 def make_reach_command(endpoints: Mapping[str, Mapping[str, str]], limit: str) -> list[str]:
-    """A command that checks from a running Pod which API servers it reaches. ``parse_reach_results`` reads its
-    output."""
+    """Return a command that checks from inside a running Pod which of these API servers the Pod can reach.
+
+    ``endpoints`` is as for ``make_reach_environment``. ``limit`` is the timeout of kubectl, such as ``2s``.
+    ``parse_reach_results`` reads the output of the command.
+    """
     settings = {**make_reach_environment(endpoints), "LIMIT": limit}
     return ["env", *(f"{key}={value}" for key, value in settings.items()), "sh", "-c", REACH_SCRIPT]
 
 
 def make_reach_environment(endpoints: Mapping[str, Mapping[str, str]]) -> dict[str, str]:
+    """Return the environment variables that make REACH_SCRIPT contact these API servers.
+
+    ``endpoints`` maps each context to its ``server``, ``ca`` (base64) and optional ``tls_name``. The kubeconfig in the
+    result has no valid credential.
+    """
     # Without a credential kubectl would ask for a user name.
     credential = {"token": "of-nobody"}
     kubeconfig = {
@@ -288,16 +330,21 @@ def make_reach_environment(endpoints: Mapping[str, Mapping[str, str]]) -> dict[s
 
 
 def _make_cluster_entry(endpoint: Mapping[str, str]) -> dict[str, Any]:
+    """Return the entry of a cluster in a kubeconfig for the endpoint of an API server."""
     optional = {"certificate-authority-data": endpoint["ca"], "tls-server-name": endpoint.get("tls_name")}
     return {"server": endpoint["server"], **{key: value for key, value in optional.items() if value}}
 
 
 def parse_reach_results(text: str, contexts: Sequence[str]) -> dict[str, str]:
-    """Parses lines ``context exit-code output``. Returns context → error, empty if it was reached."""
+    """Parse the output of REACH_SCRIPT, and return for each context its error, or "" if it was reached.
+
+    Each line of the output has a context, the exit code of kubectl and its error output.
+    """
     lines = {line.split(" ", 1)[0]: line.split(" ", 2)[1:] for line in text.splitlines() if line.count(" ") >= 1}
     return {context: _find_reach_problem(*lines.get(context, ["1", "it was not checked"])) for context in contexts}
 
 
 def _find_reach_problem(code: str, words: str = "") -> str:
+    """Return why kubectl has not reached an API server, or "" if the server has responded, even by a refusal."""
     answered = code == "0" or any(word in words for word in _REFUSALS)
     return "" if answered else words.strip() or f"kubectl ended with {code}"

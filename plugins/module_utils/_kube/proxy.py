@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Decides whether requests to an API server go through a proxy, by the rules of kubectl. Pure functions."""
+"""Decide by the rules of kubectl whether requests to an API server go through an HTTP proxy.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -13,20 +16,25 @@ from .networks import format_host_port, split_server
 
 @dataclass(frozen=True)
 class Proxy:
-    """``user``: its name and password, separated by a colon. Empty if none is needed."""
+    """Describe an HTTP proxy through which an API server is reached."""
 
     host: str
     port: int
-    user: str = ""
+    user: str = ""  # name:password, or empty if the HTTP proxy needs none
 
     @property
     def url(self) -> str:
+        """Return the URL of the HTTP proxy, without user and password."""
         return f"http://{format_host_port({'host': self.host, 'port': self.port})}"
 
 
 def choose_proxy(server: str, proxy_url: str, environment: Mapping[str, str]) -> Proxy | None:
-    """The proxy for requests to a server, None if they need none. ``proxy_url``: from the kubeconfig, which counts more
-    than the environment. Raises ValueError if this kind of proxy is not supported."""
+    """Return the HTTP proxy for requests to the URL ``server``, or None if they need none.
+
+    ``proxy_url`` comes from the kubeconfig, and takes precedence over ``HTTPS_PROXY``, ``HTTP_PROXY`` and ``NO_PROXY``
+    in the environment. Raises ValueError if the URL of the HTTP proxy has an invalid port, or another scheme than
+    ``http``.
+    """
     host, port = split_server(server)
     text = proxy_url
     if not text and not _is_excluded(host, port, _get(environment, "NO_PROXY")):
@@ -36,7 +44,7 @@ def choose_proxy(server: str, proxy_url: str, environment: Mapping[str, str]) ->
     parts = urlsplit(text if "://" in text else f"http://{text}")
     try:
         proxy_port = parts.port or 80
-    except ValueError:  # its text could have a part of the password
+    except ValueError:  # the text of this error could contain a part of the password
         raise ValueError(
             "the address of the proxy has no valid port. Write / and # in a password as %2F and %23"
         ) from None
@@ -47,11 +55,12 @@ def choose_proxy(server: str, proxy_url: str, environment: Mapping[str, str]) ->
 
 
 def _get(environment: Mapping[str, str], name: str) -> str:
+    """Return an environment variable by its name in upper case or else in lower case, or "" if neither is set."""
     return environment.get(name) or environment.get(name.lower()) or ""
 
 
 def _is_excluded(host: str, port: int, no_proxy: str) -> bool:
-    """Whether ``NO_PROXY`` excludes a host: by its name or address, a domain, a network, or all by ``*``."""
+    """Return whether a host is reached directly, because it is the local host or ``NO_PROXY`` excludes it."""
     address = _parse_address(host)
     if host == "localhost" or (address and address.is_loopback):
         return True
@@ -59,6 +68,10 @@ def _is_excluded(host: str, port: int, no_proxy: str) -> bool:
 
 
 def _matches(entry: str, host: str, port: int) -> bool:
+    """Return whether one entry of ``NO_PROXY`` covers a host and port.
+
+    An entry is a name, a domain or an address, each with an optional port, or a network, or ``*`` for all hosts.
+    """
     if entry == "*":
         return True
     address = _parse_address(host)
@@ -81,6 +94,7 @@ def _matches(entry: str, host: str, port: int) -> bool:
 
 
 def _parse_address(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
+    """Return a text as an IP address, or None if it is not an IP address."""
     try:
         return ipaddress.ip_address(text)
     except ValueError:

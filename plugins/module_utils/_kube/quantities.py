@@ -1,7 +1,7 @@
 # Private to this collection.
-"""Sizes and other quantities, as Kubernetes writes them. Pure functions.
+"""Parse and compare sizes and other quantities in the notation of Kubernetes.
 
-Source: https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/
+The functions are pure. Source: https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/
 """
 
 from __future__ import annotations
@@ -22,15 +22,20 @@ _UNITS = {
 
 
 def is_quantity(value: object) -> bool:
+    """Return whether a value is a quantity of Kubernetes, such as ``10Gi``, ``500m`` or 2."""
     return bool(_QUANTITY.fullmatch(str(value)))
 
 
 def is_size(text: str) -> bool:
-    """Check that it is a number of bytes. Kubernetes would also take 500m, as half a byte."""
+    """Return whether a text is a quantity that makes sense as a number of bytes.
+
+    Negative quantities and the units of fractions are refused. Kubernetes would also take ``500m``, as half a byte.
+    """
     return is_quantity(text) and not text.startswith("-") and not text.endswith((*_FRACTIONS,))
 
 
 def _parse(value: object) -> Fraction:
+    """Return the exact value of a quantity, and 0 for None or "", or raise ModuleError if it is invalid."""
     if value in (None, ""):
         return Fraction()
     match = _QUANTITY.fullmatch(str(value))
@@ -40,17 +45,26 @@ def _parse(value: object) -> Fraction:
 
 
 def parse_size(text: str) -> int:
-    """Return this size in bytes, and 0 for an empty text. Raises ModuleError if the text cannot be read."""
+    """Return a size such as ``10Gi`` in bytes, and 0 for an empty text.
+
+    Raises ModuleError if the text is not a quantity.
+    """
     return int(_parse(text))
 
 
 def parse_quantity(value: object) -> float:
-    """Return this quantity in bytes or processors, and 0 for None or "". Raises ModuleError if it cannot be read."""
+    """Return a quantity such as ``512Mi`` or ``500m`` in bytes or processors, and 0 for None or "".
+
+    Raises ModuleError if the value is not a quantity.
+    """
     return float(_parse(value))
 
 
 def has_quantities(observed: object, desired: object) -> bool:
-    """Whether these requests or limits have those. The API server makes 1Gi of 1024Mi."""
+    """Return whether the observed requests or limits have each desired quantity, in whichever notation.
+
+    The API server changes the notation, for example from ``1024Mi`` to ``1Gi``.
+    """
     if not (isinstance(observed, Mapping) and isinstance(desired, Mapping)):
         return False
     pairs = [(value, observed.get(name)) for name, value in desired.items()]

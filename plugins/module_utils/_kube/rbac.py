@@ -1,5 +1,5 @@
 # Private to this collection.
-"""RBAC permissions: expands rules and creates access reviews."""
+"""Describe RBAC permissions, derive them from rules and charts, and turn them into access reviews."""
 
 from __future__ import annotations
 
@@ -37,7 +37,10 @@ Rule = dict[str, list[str]]
 
 @dataclass(frozen=True, order=True)
 class Permission:
-    """A verb on a resource, as in an access review. An empty namespace means the whole cluster."""
+    """Describe the permission for one verb on one resource, as in an access review.
+
+    An empty namespace means the whole cluster, and an empty name means all objects.
+    """
 
     verb: str
     group: str
@@ -54,7 +57,7 @@ class Permission:
         return f"{self.verb} {resource}{named}{where}"
 
     def review(self) -> dict[str, Any]:
-        """The body of a SelfSubjectAccessReview."""
+        """Return the body of a SelfSubjectAccessReview that asks for this permission."""
         fields = {
             "verb": self.verb,
             "group": self.group,
@@ -75,7 +78,7 @@ ALL_PERMISSIONS = Permission("*", "*", "*", "*")
 
 
 def expand_rules(rules: Iterable[Rule]) -> list[Permission]:
-    """Every single permission that these rules grant."""
+    """Return every single permission that these rules of a Role or ClusterRole grant, sorted."""
     return sorted(
         Permission(verb, group, resource.partition("/")[0], resource.partition("/")[2], name)
         for rule in rules
@@ -87,10 +90,11 @@ def expand_rules(rules: Iterable[Rule]) -> list[Permission]:
 
 
 def get_chart_permissions(objects: Iterable[Mapping[str, Any]], namespace: str) -> list[Permission]:
-    """What Helm needs to install and upgrade these rendered objects in a namespace.
+    """Return the permissions that Helm needs to install and upgrade these rendered objects in a namespace.
 
-    Creating a role needs all of its permissions or ``escalate``. A role that aggregates others, such as KubeBlocks'
-    role of database Pods, needs all permissions or ``escalate``. So ``escalate`` is checked, and ``bind`` for bindings.
+    To create a role, a user needs all permissions of that role, or ``escalate``. For a role that aggregates others,
+    such as KubeBlocks' role of database Pods, a user needs all permissions there are, or ``escalate``. So the result
+    has ``escalate`` for roles, and ``bind`` for bindings.
     """
     needed: list[Permission] = []
     for body in objects:
@@ -114,7 +118,10 @@ def get_chart_permissions(objects: Iterable[Mapping[str, Any]], namespace: str) 
 
 
 def guess_plural(kind: str) -> str:
-    """The resource of a kind, by the rule of Kubernetes' own ``UnsafeGuessKindToResource``."""
+    """Return the resource name of a kind, such as ``pods`` for ``Pod``.
+
+    The rule is that of Kubernetes' own ``UnsafeGuessKindToResource``.
+    """
     single = kind.lower()
     if single.endswith("s"):
         return f"{single}es"
@@ -122,7 +129,10 @@ def guess_plural(kind: str) -> str:
 
 
 def deduplicate(permissions: Iterable[Permission]) -> list[Permission]:
-    """Each permission once, without those for a namespace that are also needed for the whole cluster."""
+    """Return these permissions sorted and without duplicates.
+
+    A permission for a namespace is left out if the same permission is listed for the whole cluster.
+    """
     unique = set(permissions)
     return sorted(
         permission
@@ -132,4 +142,5 @@ def deduplicate(permissions: Iterable[Permission]) -> list[Permission]:
 
 
 def make_permissions(group: str, resource: str, verbs: Iterable[str], *, namespace: str = "") -> list[Permission]:
+    """Return a permission for each of these verbs on one resource."""
     return [Permission(verb, group, resource, namespace=namespace) for verb in verbs]

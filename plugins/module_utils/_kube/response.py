@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Reads responses of API servers. One that is too large must not stop the run for the other clusters."""
+"""Read the responses of API servers within limits of size and time.
+
+A response that is too large must not stop the run for the other clusters.
+"""
 
 from __future__ import annotations
 
@@ -12,26 +15,29 @@ from typing import Any
 from .errors import ApiError
 
 _TEMPORARY_ERRORS = (500, 502, 503, 504)
-# Of one object, one page of a list, or the output of one command. Kubernetes stores at most 1.5 MB per object.
+# The limit for one object, one page of a list, or the output of one command. Kubernetes keeps at most 1.5 MB per
+# object.
 MAX_BYTES = 64 * 2**20
 _PART_BYTES = 2**16
-_PAGE, _SMALL_PAGE = 500, 10  # objects
+_PAGE, _SMALL_PAGE = 500, 10  # objects per page
 _LIST_SECONDS = 300.0  # after that, an API server does not continue a list either
 
 
 class ResponseLimitError(Exception):
-    """A response is too large, or a list does not end."""
+    """Report that a response is too large, or that a list does not end."""
 
 
 @dataclass(frozen=True)
 class Response:
+    """Hold an HTTP response that has been read completely."""
+
     status: int
     reason: str | None
     headers: Mapping[str, str]
     data: bytes
 
     def parse_object(self) -> dict[str, Any] | None:
-        """The JSON object in the body. Empty for an empty body, None if it is something else."""
+        """Return the JSON object in the body, an empty dictionary for an empty body, or None for anything else."""
         try:
             body = json.loads(self.data) if self.data else {}
         except (ValueError, RecursionError):
@@ -40,7 +46,10 @@ class Response:
 
 
 def read_response(response: Any) -> Response:
-    """``response``: of urllib3, without its content. Raises ResponseLimitError, and the errors of urllib3."""
+    """Read the body of a response of urllib3 that was requested without its content, and return a Response.
+
+    Raises ResponseLimitError if the body is larger than MAX_BYTES, and passes on the errors of urllib3.
+    """
     data = bytearray()
     for part in response.stream(_PART_BYTES):
         data += part
@@ -52,7 +61,12 @@ def read_response(response: Any) -> Response:
 
 
 def read_pages(read_page: Callable[[dict[str, str]], Any]) -> list[dict[str, Any]]:
-    """All objects of a list. ``read_page``: gets the query of a page. Raises its ApiError, or ResponseLimitError."""
+    """Read a list of the Kubernetes API page by page, and return all its objects.
+
+    ``read_page`` gets the query parameters of one page, and returns that page or None. If a page is too large, smaller
+    pages are requested. Passes on the ApiError of ``read_page``, and raises ResponseLimitError if the list does not
+    end.
+    """
     query, items, end = {"limit": str(_PAGE)}, list[dict[str, Any]](), time.monotonic() + _LIST_SECONDS
     while time.monotonic() < end:
         try:
@@ -73,7 +87,7 @@ def read_pages(read_page: Callable[[dict[str, str]], Any]) -> list[dict[str, Any
 
 
 def read_error_message(data: bytes, default: str | None) -> str:
-    """The message of an API server, from the body of a response."""
+    """Return the message in the body of an API server's error response, or ``default`` if there is none."""
     try:
         return str(json.loads(data)["message"])
     except (ValueError, KeyError, TypeError, RecursionError):
@@ -81,10 +95,11 @@ def read_error_message(data: bytes, default: str | None) -> str:
 
 
 def get_retry_pause(status: int, retry_after: str, *, is_first_read: bool) -> float | None:
-    """Seconds until a request may be repeated, None if it may not.
+    """Return how many seconds to wait before a failed request is repeated, or None if it must not be repeated.
 
-    An API server that is overloaded says when to try again. One that is being replaced does not, nor does its load
-    balancer. Then only reads are repeated, and only once, because the error may be permanent.
+    An API server that is overloaded says in the header Retry-After when to try again. A server that is being replaced
+    does not, nor does its load balancer. Then only reads are repeated, and only once, because the error may be
+    permanent.
     """
     if status != 429 and status < 500:
         return None

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Parses and compares version numbers."""
+"""Parse and compare version numbers."""
 
 from __future__ import annotations
 
@@ -7,23 +7,28 @@ import re
 
 
 def parse_minor(version: str) -> tuple[int, int]:
-    """Major and minor number. (0, 0) if the text is not a version."""
+    """Return the major and the minor number of a version, or (0, 0) if the text is not a version."""
     match = re.match(r"v?(\d+)\.(\d+)", version)
     return (int(match[1]), int(match[2])) if match else (0, 0)
 
 
 def parse_version(version: str) -> tuple[int, ...]:
-    """The numbers of a version such as ``1.0.2``. Empty if it does not begin with three numbers."""
+    """Return the three numbers of a version such as ``1.0.2``, or () if it does not begin with three numbers."""
     match = re.match(r"v?(\d+)\.(\d+)\.(\d+)", version)
     return tuple(map(int, match.groups())) if match else ()
 
 
 def is_full_version(version: str) -> bool:
-    """Whether the version is complete and without ``v``, such as ``1.0.2``, as KubeBlocks' charts and files are
-    named."""
+    """Return whether a version begins with three numbers and has no ``v``, such as ``1.0.2``.
+
+    The names of KubeBlocks' charts and files have the version in this form.
+    """
     return re.match(r"\d+\.\d+\.\d+", version) is not None
 
 
 def supports_ip_mode(version: str) -> bool:
-    """Whether Services support ``ipMode``, so that nodes do not intercept packets to the address of a load balancer."""
+    """Return whether a version of Kubernetes supports ``ipMode`` in Services, as 1.30 and newer do.
+
+    With that field, nodes can be kept from intercepting packets to the address of a load balancer.
+    """
     return parse_minor(version) >= (1, 30)

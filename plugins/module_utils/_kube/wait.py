@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Waits until nothing is missing, and reports progress."""
+"""Poll until nothing is missing any more, and report the progress."""
 
 from __future__ import annotations
 
@@ -16,10 +16,13 @@ def wait_until(
     pause: float = 1.0,
     back_off: bool = False,
 ) -> list[str]:
-    """Call ``find_missing`` until it returns nothing. Returns what is still missing at the timeout.
+    """Call ``find_missing`` until it returns an empty list, or until ``timeout`` seconds have passed.
 
-    A line is displayed whenever the missing items change. With a ``timeout`` of 0 there is one check. ``back_off``: if
-    a check takes longer than the pause, pause for as long as the check took.
+    ``find_missing`` returns texts that say what is still missing. The result is its last list, so an empty result means
+    success, and a timeout raises nothing. With a ``timeout`` of 0 there is one check.
+
+    Whenever the texts change, ``display`` gets a line that begins with ``subject``. Between two checks there are
+    ``pause`` seconds. With ``back_off``, the pause is at least as long as the last check took.
     """
     began, shown = time.monotonic(), list[str]()
     while True:

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Queries every context for the facts that preflight checks. Reads only."""
+"""Query every context for the facts that preflight checks, without changing any object."""
 
 from __future__ import annotations
 
@@ -49,24 +49,28 @@ _OPERATOR_TOKEN_SECONDS = 600  # the shortest lifetime that API servers grant
 
 @dataclass(frozen=True)
 class ContextQuestions:
-    """What to query in one context: its ``plane``, the permissions that this credential needs (checked only if it may
-    not do everything), which facts to read, the operator's ServiceAccount if the user manages it, the address that the
-    operator will use if not the kubeconfig's, and whether this may be the control plane's own cluster."""
+    """Describe what preflight asks one context."""
 
-    plane: str
+    plane: str  # "control" or "data"
+    # Returns the permissions that the credential needs. It is only called if the credential may not do everything.
     get_permissions: Callable[[], Sequence[Permission]]
-    scope: FactScope
-    supplied_account: str = ""
-    server: str = ""
-    may_be_control_plane: bool = False
+    scope: FactScope  # which facts to read
+    supplied_account: str = ""  # the operator's ServiceAccount, if the user manages it
+    server: str = ""  # the address that the operator will use, if it is not that of the kubeconfig
+    may_be_control_plane: bool = False  # whether this data plane may be the control plane's own cluster
 
 
 def query_context(config: ClientConfig, questions: ContextQuestions) -> ContextFacts:
-    """All facts of one context. If it cannot be queried, the result has only ``error`` and ``replaced_entries``."""
+    """Read all facts of one context, from its kubeconfig and from its cluster.
+
+    If the context is unusable or its first requests fail, the result has only ``error`` and ``replaced_entries``. A
+    later failure raises ApiError, and an invalid record of contexts raises ModuleError.
+    """
     return {**_query_cluster(config, questions), "replaced_entries": find_replaced_entries(config)}
 
 
 def _query_cluster(config: ClientConfig, questions: ContextQuestions) -> ContextFacts:
+    """Read the facts of the cluster that a context leads to, or return only ``error`` if it cannot be reached."""
     try:
         client = Client(config)
     except ApiError as problem:
@@ -95,8 +99,7 @@ def _query_cluster(config: ClientConfig, questions: ContextQuestions) -> Context
 
 
 def _unless_forbidden(read: Callable[[], dict[str, Any]], forbidden: list[str]) -> dict[str, Any]:
-    """The result of ``read``. If the credential may not read it, the missing permission is added to ``forbidden``
-    instead."""
+    """Return the result of ``read``, or add the missing permission to ``forbidden`` and return no facts."""
     try:
         return read()
     except ApiError as problem:
@@ -107,8 +110,11 @@ def _unless_forbidden(read: Callable[[], dict[str, Any]], forbidden: list[str]) 
 
 
 def _query_operator_account(client: Client, scope: FactScope, account: str) -> dict[str, Any]:
-    """The missing and excessive permissions of a ServiceAccount that the user manages, and whether its tokens can be
-    renewed, checked with a short-lived token of that account."""
+    """Check the permissions of the operator's ServiceAccount that the user manages, with a short-lived token.
+
+    The result has ``account``, ``exists``, the missing permissions in ``denied``, the needless ones in ``excess``, and
+    ``denied_renewal``, which is the missing permission to renew its tokens or "".
+    """
     namespace = scope.namespace
     result: dict[str, Any] = {
         "account": f"{namespace}/{account}",
@@ -134,7 +140,11 @@ def _query_operator_account(client: Client, scope: FactScope, account: str) -> d
 
 
 def find_crd_problems(source: str, facts: Mapping[str, ContextFacts]) -> list[dict[str, str]]:
-    """Why the CRDs cannot be read. They are only read if the control plane does not have them yet."""
+    """Return a problem for ``check_tools`` if the CRDs cannot be read from a file, directory or URL.
+
+    The CRDs are only parsed or downloaded if the control plane has responded and does not have this version of them
+    yet. A problem has ``kind``, ``what`` and ``message``.
+    """
     applied = [context_facts["crd_version"] for context_facts in facts.values() if "crd_version" in context_facts]
     try:
         if source and applied and get_crd_version(source) not in applied:
@@ -145,7 +155,10 @@ def find_crd_problems(source: str, facts: Mapping[str, ContextFacts]) -> list[di
 
 
 def render_all_charts(params: Mapping[str, Any]) -> dict[str, RenderedCharts]:
-    """The charts of each plane. Those of the data planes are rendered only if one has load balancers to configure."""
+    """Render the charts in the options of preflight with helm, and return them under ``control`` and ``data``.
+
+    ``data`` is only there if a context has address pools, and so has load balancers to configure.
+    """
     namespaces = {"control": params["operator_namespace"]}
     if any(context.get("pools") for context in params["contexts"]):
         namespaces["data"] = params["load_balancer_namespace"]
@@ -159,6 +172,11 @@ def render_all_charts(params: Mapping[str, Any]) -> dict[str, RenderedCharts]:
 
 
 def query_all_contexts(params: Mapping[str, Any], rendered: Mapping[str, RenderedCharts]) -> dict[str, ContextFacts]:
+    """Query all contexts at once, and return their facts by the name of the host, in the order of the inventory.
+
+    ``rendered`` is the result of ``render_all_charts``. A context that fails or misses the deadline has an ``error`` in
+    place of its facts.
+    """
     contexts = Contexts(params, by="name")
 
     def query(name: str) -> ContextFacts:
@@ -178,10 +196,11 @@ def query_all_contexts(params: Mapping[str, Any], rendered: Mapping[str, Rendere
 def skip_marked(
     contexts: Sequence[Mapping[str, Any]], facts_by_name: Mapping[str, ContextFacts]
 ) -> dict[str, ContextFacts]:
-    """Replace the facts of contexts that are marked as unavailable.
+    """Return the facts of all contexts, with a note ``skipped`` in place of those of each marked data plane.
 
     A context that may be the control plane's own cluster is not skipped, because it must not be marked. Neither is a
-    new cluster in place of one that is gone for good, because it has to be prepared before the mark can be removed.
+    new cluster in place of one that is gone for good, if it responds, because it has to be prepared before the mark can
+    be removed.
     """
     control = next((facts for facts in facts_by_name.values() if "marked" in facts), ContextFacts())
     marked, marks, record = control.get("marked", []), control.get("marks", {}), control.get("record") or {}
@@ -205,6 +224,7 @@ def skip_marked(
 def _make_questions(
     context: Mapping[str, Any], params: Mapping[str, Any], rendered: Mapping[str, RenderedCharts]
 ) -> ContextQuestions:
+    """Decide from the options of preflight which facts to read and which permissions to check in one context."""
     namespace, manages_access = params["operator_namespace"], params["manage_access"]
     databases = [database["namespace"] for database in params["databases"]]
     dependents = [database["namespace"] for database in params["databases"] if database["etcd"]]
@@ -246,6 +266,7 @@ def _make_questions(
 
 
 def _make_scope(context: Mapping[str, Any], params: Mapping[str, Any], charts: RenderedCharts) -> FactScope:
+    """Decide from the options of preflight which facts to read in one context."""
     of_operator = get_pull_secrets(params["operator_values"]) if context["plane"] == "control" else []
     has_cilium = bool(make_mesh_config(context).id) and is_managed(context)
     installed = {
@@ -269,11 +290,13 @@ def _make_scope(context: Mapping[str, Any], params: Mapping[str, Any], charts: R
 
 
 def _has_load_balancers(context: Mapping[str, Any], params: Mapping[str, Any]) -> bool:
+    """Return whether a context has address pools, or needs load balancers for clients or for members."""
     is_for_clients = (context.get("clients") or {}).get("exposure") == LOAD_BALANCER
     return bool(context.get("pools")) or is_for_clients or has_balanced_members(params["databases"])
 
 
 def _get_mesh_permissions(context: Mapping[str, Any], params: Mapping[str, Any]) -> list[Permission]:
+    """Return the permissions that a context needs for the mesh, or none if it is not part of the mesh."""
     if not make_mesh_config(context).id:
         return []
     return get_mesh_permissions(NAMESPACE, manage=is_managed(context), with_job=params["mesh_certificates"] == CERTGEN)

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Reads the facts of a cluster: nodes, storage, namespaces, and existing objects of KubeBlocks."""
+"""Read the facts of one cluster for preflight: nodes, storage, namespaces and existing objects of KubeBlocks."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ from .pods import (
 )
 
 _DEFAULT_CLASS = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
-# Older clouds only have the second one.
+# The labels of a node for its zone and region. Older clouds only set the second label of each pair.
 _ZONE = ("topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone")
 _REGION = ("topology.kubernetes.io/region", "failure-domain.beta.kubernetes.io/region")
 # Starts of the names of Pods that serve Services of type LoadBalancer.
@@ -62,27 +62,29 @@ _BACKEND = ("clusterid", "server", "monitors", "endpoint", "portal", "portals", 
 
 @dataclass(frozen=True)
 class FactScope:
-    """Which facts to read: the operator's namespace, its Secret of contexts, databases (``namespace``, ``name``), the
-    operator's release, the imagePullSecrets of this plane, whether to compare the content of the CRDs, whether to look
-    for other load balancer controllers, the charts of the control plane, an image for members, the settings of all
-    Pods, and the namespaces of MetalLB and Cilium if they are installed."""
+    """Describe which facts preflight reads from one cluster, and for which objects."""
 
-    namespace: str
-    secret: str
-    databases: Sequence[Mapping[str, str]]
-    release: str
-    pull_secrets: Sequence[str]
-    crd_content: bool = False
-    load_balancers: bool = False
-    charts: RenderedCharts = field(default_factory=RenderedCharts)
-    member_image: str = "etcd"
-    pod_settings: Mapping[str, Any] = field(default_factory=dict)
-    chart_namespaces: Sequence[str] = ()
-    line: Line = CURRENT
+    namespace: str  # the operator's namespace
+    secret: str  # the Secret with the operator's kubeconfig and tokens
+    databases: Sequence[Mapping[str, str]]  # the entries of the option databases, each with namespace and name
+    release: str  # the operator's Helm release
+    pull_secrets: Sequence[str]  # the names of the imagePullSecrets that this cluster needs
+    crd_content: bool = False  # whether the content of the CRDs is compared, and not only their names
+    load_balancers: bool = False  # whether to look for other controllers of load balancers
+    charts: RenderedCharts = field(default_factory=RenderedCharts)  # the charts of the control plane
+    member_image: str = "etcd"  # the image that the Pods of a database have in a dry run
+    pod_settings: Mapping[str, Any] = field(default_factory=dict)  # the user's settings for all Pods
+    chart_namespaces: Sequence[str] = ()  # the namespaces of MetalLB and Cilium, if this collection installs them
+    line: Line = CURRENT  # the requested release series of KubeBlocks
 
 
 def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
-    """KubeBlocks' CRDs and ClusterRole, storage, nodes, namespaces, and objects with the labels of the databases."""
+    """Read the facts of a data plane, and return them under the keys of ContextFacts.
+
+    The facts cover KubeBlocks' CRDs and ClusterRole, namespaces, objects with the labels of the databases, dry runs of
+    Pods, storage, nodes, networks and load balancers. Parts that the credential may not read are listed in ``unseen``.
+    Any other ApiError is raised.
+    """
     return _read_parts(
         {
             "CRDs": lambda: _read_foreign_crds(client, scope),
@@ -103,6 +105,7 @@ def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
 
 
 def _read_pods(client: Client, scope: FactScope) -> dict[str, Any]:
+    """Read whether a data plane accepts the Pods of the databases, and has their pull Secrets and PriorityClass."""
     namespaces = [scope.namespace, *(database["namespace"] for database in scope.databases)]
     return {
         "pods": [read_member_pods(client, each, scope.member_image, scope.pod_settings) for each in scope.databases],
@@ -113,7 +116,12 @@ def _read_pods(client: Client, scope: FactScope) -> dict[str, Any]:
 
 
 def read_control_plane(client: Client, scope: FactScope) -> dict[str, Any]:
-    """The record of contexts, Helm releases, the Clusters of the databases, and the operator's tokens and Secrets."""
+    """Read the facts of the control plane, and return them under the keys of ContextFacts.
+
+    The facts cover the records of contexts and CRDs, Helm releases, the operator with its marks, tokens and Secrets,
+    the Clusters, nodes and networks. Parts that the credential may not read are listed in ``unseen``. Any other
+    ApiError is raised, and ModuleError if the record of contexts is invalid.
+    """
     secrets = f"/api/v1/namespaces/{scope.namespace}/secrets"
     namespaces = [scope.namespace, *scope.chart_namespaces]
     return _read_parts(
@@ -150,7 +158,7 @@ def read_control_plane(client: Client, scope: FactScope) -> dict[str, Any]:
 
 
 def _read_parts(parts: Mapping[str, Callable[[], dict[str, Any]]]) -> dict[str, Any]:
-    """Read each part separately. Parts that the credential may not read are listed in ``unseen``."""
+    """Call each function, merge the facts that they return, and list in ``unseen`` the parts that are forbidden."""
     facts: dict[str, Any] = {"unseen": []}
     for name, read_part in parts.items():
         try:
@@ -163,12 +171,18 @@ def _read_parts(parts: Mapping[str, Callable[[], dict[str, Any]]]) -> dict[str, 
 
 
 def _read_namespaces(client: Client, scope: FactScope) -> dict[str, Any]:
+    """Read the phases of the namespaces of a data plane, and the UID of the control plane that it belongs to."""
     namespace = client.get(f"/api/v1/namespaces/{scope.namespace}")
     phases = _read_namespace_phases(client, scope, {scope.namespace: namespace})
     return {"named_control_plane": get_control_plane_uid(namespace), "namespaces": phases}
 
 
 def _read_releases(client: Client, namespace: str) -> list[dict[str, Any]]:
+    """List the Helm releases of a namespace, each with whether a run of this collection has left or is changing it.
+
+    ``interrupted`` says that a killed run has left the release. ``in_progress`` is None, or has the ``run`` that holds
+    the Lease and the Lease's ``minutes``.
+    """
     now, lease = datetime.datetime.now(datetime.UTC), read_lease(client, namespace)
     interrupted = find_interrupted_releases(lease, now, str(get_run_id()))
     holder = get_lease_holder(lease, now)
@@ -185,6 +199,7 @@ def _read_releases(client: Client, namespace: str) -> list[dict[str, Any]]:
 
 
 def _read_operator(client: Client, scope: FactScope) -> dict[str, Any]:
+    """Read the marks, the settings of the operator's Pods, and whether the control plane accepts such Pods."""
     deployments = list_operator_deployments(client, scope.namespace, scope.release)
     return {
         **read_mark_state(client, scope.namespace, deployments),
@@ -194,16 +209,21 @@ def _read_operator(client: Client, scope: FactScope) -> dict[str, Any]:
 
 
 def _read_credentials(secret: Mapping[str, Any] | None) -> dict[str, Any]:
+    """Return the lifetimes of the ``tokens`` and the text of the ``kubeconfig`` in the operator's Secret."""
     values = decode_secret(secret)
     return {"tokens": get_token_lifetimes(values), "kubeconfig": values.get("kubeconfig", "")}
 
 
 def get_database_key(database: Mapping[str, str]) -> str:
-    """The name of a database in facts and findings."""
+    """Return the name that a database has in facts and findings: ``namespace/name``, such as ``postgresql/db``."""
     return f"{database['namespace']}/{database['name']}"
 
 
 def _read_namespace_phases(client: Client, scope: FactScope, known_namespaces: Mapping[str, Any]) -> dict[str, str]:
+    """Return the phase of each existing namespace of the operator and the databases, by name.
+
+    The Namespace objects in ``known_namespaces`` are not read again.
+    """
     names = sorted({scope.namespace, *(database["namespace"] for database in scope.databases)})
     namespaces = {
         name: known_namespaces[name] if name in known_namespaces else client.get(f"/api/v1/namespaces/{name}")
@@ -213,12 +233,16 @@ def _read_namespace_phases(client: Client, scope: FactScope, known_namespaces: M
 
 
 def _read_pod_role(client: Client) -> list[Any] | None:
+    """Read the rules of the ClusterRole of database Pods, or return None if that role does not exist."""
     role = client.get(f"/apis/rbac.authorization.k8s.io/v1/clusterroles/{POD_ROLE}")
     return None if role is None else role.get("rules") or []
 
 
 def _read_cluster(client: Client, database: Mapping[str, str]) -> dict[str, Any] | None:
-    """Placement, components and replicas of a Cluster. None if it does not exist."""
+    """Read the Cluster of a database and return a summary, or None if the Cluster does not exist.
+
+    The summary has ``placement``, and by component ``replicas`` and ``instance_api`` (whether that API is enabled).
+    """
     cluster = client.get(cluster_path(database["namespace"], database["name"]))
     if cluster is None:
         return None
@@ -232,7 +256,7 @@ def _read_cluster(client: Client, database: Mapping[str, str]) -> dict[str, Any]
 
 
 def _list_labelled_objects(client: Client, database: Mapping[str, str]) -> list[str]:
-    """Pods, PersistentVolumeClaims and Services with the labels of this database."""
+    """List the Pods, PersistentVolumeClaims and Services with the labels of a database, such as ``Pod etcd-0``."""
     labels = f"app.kubernetes.io/managed-by=kubeblocks,app.kubernetes.io/instance={database['name']}"
     root = f"/api/v1/namespaces/{database['namespace']}"
     return [
@@ -243,7 +267,7 @@ def _list_labelled_objects(client: Client, database: Mapping[str, str]) -> list[
 
 
 def _read_crds(client: Client, scope: FactScope) -> dict[str, str]:
-    """KubeBlocks' CRDs: name → SHA-256 of their versions, or empty if the content is not compared."""
+    """Map the name of each CRD of KubeBlocks to the SHA-256 of its versions, or to "" if content is not compared."""
     path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
     crds = client.list(path, metadata_only=not scope.crd_content)
     kubeblocks_crds = sorted((crd for crd in crds if crd["metadata"]["name"].endswith(".kubeblocks.io")), key=_get_name)
@@ -251,7 +275,10 @@ def _read_crds(client: Client, scope: FactScope) -> dict[str, str]:
 
 
 def _read_foreign_crds(client: Client, scope: FactScope) -> dict[str, Any]:
-    """``line``: is only known from the CRD of stubs, which is left out."""
+    """Return KubeBlocks' CRDs in a data plane as ``crds``, unless the only one is our own CRD for stubs.
+
+    In that case the result also has ``line``, because only the CRD for stubs shows the release series of a data plane.
+    """
     crds = _read_crds(client, scope)
     if [*crds] == [CRD["metadata"]["name"]] and has_own_crd(client):
         return {"crds": {}, "line": client.line.name}
@@ -259,14 +286,17 @@ def _read_foreign_crds(client: Client, scope: FactScope) -> dict[str, Any]:
 
 
 def _get_name(body: Mapping[str, Any]) -> str:
+    """Return the name in the metadata of an object."""
     return str(body["metadata"]["name"])
 
 
 def _hash(value: Any) -> str:
+    """Return the SHA-256 of a value as JSON with sorted keys."""
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()
 
 
 def _read_storage(client: Client) -> dict[str, Any]:
+    """Read the StorageClasses with their provisioners and storage systems, and the CSI drivers of a cluster."""
     classes = client.list("/apis/storage.k8s.io/v1/storageclasses")
     drivers = client.list("/apis/storage.k8s.io/v1/csidrivers", metadata_only=True)
     defaults = [
@@ -283,8 +313,11 @@ def _read_storage(client: Client) -> dict[str, Any]:
 
 
 def get_storage_backend(storage_class: Mapping[str, Any]) -> str:
-    """The storage system behind a StorageClass, from its provisioner and parameters. Empty if they do not identify
-    it."""
+    """Return a text that identifies the storage system behind a StorageClass, or "" if nothing identifies it.
+
+    The text consists of the provisioner and of parameters such as the server, so it is equal in clusters that share the
+    system.
+    """
     parameters = {key.lower(): value for key, value in (storage_class.get("parameters") or {}).items()}
     named = [
         f"{key}={parameters[key]}"
@@ -295,13 +328,16 @@ def get_storage_backend(storage_class: Mapping[str, Any]) -> str:
 
 
 def _is_cluster_independent(key: str, value: str) -> bool:
-    """Whether a parameter identifies the same storage in every cluster. Services of the cluster do not, and neither
-    does Rook's clusterID, which is a namespace instead of a UUID."""
+    """Return whether a parameter of a StorageClass would mean the same storage in every cluster.
+
+    The name of a Service does not. Neither does Rook's clusterID, which is a namespace instead of a UUID.
+    """
     cluster_local = ".svc" in value
     return not cluster_local and (key != "clusterid" or bool(re.fullmatch(r"[0-9a-f-]{32,36}", value.lower())))
 
 
 def _read_nodes(client: Client) -> dict[str, Any]:
+    """Read the Nodes of a cluster, and summarize their networks, providers, machines, zones and capacity."""
     nodes = client.list("/api/v1/nodes")
     infos = [node["status"]["nodeInfo"] for node in nodes]
     return {
@@ -325,21 +361,26 @@ def _read_nodes(client: Client) -> dict[str, Any]:
 
 
 def get_zone(node: Mapping[str, Any]) -> str:
-    """The zone of a node, with its region if the zone alone can be anywhere, such as ``0`` and ``1`` in Azure. Empty if
-    it is unknown."""
+    """Return the zone of a Node from its labels, or "" if the zone is unknown.
+
+    The form is ``region/zone`` if the zone alone could be anywhere, such as the zones ``0`` and ``1`` in Azure.
+    """
     labels = node["metadata"].get("labels")
     zone, region = _get_first(labels, _ZONE), _get_first(labels, _REGION)
     return f"{region}/{zone}" if zone and region and not zone.startswith(region) else zone
 
 
 def _get_first(values: Mapping[str, str] | None, names: Sequence[str]) -> str:
-    """The first of these labels or annotations that exists."""
+    """Return the value of the first of these labels or annotations that is set, or "" if none is."""
     return next((value for name in names if (value := (values or {}).get(name))), "")
 
 
 def _read_load_balancers(client: Client) -> dict[str, Any]:
-    """Cilium's own address pools, the namespaces of a MetalLB that this collection did not install, and whether
-    kube-proxy leaves the addresses of Services to MetalLB."""
+    """Read what already serves load balancers in a cluster, and so could conflict with our MetalLB.
+
+    The result has Cilium's own address pools, other controllers, the namespaces of a MetalLB that this collection did
+    not install, and whether kube-proxy leaves the addresses of Services to MetalLB.
+    """
     paths = [f"/apis/cilium.io/{version}/ciliumloadbalancerippools" for version in ("v2", "v2alpha1")]
     pools = [pool for path in paths for pool in client.list(path, metadata_only=True)]
     controllers = [
@@ -363,7 +404,10 @@ def _read_load_balancers(client: Client) -> dict[str, Any]:
 
 
 def _serves_load_balancers(client: Client, pod: Mapping[str, Any]) -> bool:
-    """kube-vip may also serve the address of the API server alone."""
+    """Return whether the Pod of a known load balancer controller serves Services.
+
+    Only kube-vip may not, because it can also serve the address of the API server alone.
+    """
     if not _get_name(pod).startswith("kube-vip") or "cloud-provider" in _get_name(pod):
         return True
     body = client.get(f"/api/v1/namespaces/{pod['metadata']['namespace']}/pods/{_get_name(pod)}") or {}
@@ -373,13 +417,17 @@ def _serves_load_balancers(client: Client, pod: Mapping[str, Any]) -> bool:
 
 
 def _is_in_use(client: Client, namespace: str) -> bool:
-    """Whether this collection installs MetalLB in a namespace."""
+    """Return whether a namespace has the label that shows that this collection installs MetalLB in it."""
     labels = (client.get(f"/api/v1/namespaces/{namespace}") or {}).get("metadata", {}).get("labels") or {}
     return "kubeblocks.multicluster/in-use" in labels
 
 
 def _is_arp_strict(config_map: Mapping[str, Any]) -> bool:
-    """Only IPVS answers for the addresses of all Services. Without this ConfigMap, there may be no kube-proxy."""
+    """Return False if the ConfigMap of kube-proxy selects IPVS without ``strictARP``, and True otherwise.
+
+    Only IPVS answers ARP requests for the addresses of all Services. Without this ConfigMap, there may be no
+    kube-proxy.
+    """
     try:
         config: dict[str, Any] = next(iter(parse_yaml((config_map.get("data") or {}).get("config.conf", ""))), {})
     except ValueError:

@@ -1,8 +1,9 @@
 # Private to this collection.
-"""Checks from inside the clusters whether a Pod of the control plane reaches the data planes, and how long round trips
-between the data planes take.
+"""Test the network from inside the clusters, for preflight.
 
-Running members are used if there are any, else short-lived Pods.
+A Pod in the control plane checks that it reaches the API servers of the data planes, and each data plane measures the
+round trips to the others. A data plane uses a running member of an etcd if it has one. Otherwise a probe, which is a
+short-lived Pod, is created.
 """
 
 from __future__ import annotations
@@ -45,15 +46,14 @@ _MISSING_PERMISSIONS = "permissions are missing"
 
 @dataclass(frozen=True)
 class ProbeSettings:
-    """Settings of the probe Pods in one context, whether Pods may be created, and the databases (``namespace``,
-    ``name``) whose running members can be used instead."""
+    """Hold the settings for the probes that preflight runs in one context."""
 
     namespace: str
-    image: str
-    round_trip_image: str
+    image: str  # an image with kubectl, for the probe in the control plane
+    round_trip_image: str  # an image with Bash, for the probes in the data planes
     pod_settings: Mapping[str, Any]
-    may_make_pods: bool
-    databases: Sequence[Mapping[str, str]]
+    may_make_pods: bool  # false in check mode
+    databases: Sequence[Mapping[str, str]]  # namespace and name of each database whose members can replace a probe
 
 
 def query_from_inside(
@@ -63,9 +63,14 @@ def query_from_inside(
     *,
     may_make_pods: bool,
 ) -> dict[str, dict[str, Any]]:
-    """Query every context that responded, all at once, if this is enabled. ``findings``: the findings so far.
+    """Test the network from a Pod in every context that has responded, all at once, and return the results.
 
-    Returns name → ``method`` (probe, member, no_answer or not_checked) with ``reached``, ``round_trips`` or ``reason``.
+    The result is empty if the option ``in_cluster`` does not ask for the test. Otherwise it maps the name of each host
+    to a ``method``: ``probe`` or ``member`` with ``reached`` (control plane) or ``round_trips`` (data plane),
+    ``no_answer`` with ``reason`` and ``problem``, or ``not_checked`` with ``reason`` and perhaps ``denied``.
+
+    Temporary Jobs are created if ``may_make_pods`` is true. Nothing is tested if the record of contexts could not be
+    read, or if the ``findings`` so far doubt the identity of a cluster.
     """
     contexts = Contexts(params, by="name")
     available = {name: entry for name, entry in contexts.items() if facts[name].get("api_endpoint")}
@@ -106,7 +111,10 @@ def query_from_inside(
 
 
 def _find_obstacle(facts: ContextFacts) -> str:
-    """Why no Pod of a cluster can be queried. Empty if one can. Without a network no node is Ready yet."""
+    """Return why no Pod in a cluster can be queried, or "" if one can.
+
+    In a cluster that has no network plugin yet, no node is Ready.
+    """
     if facts["denied"]:
         return _MISSING_PERMISSIONS
     if not facts.get("boot_ids"):
@@ -117,8 +125,9 @@ def _find_obstacle(facts: ContextFacts) -> str:
 def _make_settings(
     params: Mapping[str, Any], facts: ContextFacts, pod_settings: PodSettings, *, may_make_pods: bool
 ) -> ProbeSettings:
+    """Return the settings of the probes in one context, in the operator's namespace or else in ``default``."""
     operator_namespace = params["operator_namespace"]
-    exists = facts.get("namespaces", {}).get(operator_namespace) == "Active"  # does not exist before the first run
+    exists = facts.get("namespaces", {}).get(operator_namespace) == "Active"  # it is missing before the first run
     return ProbeSettings(
         namespace=operator_namespace if exists else "default",
         image=params["probe_image"],
@@ -130,14 +139,18 @@ def _make_settings(
 
 
 def _make_failure(image: str, message: str, kind: str = "no_answer") -> dict[str, Any]:
+    """Return the result for a context from which no answer has come, with the ``problem`` to report."""
     return {"method": "no_answer", "reason": message, "problem": {"kind": kind, "image": image, "message": message}}
 
 
 def _query_control_plane(
     client: Client, settings: ProbeSettings, endpoints: Mapping[str, Mapping[str, str]]
 ) -> dict[str, Any]:
-    """``reached``: data plane's context → error, empty if it was reached. ``endpoints``: context → ``server``,
-    ``ca``."""
+    """Run a probe in the control plane that tries to reach the API server of each data plane.
+
+    ``endpoints`` maps each context to its ``server`` and ``ca``. If the probe answers, ``reached`` in the result maps
+    each context to its error, or to "" if it was reached.
+    """
     if not endpoints:
         return {"method": "not_checked", "reason": "no data plane responded"}
     command = ["sh", "-c", f"{{ {REACH_SCRIPT} }} > /dev/termination-log"]
@@ -153,8 +166,11 @@ def _query_control_plane(
 
 
 def _query_data_plane(client: Client, settings: ProbeSettings, servers: Mapping[str, str]) -> dict[str, Any]:
-    """``round_trips``: data plane's context → milliseconds of each attempt. ``servers``: addresses of the other data
-    planes."""
+    """Time TCP connections from a Pod of one data plane to the API servers of the other data planes.
+
+    ``servers`` maps their contexts to URLs. If the Pod answers, ``round_trips`` in the result maps each context to the
+    milliseconds of each attempt.
+    """
     environment = make_connect_environment({context: split_server(server) for context, server in servers.items()})
     member = _find_member(client, settings.databases)
     if member:
@@ -172,6 +188,7 @@ def _query_data_plane(client: Client, settings: ProbeSettings, servers: Mapping[
 
 
 def _run_probe(client: Client, settings: ProbeSettings, probe: ProbePod) -> dict[str, Any]:
+    """Run a probe if that is permitted, and return its answer as ``text``, or else a result with a ``reason``."""
     if not settings.may_make_pods:
         return {"method": "not_checked", "reason": "check mode creates no Pods"}
     missing = find_missing_permissions(client, lambda: get_probe_permissions(settings.namespace))
@@ -184,7 +201,7 @@ def _run_probe(client: Client, settings: ProbeSettings, probe: ProbePod) -> dict
 
 
 def _find_member(client: Client, databases: Sequence[Mapping[str, str]]) -> tuple[str, str] | None:
-    """Namespace and name of a member's running Pod."""
+    """Return the namespace and the name of a running Pod of an etcd among these databases, or None."""
     for database in databases:
         for pod in list_member_pods(client, database["namespace"], database["name"], _CONTAINER):
             if get_pod_phase(pod, _CONTAINER) == "Running":

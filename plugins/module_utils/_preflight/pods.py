@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Asks API servers, by a dry run, whether Pods like the operator's and the members' may be created in their namespaces,
-and lists NetworkPolicies. Nothing is created."""
+"""Ask API servers by dry runs whether the Pods of the operator and the databases may be created.
+
+The module also lists the NetworkPolicies and quotas of their namespaces. Nothing is created.
+"""
 
 from __future__ import annotations
 
@@ -23,17 +25,19 @@ from .rules.scheduling import OPENSHIFT_RULE
 
 _OPENSHIFT = "security.openshift.io"
 _ENFORCED_LEVEL = "pod-security.kubernetes.io/enforce"
-# They are created together with the operator. The API server would refuse a Pod without them.
+# These fields of a Pod name objects that the operator's chart creates. The API server would refuse the dry run while
+# those objects are missing.
 _CREATED_BY_CHART = ("priorityClassName", "serviceAccountName")
 
 
 def read_operator_pods(
     client: Client, namespace: str, deployments: list[dict[str, Any]], charts: RenderedCharts
 ) -> dict[str, Any]:
-    """``owner``, ``namespace``, ``labels``, ``running``, ``spec``, ``refusal`` (the API server's words) and
-    ``policies`` (NetworkPolicies).
+    """Try the operator's Pod in a dry run, and return the facts that the checks of Pods need.
 
-    Before the first installation, the chart tells what the Pods look like.
+    The keys are ``owner``, ``namespace``, ``labels``, ``spec``, ``running`` (whether all Deployments have Pods),
+    ``refusal`` (the API server's words, or "") and ``policies`` (the NetworkPolicies of the namespace). Before the
+    first installation there are no ``deployments``, and the template of the Pod comes from the chart. Raises ApiError.
     """
     has_pods = bool(deployments) and all(body["status"].get("replicas") for body in deployments)
     deployment = next(iter(deployments or charts.find_objects("Deployment")), None)
@@ -55,8 +59,15 @@ def read_operator_pods(
 def read_member_pods(
     client: Client, database: Mapping[str, Any], image: str, settings: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """The same for the members of a database. Also ``spec``, ``others`` (the ``kind``, ``labels``, ``specs`` and
-    ``refusal`` of its other Pods) and ``quotas``. ``settings``: of all Pods."""
+    """Try each kind of Pod of one database in a dry run, and return the facts that the checks of Pods need.
+
+    ``database`` is an entry of the option ``databases``, and ``settings`` are the user's settings for all Pods.
+
+    The result has ``owner`` (``namespace/name``), ``engine``, ``namespace``, the namespace's ``policies`` and
+    ``quotas``, and ``proxy_ports`` by direction. ``labels``, ``spec``, ``ports`` and ``refusal`` (the API server's
+    words, or "") describe a member. ``others`` has ``kind``, ``labels``, ``specs`` and ``refusal`` for the proxies, the
+    keepers and the temporary Pods. Raises ApiError.
+    """
     engine = next(each for each in ENGINES if each.name == database["engine"])
     namespace, labels = database["namespace"], Database(database["namespace"], database["name"], engine.name).labels
     member = make_template(engine.make_pod_spec(image, database["resources"]), settings, {"labels": labels})
@@ -96,7 +107,10 @@ def read_member_pods(
 
 
 def list_missing_secrets(client: Client, namespaces: Iterable[str], names: Sequence[str]) -> list[str]:
-    """As namespace/name. Not those that the credential may not read."""
+    """Return as ``namespace/name`` each of these Secrets that is missing in one of these namespaces.
+
+    A Secret that the credential may not read does not count as missing.
+    """
 
     def is_missing(namespace: str, name: str) -> bool:
         return bool(_unless_forbidden(lambda: client.get(f"/api/v1/namespaces/{namespace}/secrets/{name}") is None))
@@ -105,12 +119,18 @@ def list_missing_secrets(client: Client, namespaces: Iterable[str], names: Seque
 
 
 def find_missing_priority_class(client: Client, name: str) -> str:
+    """Return ``name`` if no PriorityClass has this name, and "" if one has or the credential may not read it."""
     path = f"/apis/scheduling.k8s.io/v1/priorityclasses/{name}"
     return name if name and _unless_forbidden(lambda: client.get(path) is None) else ""
 
 
 def list_assigned_namespaces(client: Client, namespaces: Iterable[str]) -> list[str]:
-    """Those in which OpenShift chooses the user IDs. A dry run would only show the rights of this credential."""
+    """Return those of these namespaces in which OpenShift would choose the user IDs of Pods.
+
+    A namespace is listed unless a SubjectAccessReview shows that its ServiceAccounts may use the
+    SecurityContextConstraints ``nonroot-v2``. A dry run would only show the rights of this credential. The list is
+    empty if the cluster is not OpenShift.
+    """
     if not _unless_forbidden(lambda: client.get(f"/apis/{_OPENSHIFT}")):
         return []
 
@@ -130,7 +150,11 @@ def list_assigned_namespaces(client: Client, namespaces: Iterable[str]) -> list[
 
 
 def find_refusal(client: Client, namespace: str, template: Mapping[str, Any]) -> str:
-    """Why the API server would not create such a Pod. Empty if it would, or if the namespace does not exist yet."""
+    """Create a Pod from this template in a dry run, and return why the API server refuses it.
+
+    The result is "" if the Pod is accepted, if the namespace does not exist yet, or if the error does not mean that
+    such a Pod can never be created. Raises ApiError if the server does not respond.
+    """
     metadata = {**template["metadata"], "name": "kubeblocks-multicluster-check"}
     body = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]}
     try:
@@ -138,25 +162,30 @@ def find_refusal(client: Client, namespace: str, template: Mapping[str, Any]) ->
     except ApiError as problem:
         if not problem.status:
             raise
-        if "cannot create resource" in problem.reason:  # then only the namespace can tell
+        if "cannot create resource" in problem.reason:  # the user may not create Pods, so only labels can tell
             return _read_restriction(client, namespace)
         return problem.reason if is_refusal(problem.status, problem.reason) else ""
     return ""
 
 
 def _read_restriction(client: Client, namespace: str) -> str:
+    """Return a reason for refusal if the labels of a namespace enforce PodSecurity ``restricted``, and else ""."""
     body = _unless_forbidden(lambda: client.get(f"/api/v1/namespaces/{namespace}"))
     labels = body["metadata"].get("labels") or {} if body else {}
     return "it enforces PodSecurity restricted" if labels.get(_ENFORCED_LEVEL) == "restricted" else ""
 
 
 def _list_policies(client: Client, namespace: str) -> list[dict[str, Any]]:
+    """List the NetworkPolicies of a namespace, or none if the credential may not read them."""
     path = f"/apis/networking.k8s.io/v1/namespaces/{namespace}/networkpolicies"
     return _unless_forbidden(lambda: client.list(path)) or []
 
 
 def _unless_forbidden(read: Callable[[], Any]) -> Any:
-    """None if the credential may not read it. Another check reports the permissions that the roles need."""
+    """Return the result of ``read``, or None if the API server forbids the request.
+
+    Another check reports the permissions that the Ansible roles need.
+    """
     try:
         return read()
     except ApiError as problem:

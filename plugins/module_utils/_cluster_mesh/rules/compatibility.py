@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Checks clusters that already have a network plugin, a Cilium with other settings, or a CA. Pure functions."""
+"""Check that the mesh fits what the clusters already have: a network plugin, a Cilium, a CA and nodes.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -18,9 +21,12 @@ _ARCHITECTURES = ("amd64", "arm64")
 
 
 def check_existing_clusters(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
-    """``clusters``: context → ``cni`` (other network plugins), ``cilium`` (None, or its ``config`` from the ConfigMap
-    and its chart ``version``, empty without a Helm release), ``node_ports`` (port → Service), ``kernels`` and
-    ``architectures`` of its nodes."""
+    """Return findings for whatever keeps Cilium from being installed or updated as configured in each cluster.
+
+    ``clusters`` maps each host to ``cni`` (other network plugins), ``cilium``, ``node_ports`` (port → Service), and the
+    ``kernels`` and ``architectures`` of its nodes. ``cilium`` is None, or has ``config`` from the ConfigMap, and the
+    ``version`` and ``values`` of the Helm release, which are empty without a release.
+    """
     findings = []
     for config in select_members(configs):
         if config.context in clusters:
@@ -33,8 +39,12 @@ def check_existing_clusters(configs: Iterable[MeshConfig], clusters: Mapping[str
 def check_cas(
     configs: Iterable[MeshConfig], cas: Mapping[str, Mapping[str, Any] | None], leaf_days: int | None = None
 ) -> list[Finding]:
-    """Checks that all CAs are valid and the same. ``cas``: context → ``problem``, ``fingerprint`` and ``left``
-    (seconds), None if there is none."""
+    """Return findings if the clusters' CAs for the mesh are invalid, differ from each other or expire too soon.
+
+    ``cas`` maps each host to ``problem``, ``fingerprint`` and ``left`` (seconds), or to None if it has no CA. The CA
+    must be valid for ``leaf_days`` more days. By default, that is the lifetime of the certificates that Cilium's
+    certgen signs.
+    """
     present = {context: entry for context, entry in cas.items() if entry}
     findings: list[Finding] = [
         FatalFinding(
@@ -80,10 +90,12 @@ _REPAIR_CA = "Restore it from a backup, or delete it if no cluster uses it yet"
 
 
 def _get_minors(configs: Iterable[MeshConfig]) -> set[tuple[int, int]]:
+    """Return the supported minor versions of Cilium that are configured for the clusters of the mesh."""
     return {parse_release_minor(config.version) for config in select_members(configs)} & set(MINORS)
 
 
 def _check_other_networks(config: MeshConfig, cluster: Mapping[str, Any]) -> list[Finding]:
+    """Return findings if a cluster has another network plugin, or another Service has the NodePort of the mesh API."""
     findings = []
     if cluster.get("cni"):
         message, impact = (
@@ -105,7 +117,7 @@ def _check_other_networks(config: MeshConfig, cluster: Mapping[str, Any]) -> lis
 
 
 def _check_cilium(config: MeshConfig, cilium: Mapping[str, Any] | None) -> list[Finding]:
-    """Checks that an existing Cilium fits the configuration."""
+    """Return findings if an installed Cilium cannot be updated to the configured settings and version."""
     if cilium is None:
         return []
     if not cilium["version"]:
@@ -134,7 +146,10 @@ def _check_cilium(config: MeshConfig, cilium: Mapping[str, Any] | None) -> list[
 
 
 def _check_other_values(config: MeshConfig, values: Mapping[str, Any]) -> list[Finding]:
-    """Helm values of a Cilium that somebody else installed. This collection always sets certgen.generateCA."""
+    """Return a finding if the Helm values of a Cilium show that somebody else has installed it.
+
+    This collection always sets ``certgen.generateCA``, and so recognizes its own values.
+    """
     if not values or "generateCA" in (values.get("certgen") or {}):
         return []
     message = f"its Cilium was installed with other Helm values ({shorten_list(sorted(values))})"
@@ -147,7 +162,11 @@ def _check_other_values(config: MeshConfig, values: Mapping[str, Any]) -> list[F
 
 
 def find_fixed_differences(config: MeshConfig, cilium_config: Mapping[str, str]) -> list[tuple[str, str, str]]:
-    """Settings that must not change under running Pods: key, current value, desired value. Networks may be appended."""
+    """Return the settings of an installed Cilium that differ from the inventory, but must not change under Pods.
+
+    ``cilium_config`` is the data of Cilium's ConfigMap. Each entry of the result has the key, the current value and the
+    desired value. Appending Pod networks is not a difference.
+    """
     desired = {
         "cluster-name": config.cluster,
         "cluster-id": str(config.id),
@@ -169,7 +188,7 @@ def find_fixed_differences(config: MeshConfig, cilium_config: Mapping[str, str])
 
 
 def _check_version_step(config: MeshConfig, installed: str) -> list[Finding]:
-    """Upgrades must not skip a minor version, and downgrades are not supported."""
+    """Return a finding if the configured version of Cilium would be a downgrade, or would skip a minor version."""
     step = parse_release_minor(config.version)[1] - parse_release_minor(installed)[1]
     if step in (0, 1) and parse_version(installed) <= parse_version(config.version):
         return []
@@ -183,6 +202,7 @@ def _check_version_step(config: MeshConfig, installed: str) -> list[Finding]:
 
 
 def _check_nodes(config: MeshConfig, cluster: Mapping[str, Any]) -> list[Finding]:
+    """Return a finding for each kernel and each architecture of the nodes on which Cilium does not run."""
     findings = []
     impact = "Cilium does not run there"
     for kernel in sorted(set(cluster.get("kernels") or ())):

@@ -1,5 +1,9 @@
 # Private to this collection.
-"""Checks whether clusters can join one Cilium Cluster Mesh, from the inventory. Pure functions."""
+"""Check from the inventory alone whether clusters can join one Cilium Cluster Mesh.
+
+The functions are pure. A member is here a cluster of the mesh. The mesh API is the clustermesh-apiserver of a cluster,
+to which the other clusters connect.
+"""
 
 from __future__ import annotations
 
@@ -24,12 +28,10 @@ Network = Any  # an IPv4Network or IPv6Network
 
 @dataclass(frozen=True)
 class MeshConfig:
-    """The mesh configuration of one cluster. ``id`` 0: not a member. ``endpoints``: addresses, or one name, of its mesh
-    API; empty for the addresses of its nodes. ``api_server``: host:port that works before Services do. ``native_cidr``:
-    network that is routed without a tunnel."""
+    """Hold the settings that the inventory gives one cluster for Cilium and the mesh."""
 
-    context: str
-    id: int
+    context: str  # the name of the host in the inventory
+    id: int  # 0 if the cluster is not part of the mesh
     name: str = ""
     pod_cidrs: Sequence[str] = ()
     mask_size: int = 24
@@ -38,21 +40,21 @@ class MeshConfig:
     routing_mode: str = TUNNEL
     tunnel_protocol: str = "vxlan"
     tunnel_port: int = 0
-    native_cidr: str = ""
+    native_cidr: str = ""  # the network that is routed without a tunnel
     kube_proxy_replacement: bool = False
-    api_server: str = ""
+    api_server: str = ""  # host:port of the Kubernetes API server, which works before Services do
     service_type: str = NODE_PORT
     node_port: int = 32379
-    endpoints: Sequence[str] = ()
+    endpoints: Sequence[str] = ()  # the addresses or the one DNS name of its mesh API, or empty to use its nodes
 
     @property
     def cluster(self) -> str:
-        """Its name in the mesh."""
+        """Return the name of the cluster in the mesh, which is by default the name of its host."""
         return self.name or self.context
 
     @property
     def datapath(self) -> tuple[str, ...]:
-        """Settings that must be the same in every cluster."""
+        """Return the settings for routing and tunnels that must be the same in every cluster, as words."""
         if self.routing_mode == NATIVE:
             return (NATIVE, self.native_cidr)
         port = (f"port {self.tunnel_port}",) if self.tunnel_port else ()
@@ -60,12 +62,15 @@ class MeshConfig:
 
 
 def select_members(configs: Iterable[MeshConfig]) -> list[MeshConfig]:
-    """The configured members of the mesh, in the order of the inventory."""
+    """Return the settings of the clusters that have an ID in the mesh, in the order of the inventory."""
     return [config for config in configs if config.id]
 
 
 def check_configs(configs: Iterable[MeshConfig]) -> list[Finding]:
-    """Findings that need no facts from the clusters: each member by itself, then all together."""
+    """Check the mesh settings of each cluster by itself and then of all together, and return the findings.
+
+    These checks need no facts from the clusters. Clusters without an ID in the mesh are ignored.
+    """
     members = select_members(configs)
     findings = [finding for config in members for check in _CHECKS_OF_ONE for finding in check(config)]
     for check in _CHECKS_OF_ALL:
@@ -73,10 +78,11 @@ def check_configs(configs: Iterable[MeshConfig]) -> list[Finding]:
     return findings
 
 
-# One cluster
+# Checks of one cluster
 
 
 def _check_name(config: MeshConfig) -> list[Finding]:
+    """Return a finding if Cilium would not accept the name that a cluster has in the mesh."""
     name = config.cluster
     if _NAME_PATTERN.fullmatch(name) and len(name) <= 32 and name != "default":
         return []
@@ -97,10 +103,12 @@ def _check_name(config: MeshConfig) -> list[Finding]:
 
 
 def _suggest_option(option: str, value: str) -> str:
+    """Return the advice to set the host variable ``cluster_mesh_<option>`` to a value."""
     return f"Set cluster_mesh_{option} of this host to {value}"
 
 
 def _check_id(config: MeshConfig) -> list[Finding]:
+    """Return a finding if the ID of a cluster is not between 1 and the maximum number of clusters."""
     if 1 <= config.id <= config.max_clusters:
         return []
     impact = "it is part of every Pod's identity, and Cilium's agents do not start with an invalid ID"
@@ -117,6 +125,7 @@ def _check_id(config: MeshConfig) -> list[Finding]:
 
 
 def _check_max_clusters(config: MeshConfig) -> list[Finding]:
+    """Return a finding if the maximum number of clusters is neither 255 nor 511."""
     if config.max_clusters in MAX_CLUSTERS:
         return []
     message, impact = (
@@ -131,6 +140,7 @@ def _check_max_clusters(config: MeshConfig) -> list[Finding]:
 
 
 def _check_version(config: MeshConfig) -> list[Finding]:
+    """Return a finding if the version of Cilium is incomplete, or is not of a supported minor version."""
     if parse_release_minor(config.version) in MINORS and re.fullmatch(r"\d+\.\d+\.\d+", config.version):
         return []
     known = ", ".join(f"{major}.{minor}" for major, minor in MINORS)
@@ -144,6 +154,7 @@ def _check_version(config: MeshConfig) -> list[Finding]:
 
 
 def _check_pod_cidrs(config: MeshConfig) -> list[Finding]:
+    """Return findings if a cluster has no Pod networks, or has some that are not valid IPv4 networks."""
     if not config.pod_cidrs:
         impact = "Cilium's default, 10.0.0.0/8, would be the same in every cluster"
         return [
@@ -168,6 +179,7 @@ def _check_pod_cidrs(config: MeshConfig) -> list[Finding]:
 
 
 def _check_mask_size(config: MeshConfig) -> list[Finding]:
+    """Return a finding if the subnet of a single node would use up a whole Pod network."""
     prefixes = [network.prefixlen for network in parse_cidrs(config.pod_cidrs)]
     if all(prefix < config.mask_size for prefix in prefixes):
         return []
@@ -185,6 +197,7 @@ def _check_mask_size(config: MeshConfig) -> list[Finding]:
 
 
 def _check_native_cidr(config: MeshConfig) -> list[Finding]:
+    """Return a finding if a cluster routes without a tunnel, and ``native_cidr`` does not contain its Pod networks."""
     if config.routing_mode == TUNNEL:
         return []
     routed = parse_cidrs([config.native_cidr])
@@ -205,6 +218,7 @@ def _check_native_cidr(config: MeshConfig) -> list[Finding]:
 
 
 def _check_node_port(config: MeshConfig) -> list[Finding]:
+    """Return a finding if the NodePort of the mesh API is outside the default range of Kubernetes."""
     if config.service_type != NODE_PORT or config.node_port in _NODE_PORTS:
         return []
     message, impact = (
@@ -217,6 +231,7 @@ def _check_node_port(config: MeshConfig) -> list[Finding]:
 
 
 def _check_endpoints(config: MeshConfig) -> list[Finding]:
+    """Return a finding if the mesh API is behind a load balancer whose address the inventory does not give."""
     if config.service_type != LOAD_BALANCER or config.endpoints:
         return []
     impact = "the other clusters need its address before the load balancer exists"
@@ -225,6 +240,7 @@ def _check_endpoints(config: MeshConfig) -> list[Finding]:
 
 
 def _check_api_server(config: MeshConfig) -> list[Finding]:
+    """Return a finding if Cilium replaces kube-proxy, but has no usable address of the Kubernetes API server."""
     if not config.kube_proxy_replacement or not _is_loopback(config.api_server):
         return []
     message = f"Cilium replaces kube-proxy, and cluster_mesh_api_server is {config.api_server or 'not set'}"
@@ -237,6 +253,7 @@ def _check_api_server(config: MeshConfig) -> list[Finding]:
 
 
 def _is_loopback(server: str) -> bool:
+    """Return whether the host in ``host:port`` is missing, is ``localhost`` or is a loopback address."""
     host = server.rpartition(":")[0]
     return not host or host == "localhost" or host.startswith("127.") or host == "[::1]"
 
@@ -255,10 +272,11 @@ _CHECKS_OF_ONE: tuple[Callable[[MeshConfig], list[Finding]], ...] = (
 )
 
 
-# All members together
+# Checks of all clusters of the mesh together
 
 
 def _check_duplicates(members: Sequence[MeshConfig]) -> list[Finding]:
+    """Return a finding for each pair of clusters with the same name or the same ID in the mesh."""
     findings: list[Finding] = []
     for one, other in combinations(members, 2):
         both = f"{one.context} and {other.context} both"
@@ -277,6 +295,7 @@ def _check_duplicates(members: Sequence[MeshConfig]) -> list[Finding]:
 
 
 def _check_pod_overlaps(members: Sequence[MeshConfig]) -> list[Finding]:
+    """Return a finding for each pair of Pod networks in different clusters that overlap."""
     impact, remediation = (
         "packets for one would reach the other",
         "Set cluster_mesh_pod_cidrs to different networks in each cluster",
@@ -292,6 +311,7 @@ def _check_pod_overlaps(members: Sequence[MeshConfig]) -> list[Finding]:
 
 
 def _check_datapaths(members: Sequence[MeshConfig]) -> list[Finding]:
+    """Return a finding for each cluster whose routing or tunnel settings differ from those of the first cluster."""
     return [
         Finding(
             "mesh.datapath",
@@ -309,6 +329,7 @@ def _check_datapaths(members: Sequence[MeshConfig]) -> list[Finding]:
 
 
 def _check_equal_max_clusters(members: Sequence[MeshConfig]) -> list[Finding]:
+    """Return a finding for each cluster whose maximum number of clusters differs from that of the first cluster."""
     return [
         FatalFinding(
             "mesh.max_clusters",
@@ -326,6 +347,7 @@ def _check_equal_max_clusters(members: Sequence[MeshConfig]) -> list[Finding]:
 
 
 def _check_version_skew(members: Sequence[MeshConfig]) -> list[Finding]:
+    """Return a warning if the clusters' versions of Cilium are one minor version apart, or a failure if more."""
     minors = sorted({parse_release_minor(config.version) for config in members})
     if len(minors) < 2:
         return []
@@ -349,7 +371,10 @@ def _check_version_skew(members: Sequence[MeshConfig]) -> list[Finding]:
 
 
 def _check_shared_node_ports(members: Sequence[MeshConfig]) -> list[Finding]:
-    """Before 1.19, an agent that replaces kube-proxy mistakes a peer's NodePort for its own cluster's."""
+    """Return a finding for each pair of clusters that must not use the same NodePort for their mesh API, but do.
+
+    Before Cilium 1.19, an agent that replaces kube-proxy mistakes a peer's NodePort for that of its own cluster.
+    """
     old = [config for config in members if config.service_type == NODE_PORT and not _supports_shared_node_port(config)]
     if not any(config.kube_proxy_replacement for config in old):
         return []
@@ -367,6 +392,7 @@ def _check_shared_node_ports(members: Sequence[MeshConfig]) -> list[Finding]:
 
 
 def _supports_shared_node_port(config: MeshConfig) -> bool:
+    """Return whether a cluster's version of Cilium can share its NodePort with peers, or is unknown."""
     minor = MINORS.get(parse_release_minor(config.version))
     return minor is None or minor.shares_node_port
 
@@ -382,7 +408,7 @@ _CHECKS_OF_ALL: tuple[Callable[[Sequence[MeshConfig]], list[Finding]], ...] = (
 
 
 def parse_cidrs(texts: Iterable[str]) -> list[Network]:
-    """The valid IPv4 networks among these texts. Others are reported by another check."""
+    """Return the valid IPv4 networks among these texts, and leave out the rest, which another check reports."""
     networks = []
     for text in texts:
         try:

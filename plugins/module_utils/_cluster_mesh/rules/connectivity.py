@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Evaluates the answers of the connectivity test. Pure functions."""
+"""Evaluate the answers of the mesh's connectivity test, and format them as a table or as JUnit XML.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +28,13 @@ CHECKS = {
 
 @dataclass(frozen=True)
 class Result:
-    """A question and its answer. ``value``: in the unit of the check, None if it has none."""
+    """Describe the outcome of one check from a source cluster to a target."""
 
     source: str
     target: str
     check: str
     ok: bool
-    value: float | None
+    value: float | None  # in the unit of the check, or None if nothing was measured
     reason: str
 
     def __str__(self) -> str:
@@ -39,8 +42,11 @@ class Result:
 
 
 def make_results(asked: Mapping[str, Sequence[Mapping[str, Any]]], answers: Mapping[str, Any]) -> list[Result]:
-    """``asked``: source → its questions. ``answers``: source → answers in the same order, or why there are none. A
-    missing answer is a failure."""
+    """Pair the questions of each cluster with its answers, and return a Result for every question.
+
+    ``asked`` maps each source cluster to its questions. ``answers`` maps it to the answers in the same order, or to a
+    text that says why there are none. If any answer of a cluster is missing, all its questions count as failed.
+    """
     results = []
     for source, questions in asked.items():
         replies = answers.get(source, "it was not queried")
@@ -55,7 +61,7 @@ def make_results(asked: Mapping[str, Sequence[Mapping[str, Any]]], answers: Mapp
 
 
 def format_results(results: Sequence[Result]) -> list[str]:
-    """A row for each source and a column for each target, then a line for each failure."""
+    """Return the lines of a table with a row for each source and a column for each target, and then the failures."""
     sources = sorted({result.source for result in results})
     targets = (*sources, ALL_CLUSTERS)
     rows = [("CONNECTIVITY", *targets)]
@@ -66,7 +72,11 @@ def format_results(results: Sequence[Result]) -> list[str]:
 
 
 def list_failures(results: Sequence[Result]) -> list[str]:
-    """A line for each failure, or one line for a source that could not be queried."""
+    """Return a line of text for each failed check, except for those that were skipped.
+
+    If all checks of a source have failed for the same reason, as when it could not be queried, the source gets only one
+    line.
+    """
     lines = list[str]()
     for source in sorted({result.source for result in results}):
         own = [result for result in results if result.source == source]
@@ -78,6 +88,7 @@ def list_failures(results: Sequence[Result]) -> list[str]:
 
 
 def _format_cell(results: Sequence[Result]) -> str:
+    """Return the table cell for one source and target: the measured values, ``FAILED``, or ``-`` without checks."""
     if not results:
         return "-"
     if not all(result.ok for result in results):
@@ -86,7 +97,7 @@ def _format_cell(results: Sequence[Result]) -> str:
 
 
 def render_junit(results: Sequence[Result]) -> str:
-    """The results as JUnit XML, with a test case for each question and the class ``source -> target``."""
+    """Return the results as JUnit XML, with a test case for each check in the class ``source -> target``."""
     failed = sum(1 for result in results if not result.ok)
     suite = ElementTree.Element(
         "testsuite", name="mesh_connectivity", tests=str(len(results)), failures=str(failed), errors="0"

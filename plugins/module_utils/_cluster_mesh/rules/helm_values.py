@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Makes the values of Cilium's chart for one cluster of a mesh: complete, sorted, and the same each time. Pure
-functions."""
+"""Build the values of Cilium's Helm chart for one cluster of a mesh.
+
+The values are complete, sorted and the same in each run. The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -16,18 +18,17 @@ CERTGEN, MANAGED = "certgen", "managed"
 MESH_PORT = 2379  # port of the mesh API behind a load balancer
 _SCHEDULE = "0 0 1 */4 *"
 _REGISTRY = "quay.io"
-_MAX_ADDRESSES = 3  # maximum of node addresses in the lists of peers
+_MAX_ADDRESSES = 3  # how many nodes of one cluster are chosen for the lists of peers
 
 
 @dataclass(frozen=True)
 class Settings:
-    """Settings that are the same in all clusters. ``certificates``: who signs. ``cache_ttl``: how long backends of an
-    unreachable cluster are kept. ``registry``: of the images. ``digests``: whether images are pinned by digest."""
+    """Hold the settings of Cilium that are the same in all clusters of a mesh."""
 
-    certificates: str = CERTGEN
-    cache_ttl: str = "60s"
-    registry: str = _REGISTRY
-    digests: bool = True
+    certificates: str = CERTGEN  # who signs the certificates: Cilium's certgen, or with MANAGED this collection
+    cache_ttl: str = "60s"  # how long the backends of an unreachable cluster are kept
+    registry: str = _REGISTRY  # the registry of the images
+    digests: bool = True  # whether images are pinned by digest
     hubble: bool = True
     service_annotations: Mapping[str, str] | None = None
 
@@ -35,7 +36,10 @@ class Settings:
 def make_values(
     config: MeshConfig, nodes: int, peers: Sequence[Mapping[str, Any]], settings: Settings
 ) -> dict[str, Any]:
-    """``nodes``: number of nodes. ``peers``: the list of clusters, from ``make_peer``."""
+    """Return all Helm values with which Cilium is installed in one cluster of the mesh.
+
+    ``nodes`` is the number of the cluster's nodes. ``peers`` has an entry from ``make_peer`` for each other cluster.
+    """
     values: dict[str, Any] = {
         "cluster": {"name": config.cluster, "id": config.id},
         "ipam": {
@@ -47,7 +51,7 @@ def make_values(
         },
         "kubeProxyReplacement": config.kube_proxy_replacement,
         "rollOutCiliumPods": True,
-        # Its Pods cannot share a node, so a second one could not start on a single node.
+        # The Pods of Cilium's operator cannot share a node, so a second Pod could not start on a single node.
         "operator": {"replicas": min(2, nodes), "rollOutPods": True},
         "certgen": {"generateCA": False},
         "hubble": _make_hubble(settings),
@@ -60,8 +64,11 @@ def make_values(
 
 
 def make_peer(config: MeshConfig, addresses: Sequence[str]) -> dict[str, Any]:
-    """How other clusters reach the mesh API of a cluster. ``addresses``: of its nodes, used if the inventory has no
-    endpoints."""
+    """Return the entry in Cilium's list of peers that says how other clusters reach the mesh API of a cluster.
+
+    The entry has ``name``, ``port``, and either one DNS name as ``address`` or a list of ``ips``. ``addresses`` are
+    those of the cluster's nodes, and are used if the inventory gives no endpoints.
+    """
     endpoints = list(config.endpoints or addresses)
     port = config.node_port if config.service_type == NODE_PORT else MESH_PORT
     if len(endpoints) == 1 and not is_ip(endpoints[0]):
@@ -70,8 +77,12 @@ def make_peer(config: MeshConfig, addresses: Sequence[str]) -> dict[str, Any]:
 
 
 def select_node_addresses(previous: Sequence[str], ready: Sequence[str], current: Sequence[str]) -> list[str]:
-    """The node addresses for the lists of peers: the previous ones while two of them are ready, so that the lists
-    seldom change. Others are added if fewer are ready."""
+    """Choose the addresses of nodes through which the other clusters reach the mesh API of a cluster.
+
+    ``previous`` are the addresses that the peers have now, ``current`` those of all nodes, and ``ready`` those of the
+    Ready nodes. The previous addresses that still exist stay while two of them are Ready, so that the lists of peers
+    seldom change. If fewer are Ready and other nodes are, the result has up to three Ready nodes.
+    """
     existing = [address for address in previous if address in current]
     if not ready:
         return existing or sorted(current)[:_MAX_ADDRESSES]
@@ -84,18 +95,22 @@ def select_node_addresses(previous: Sequence[str], ready: Sequence[str], current
 def list_peers(
     config: MeshConfig, peers: Mapping[str, Mapping[str, Any]], disconnected: Sequence[str] = ()
 ) -> list[Mapping[str, Any]]:
-    """The peers of one cluster, sorted by name. ``peers``: context → its entry. ``disconnected``: contexts that are
-    dead, so that no requests are sent to them."""
+    """Return the entries of the other clusters that one cluster connects to, sorted by name.
+
+    ``peers`` maps each host to its entry from ``make_peer``. The hosts in ``disconnected`` are dead, and are left out
+    so that no requests are sent to them.
+    """
     others = [entry for context, entry in peers.items() if context != config.context and context not in disconnected]
     return sorted(others, key=lambda entry: str(entry["name"]))
 
 
 def get_server_names(config: MeshConfig) -> list[str]:
-    """Additional names in the certificate of the mesh API."""
+    """Return the DNS names among a cluster's endpoints, which the certificate of its mesh API must also have."""
     return [endpoint for endpoint in config.endpoints if not is_ip(endpoint)]
 
 
 def _make_datapath(config: MeshConfig) -> dict[str, Any]:
+    """Return the Helm values for routing between nodes, either through a tunnel or natively."""
     if config.routing_mode != TUNNEL:
         return {"routingMode": config.routing_mode, "ipv4NativeRoutingCIDR": config.native_cidr}
     tunnel = {"routingMode": TUNNEL, "tunnelProtocol": config.tunnel_protocol}
@@ -103,12 +118,16 @@ def _make_datapath(config: MeshConfig) -> dict[str, Any]:
 
 
 def _make_api_server(server: str) -> dict[str, Any]:
+    """Return the Helm values that give Cilium the ``host:port`` of the Kubernetes API server, if one is set."""
     host, port = server.rpartition(":")[::2]
     return {"k8sServiceHost": host, "k8sServicePort": int(port)} if host else {}
 
 
 def _make_hubble(settings: Settings) -> dict[str, Any]:
-    """Hubble's certificates are signed by certgen's Job too. Signed by Helm, they would change with each upgrade."""
+    """Return the Helm values for Hubble, which is only enabled if it is requested and certgen signs certificates.
+
+    The Job of certgen signs Hubble's certificates too. If Helm signed them, they would change with each upgrade.
+    """
     if settings.certificates == MANAGED or not settings.hubble:
         return {"enabled": False}
     return {"enabled": True, "tls": {"auto": {"method": "cronJob", "schedule": _SCHEDULE}}}
@@ -117,6 +136,7 @@ def _make_hubble(settings: Settings) -> dict[str, Any]:
 def _make_clustermesh(
     config: MeshConfig, peers: Sequence[Mapping[str, Any]], settings: Settings, minor: Minor
 ) -> dict[str, Any]:
+    """Return the Helm values under ``clustermesh``: the Service and certificates of the mesh API, and the peers."""
     service: dict[str, Any] = {"type": config.service_type}
     if config.service_type == NODE_PORT:
         service["nodePort"] = config.node_port
@@ -132,6 +152,7 @@ def _make_clustermesh(
 
 
 def _make_certificates(config: MeshConfig, settings: Settings, minor: Minor) -> dict[str, Any]:
+    """Return the Helm values that let certgen sign the certificates of the mesh API, or leave that to us."""
     if settings.certificates == MANAGED:
         return {"auto": {"enabled": False}} | ({"enableSecrets": False} if minor.makes_secrets else {})
     auto = {
@@ -145,7 +166,7 @@ def _make_certificates(config: MeshConfig, settings: Settings, minor: Minor) -> 
 
 
 def _set_images(values: dict[str, Any], settings: Settings) -> None:
-    """The chart's own images are used unless another registry is configured."""
+    """Add the repositories of all images to ``values`` if another registry is configured, or digests are off."""
     if settings.registry == _REGISTRY and settings.digests:
         return
     pinned = {"useDigest": settings.digests}

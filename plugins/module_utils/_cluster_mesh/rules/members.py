@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Checks networks and nodes of the members of a Cilium Cluster Mesh, from the facts of their clusters. Pure
-functions."""
+"""Check the settings of a Cilium Cluster Mesh against the networks and nodes that its clusters have.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +16,11 @@ from .config import NODE_PORT, MeshConfig, Network, parse_cidrs, select_members
 
 
 def check_networks(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
-    """``clusters``: context → ``node_addresses``, ``service_networks`` and ``pools``, of every cluster that
-    responded."""
+    """Return a finding for each Pod network of the mesh that overlaps with addresses that are already in use.
+
+    Those are the nodes and load balancer ranges of any cluster, and the cluster's own Service networks. ``clusters``
+    maps each host that has responded to its ``node_addresses``, ``service_networks`` and ``pools``.
+    """
     findings = []
     for config in select_members(configs):
         for network in parse_cidrs(config.pod_cidrs):
@@ -44,7 +49,11 @@ def check_networks(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping
 
 
 def check_nodes(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
-    """``clusters``: context → ``nodes`` (number) and ``node_addresses``, of every cluster that responded."""
+    """Return findings for clusters that have no node, or more nodes than their Pod networks have room for.
+
+    A cluster with several nodes gets a warning if its mesh API is reached through only one. ``clusters`` maps each host
+    that has responded to facts with ``nodes``, the number of its nodes.
+    """
     members = [config for config in select_members(configs) if config.context in clusters]
     findings = []
     for config in members:
@@ -79,4 +88,5 @@ def check_nodes(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping[st
 
 
 def _overlaps(network: Network, text: str) -> bool:
+    """Return whether a network overlaps with the CIDR in a text."""
     return bool(network.overlaps(ipaddress.ip_network(text, strict=False)))

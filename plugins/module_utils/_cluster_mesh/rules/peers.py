@@ -1,7 +1,8 @@
 # Private to this collection.
-"""Splits a list of peers while some peers are disconnected, so that their entries can be restored. Pure functions.
+"""Take disconnected clusters out of Cilium's list of peers, in a way that lets their entries be restored.
 
-Cilium stores the list as Secrets, with an entry for each peer under its name, and files for it as ``name.suffix``.
+Cilium keeps the list in Secrets, with an entry under the name of each peer, and the peer's files as ``name.suffix``.
+The functions are pure.
 """
 
 from __future__ import annotations
@@ -14,9 +15,10 @@ Entries = Mapping[str, str]
 def split_peers(
     current: Entries, kept: Entries, disconnected: Collection[str], members: Collection[str]
 ) -> tuple[dict[str, str], dict[str, str]]:
-    """The new content of the list, and the entries to keep for later.
+    """Return the new data of a Secret with Cilium's peers, and the entries of disconnected peers to keep for later.
 
-    A current entry replaces a kept one. Entries of clusters that are no longer members are not restored.
+    ``current`` is the data of the Secret, and ``kept`` are the entries that were set aside earlier. A kept entry is
+    restored if its cluster is among ``members`` and is no longer ``disconnected``. A current entry replaces a kept one.
     """
     entries = {**{key: value for key, value in kept.items() if _belongs_to(key, members)}, **current}
     removed = {key: value for key, value in entries.items() if _belongs_to(key, disconnected)}
@@ -24,4 +26,5 @@ def split_peers(
 
 
 def _belongs_to(key: str, peers: Collection[str]) -> bool:
+    """Return whether a key in the list of peers is the entry or one of the TLS files of one of these peers."""
     return key in peers or any(key.startswith(f"{peer}.etcd-client") for peer in peers)

@@ -1,9 +1,8 @@
 # Private to this collection.
-"""Evaluates the connection between each pair of clusters in a mesh, from the state that each cluster reports. Pure
-functions.
+"""Evaluate the connection between each pair of clusters in a mesh, from the state that each cluster reports.
 
-An agent's ``ready`` describes the kvstoremesh of its own cluster and stays true when the peer is dead. So kvstoremesh
-and the agents' probes of nodes are used too. A probe that was never made proves nothing.
+An agent's ``ready`` describes the kvstoremesh of its own cluster, and stays true when the peer is dead. So kvstoremesh
+and the agents' probes of nodes are used too. A probe that was never made proves nothing. The functions are pure.
 """
 
 from __future__ import annotations
@@ -16,29 +15,33 @@ from dataclasses import dataclass
 from typing import Any, Literal, TypedDict
 
 _VERSION = re.compile(r"v?(\d+)\.(\d+)\.")
-_FIRST_MINOR_WITH_NETWORKS = (1, 18)  # minor
+_FIRST_MINOR_WITH_NETWORKS = (1, 18)  # the first version of Cilium whose ipcache contains Pod networks
 # Seconds. Cilium probes each node every one to five minutes, depending on their number.
 _MAX_PROBE_AGE = 900.0
 _ENDPOINT = re.compile(r"tunnelendpoint=(\S+)")
 
 
 def get_peer_states(status: Any) -> dict[str, dict[str, Any]]:
-    """Peer's name → its state, from the status of an agent or of kvstoremesh, which is only the list."""
+    """Return the state of each peer by its name, from the JSON status of a Cilium agent or of kvstoremesh.
+
+    The status of kvstoremesh is only the list of peers.
+    """
     entries = status if isinstance(status, list) else (status.get("cluster-mesh") or {}).get("clusters") or []
     return {entry["name"]: entry for entry in entries}
 
 
 def get_known_nodes(nodes: Sequence[Mapping[str, Any]]) -> dict[str, str]:
-    """cluster/node → address, of the nodes that an agent knows."""
+    """Map each node in the node list of a Cilium agent, named ``cluster/node``, to its IPv4 address."""
     return {node["name"]: str(((node.get("primary-address") or {}).get("ipv4") or {}).get("ip", "")) for node in nodes}
 
 
 def get_tunnels(
     status: Mapping[str, Any], nodes: Sequence[Mapping[str, Any]], ipcache: Mapping[str, Sequence[str]]
 ) -> dict[str, bool] | None:
-    """cluster/node → whether packets to the node's Pods are sent to its address.
+    """Return for each ``cluster/node`` whether an agent tunnels the packets for that node's Pods to its address.
 
-    None if that cannot be determined: without tunnels, and before 1.18, whose ipcache does not contain Pod networks.
+    The arguments are the agent's JSON outputs. The result is None if that cannot be determined: without tunnels, and
+    before Cilium 1.18, whose ipcache does not contain Pod networks.
     """
     mode = str((status.get("routing") or {}).get("inter-host-routing-mode", ""))
     version = _VERSION.match(str((status.get("cilium") or {}).get("msg", "")))
@@ -54,13 +57,20 @@ def get_tunnels(
 
 
 def get_probe_ages(health: Mapping[str, Any], now: datetime.datetime) -> dict[str, float | None]:
-    """cluster/node → seconds since the last successful probe of the node and of its health endpoint, which is behind
-    the tunnel. None if one failed, infinite if one is missing or too old. ICMP or HTTP is enough, since one may be
-    blocked."""
+    """Return for each ``cluster/node`` the seconds since an agent of Cilium last probed it successfully.
+
+    ``health`` is the output of ``cilium-health status``. Both the node and its health endpoint, which is behind the
+    tunnel, must have responded. Either ICMP or HTTP is enough, because one may be blocked. The value is None if a probe
+    has failed, and infinite if a probe is missing or too old.
+    """
     return {node["name"]: _get_probe_age(node, now) for node in health.get("nodes") or []}
 
 
 def _get_probe_age(node: Mapping[str, Any], now: datetime.datetime) -> float | None:
+    """Return the seconds since both a node and its health endpoint were last probed successfully.
+
+    The result is None if a probe has failed, and infinite if a probe is missing or too old.
+    """
     addresses = [(node.get(kind) or {}).get("primary-address") or {} for kind in ("host", "health-endpoint")]
     probes_by_address = [
         [address.get(kind) or {} for kind in ("icmp", "http")] for address in addresses if address.get("ip")
@@ -74,12 +84,13 @@ def _get_probe_age(node: Mapping[str, Any], now: datetime.datetime) -> float | N
 
 
 def _get_last_success(probes: Sequence[Mapping[str, Any]]) -> datetime.datetime | None:
-    """When an address was last probed successfully: with a latency and without an error."""
+    """Return the time of the last probe that has a latency and no error, or None if there is no such probe."""
     successes = [each["lastProbed"] for each in probes if each.get("latency") and not each.get("status")]
     return max((datetime.datetime.fromisoformat(moment) for moment in successes), default=None)
 
 
 def _has_failed(probes: Sequence[Mapping[str, Any]]) -> bool:
+    """Return whether one of these probes reports an error."""
     return any(each.get("status") for each in probes)
 
 
@@ -91,40 +102,39 @@ _PARTS = ("nodes", "endpoints", "identities", "services")
 
 
 class PodState(TypedDict):
-    """A Pod of the agents or of kvstoremesh. ``problem``: why it could not be queried, or empty. ``clusters``: peer →
-    its state. Only of agents: ``known`` (node → address), ``tunnels`` (node → whether packets are sent to it) and
-    ``probes`` (node → seconds since the last success)."""
+    """Hold what one Pod of Cilium's agents or of kvstoremesh reports about the mesh.
+
+    Only agents report ``known``, ``tunnels`` and ``probes``.
+    """
 
     pod: str
-    problem: str
-    clusters: dict[str, dict[str, Any]]
-    known: dict[str, str]
-    tunnels: dict[str, bool] | None
-    probes: dict[str, float | None]
+    problem: str  # why the Pod could not be queried, or empty
+    clusters: dict[str, dict[str, Any]]  # peer → its state
+    known: dict[str, str]  # cluster/node → its address
+    tunnels: dict[str, bool] | None  # cluster/node → whether packets are sent to it, see get_tunnels
+    probes: dict[str, float | None]  # cluster/node → seconds since the last successful probe, see get_probe_ages
 
 
 class MeshState(TypedDict, total=False):
-    """What one cluster reports. ``problem``: why it could not be queried, or empty. ``nodes``: name → address.
-    ``lost_nodes``: nodes that do not respond, and do not count. ``expected``: configured peers. ``authority``:
-    fingerprint of its CA. ``certificates``: Secret → days until they expire."""
+    """Hold what one cluster reports about the mesh, its nodes and its certificates."""
 
-    problem: str
+    problem: str  # why the cluster could not be queried, or empty
     name: str
     id: int
-    nodes: dict[str, str]
-    lost_nodes: list[str]
+    nodes: dict[str, str]  # name → address of each node that is not lost
+    lost_nodes: list[str]  # nodes that do not respond, and do not count
     desired_agents: int
     agents: list[PodState]
     kvstoremesh: list[PodState]
-    expected: list[str]
-    authority: str
-    certificates: dict[str, float | None]
+    expected: list[str]  # the peers that are configured
+    authority: str  # the fingerprint of the cluster's CA
+    certificates: dict[str, float | None]  # Secret → days until its certificate expires
     overdue: float  # see read_overdue_time in agents.py
 
 
 @dataclass(frozen=True)
 class MeshMember:
-    """A member of the mesh: its ``context`` in the inventory, and its ``name`` and ``id`` in the mesh."""
+    """Name one cluster of the mesh: its ``context`` in the inventory, and its ``name`` and ``id`` in the mesh."""
 
     context: str
     name: str
@@ -133,31 +143,30 @@ class MeshMember:
 
 @dataclass(frozen=True)
 class MeshLink:
-    """The connection from one cluster to another.
-
-    ``agents_ready``: what all agents report themselves. ``problems``: empty if the connection works. ``last_contact``:
-    seconds since a successful probe of the peer's nodes, None if there was none. ``nodes`` and ``services``: how many
-    of the peer's are known. ``unprobed``: nodes that were not probed yet, which can take Cilium five minutes.
-    """
+    """Describe the state of the mesh connection from one cluster to another."""
 
     source: str
     target: str
     connected: bool
     synced: bool
-    agents_ready: bool
-    nodes: int
-    services: int
-    last_contact: float | None
-    problems: tuple[str, ...]
-    unprobed: tuple[str, ...] = ()
+    agents_ready: bool  # whether all agents themselves report the target as ready
+    nodes: int  # how many nodes of the target the agents know
+    services: int  # how many shared Services of the target the agents know
+    last_contact: float | None  # seconds since a successful probe of the target's nodes, or None if there was none
+    problems: tuple[str, ...]  # empty if the connection works
+    unprobed: tuple[str, ...] = ()  # messages about nodes that were not probed yet, which can take Cilium five minutes
 
     @property
     def healthy(self) -> bool:
+        """Return whether the connection has no problems, and all nodes of the target have been probed."""
         return not (self.problems or self.unprobed)
 
 
 def make_links(members: Sequence[MeshMember], clusters: Mapping[str, MeshState]) -> list[MeshLink]:
-    """The connections between all members. ``clusters``: by context."""
+    """Evaluate the connection from each cluster of the mesh to each other one, and return a MeshLink for each.
+
+    ``clusters`` has the reported states, keyed by the ``context`` of each MeshMember.
+    """
     return [
         _make_link(source, target, clusters.get(source.context, {}), clusters.get(target.context, {}))
         for source in members
@@ -167,6 +176,7 @@ def make_links(members: Sequence[MeshMember], clusters: Mapping[str, MeshState])
 
 
 def _make_link(source: MeshMember, target: MeshMember, source_state: MeshState, target_state: MeshState) -> MeshLink:
+    """Evaluate the connection from one cluster to another, from the states that both clusters report."""
     problem = source_state.get("problem", "it was not queried")
     if problem:
         return MeshLink(
@@ -191,18 +201,19 @@ def _make_link(source: MeshMember, target: MeshMember, source_state: MeshState, 
 
 
 def _get_states(pods: Sequence[PodState], peer: str) -> list[Mapping[str, Any]]:
-    """The state of a peer in each Pod of a program. Empty if one of them does not report it."""
+    """Return the state of a peer in each Pod that has answered, or an empty list if one Pod does not list the peer."""
     states = [pod["clusters"].get(peer) for pod in pods if not pod["problem"]]
     return [state for state in states if state is not None] if all(state is not None for state in states) else []
 
 
 def _is_synced(state: Mapping[str, Any]) -> bool:
-    """Missing parts are false."""
+    """Return whether the nodes, endpoints, identities and Services of a peer are all reported as synchronised."""
     synced = state.get("synced") or {}
     return all(synced.get(part, False) for part in _PARTS)
 
 
 def _get_last_contact(agents: Sequence[PodState], peer: str) -> float | None:
+    """Return the seconds since any agent last probed a node of a peer successfully, or None if none has."""
     ages = [age for agent in agents for age in _get_probes(agent, peer).values() if age is not None and age < math.inf]
     return min(ages, default=None)
 
@@ -213,7 +224,10 @@ def _find_problems(
     target_state: MeshState,
     states: Mapping[_Program, Sequence[Mapping[str, Any]]],
 ) -> list[str]:
-    """Problems of a connection, from near to far: programs, list of peers, connection, synchronisation, network."""
+    """Return a message for each problem of the connection to a peer.
+
+    The order is from near to far: programs, list of peers, connection, synchronisation, network.
+    """
     problems = [
         f"{pod['pod']}: {pod['problem']}" for program in _PROGRAMS for pod in source_state[program] if pod["problem"]
     ]
@@ -239,7 +253,10 @@ def _check_api_connection(
     target_state: MeshState,
     states: Sequence[Mapping[str, Any]],
 ) -> list[str]:
-    """Why kvstoremesh cannot connect to its peer, from the probes of nodes and the state of the peer."""
+    """Return the likely reason why kvstoremesh is not connected to a peer, or an empty list if it is connected.
+
+    The reason is inferred from the status of kvstoremesh, the probes of the peer's nodes and the peer's own state.
+    """
     if not states or all(state.get("connected", False) for state in states):
         return []
     text = " ".join(str(state.get("status")) for state in states).lower()
@@ -261,7 +278,7 @@ def _check_api_connection(
 
 
 def _check_state(target: MeshMember, state: Mapping[str, Any]) -> list[str]:
-    """Why the state of a peer in one Pod is not healthy."""
+    """Return why the state that one Pod reports for a peer is not healthy, or an empty list if it is healthy."""
     if not state.get("connected", False):
         return [f"not connected ({state.get('status') or 'no reason given'})"]
     config = state.get("config") or {}
@@ -275,7 +292,7 @@ def _check_state(target: MeshMember, state: Mapping[str, Any]) -> list[str]:
 
 
 def _check_nodes(target: MeshMember, agents: Sequence[PodState], target_state: MeshState) -> list[str]:
-    """Whether packets are sent to each of the peer's nodes, and the probes of them succeed."""
+    """Return a message for each node of a peer that an agent does not know, does not route to or fails to probe."""
     problems = []
     for agent in agents:
         if agent["problem"]:
@@ -292,7 +309,10 @@ def _check_nodes(target: MeshMember, agents: Sequence[PodState], target_state: M
 
 
 def _find_unprobed_nodes(target: MeshMember, agents: Sequence[PodState], target_state: MeshState) -> list[str]:
-    """Nodes of the peer that were not probed yet. If the peer cannot be queried, its nodes are unknown."""
+    """Return a message for each node of a peer that an agent has not probed yet.
+
+    If the peer cannot be queried, a message says that its nodes are unknown.
+    """
     problem = target_state.get("problem", "it was not queried")
     unprobed = [f"the nodes of {target.name} are not known: {problem}"] if problem else []
     for agent in [agent for agent in agents if not agent["problem"]]:
@@ -305,10 +325,11 @@ def _find_unprobed_nodes(target: MeshMember, agents: Sequence[PodState], target_
 def _get_probes_of_running_nodes(
     agent: PodState, target: MeshMember, target_state: MeshState
 ) -> dict[str, float | None]:
+    """Return the ages of an agent's probes of a peer's nodes, without the nodes that the peer reports as lost."""
     lost = {f"{target.name}/{node}" for node in target_state.get("lost_nodes", [])}
     return {node: age for node, age in _get_probes(agent, target.name).items() if node not in lost}
 
 
 def _get_probes(agent: PodState, peer: str) -> dict[str, float | None]:
-    """The peer's nodes → seconds since the last successful probe."""
+    """Map each node of a peer to the seconds since an agent last probed it successfully."""
     return {node: age for node, age in agent["probes"].items() if node.startswith(f"{peer}/")}

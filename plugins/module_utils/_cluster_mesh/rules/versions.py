@@ -1,7 +1,7 @@
 # Private to this collection.
-"""Differences between the supported minor versions of Cilium, as far as they matter for the chart's values.
+"""Describe how the supported minor versions of Cilium differ, as far as that matters for the chart's values.
 
-Source: the rendered charts 1.17.18, 1.18.12, 1.19.6 and 1.20.0.
+The source of these facts is the rendered charts 1.17.18, 1.18.12, 1.19.6 and 1.20.0.
 """
 
 from __future__ import annotations
@@ -13,16 +13,13 @@ from ..._kube.versions import parse_minor
 
 @dataclass(frozen=True)
 class Minor:
-    """``cache_ttl``: whether backends of an unreachable cluster can expire. ``leaf_days``: validity of certgen's
-    certificates. ``makes_secrets``: whether the chart creates its own Secrets unless disabled. ``job_is_hook``: whether
-    certgen runs only after everything is ready, so that Helm must not wait. ``shares_node_port``: whether clusters may
-    use the same NodePort if kube-proxy is replaced."""
+    """Describe what is particular to one minor version of Cilium and its chart."""
 
-    cache_ttl: bool
-    leaf_days: int
-    makes_secrets: bool
-    job_is_hook: bool
-    shares_node_port: bool
+    cache_ttl: bool  # whether the backends of an unreachable cluster can expire
+    leaf_days: int  # how long the certificates that certgen signs are valid
+    makes_secrets: bool  # whether the chart creates its own Secrets unless that is disabled
+    job_is_hook: bool  # whether certgen only runs after everything is ready, so that Helm must not wait
+    shares_node_port: bool  # whether clusters may use the same NodePort if kube-proxy is replaced
 
 
 MINORS = {
@@ -36,5 +33,5 @@ DEFAULT_VERSION = "1.20.5"
 
 
 def parse_release_minor(version: str) -> tuple[int, int]:
-    """Major and minor number of a release, as in MINORS."""
+    """Return the major and the minor number of a version of Cilium, in the form of the keys of MINORS."""
     return parse_minor(version)

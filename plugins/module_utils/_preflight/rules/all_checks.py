@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Runs all checks of preflight on the collected facts. Pure functions."""
+"""Run all checks of preflight on the collected facts.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -74,7 +77,12 @@ def run_all_checks(
     tool_problems: Sequence[Mapping[str, str]],
     engines: Mapping[str, EngineRules],
 ) -> list[Finding]:
-    """All findings, sorted by severity, then in the order of the inventory. ``engines``: by name."""
+    """Check the options of preflight and the facts of all contexts, and return the findings sorted by severity.
+
+    ``facts`` is keyed by the name of the host, and ``engines`` by the name of the engine. ``tool_problems`` are the
+    problems with helm, charts and CRDs on the Ansible host. Within one check, the findings have the order of the
+    inventory.
+    """
     contexts = {context["name"]: context for context in params["contexts"]}
     findings = check_tools(tool_problems) + check_pod_metadata("inventory", params)
     findings += _check_identities(contexts, facts)
@@ -100,8 +108,11 @@ def run_all_checks(
 
 
 def _check_identities(contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts]) -> list[Finding]:
-    """Which cluster each context leads to: compared with each other, the record, and the annotations of the data
-    planes."""
+    """Check that each context leads to the right cluster.
+
+    The identities are compared with each other, with the record of contexts, and with the control plane that each data
+    plane names in its annotation.
+    """
     answered = {name: observed for name, observed in facts.items() if not observed["error"] and observed["uid"]}
     planes = {name: context["plane"] for name, context in contexts.items()}
     may_be_control_plane = list_possible_control_planes(contexts.values())
@@ -120,14 +131,14 @@ def _check_identities(contexts: Mapping[str, Any], facts: Mapping[str, ContextFa
 
 
 def _check_taken_names(names: Mapping[str, str], control: Mapping[str, Any]) -> list[Finding]:
-    """New Clusters with the name of a deleted one whose members are still in a marked context."""
+    """Check that no new Cluster has the name of a deleted one whose members are still in a marked context."""
     marks = control.get("marks", {})
     missing = [database for database, cluster in control.get("clusters", {}).items() if cluster is None]
     return check_taken_names(names, find_former_clusters(marks, {}, list(marks)), missing)
 
 
 def _get_control_plane(contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts]) -> ContextFacts:
-    """The facts of the control plane. Empty if it did not respond."""
+    """Return the facts of the control plane, which are empty if it did not respond."""
     control_planes = (
         context_facts
         for name, context_facts in facts.items()
@@ -137,6 +148,7 @@ def _get_control_plane(contexts: Mapping[str, Any], facts: Mapping[str, ContextF
 
 
 def _check_line(facts: Mapping[str, ContextFacts], params: Mapping[str, Any]) -> list[Finding]:
+    """Check that the requested release series of KubeBlocks has the needed features, and is the installed one."""
     requested = {
         lines.TLS: any(each["tls"] for each in params["databases"] if not each["etcd"]),
         lines.POSTGRESQL: any(each["etcd"] for each in params["databases"]),
@@ -154,8 +166,10 @@ def _check_line(facts: Mapping[str, ContextFacts], params: Mapping[str, Any]) ->
 def _check_crds(
     contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], params: Mapping[str, Any]
 ) -> list[Finding]:
-    """KubeBlocks' CRDs on the data planes: required and equal from 1.1 on, forbidden before. The control plane's own
-    cluster is not checked."""
+    """Check that data planes have no CRDs of KubeBlocks before 1.1, and the control plane's CRDs from 1.1 on.
+
+    A data plane that is the control plane's own cluster is not checked.
+    """
     control = _get_control_plane(contexts, facts)
     own_data_plane, may_be_control_plane = (
         find_control_plane_data_plane(contexts, facts),
@@ -180,7 +194,10 @@ def _check_context(
     params: Mapping[str, Any],
     endpoints: Mapping[str, Mapping[str, str]],
 ) -> list[Finding]:
-    """The findings of a single context. ``endpoints``: how the operator reaches the data planes."""
+    """Run the checks that concern a single context, unless the context is skipped.
+
+    ``endpoints`` says how the operator reaches each data plane.
+    """
     name = context["name"]
     if "skipped" in facts:
         return []
@@ -211,6 +228,7 @@ def _check_context(
 def _check_sums(
     contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], databases: Sequence[Mapping[str, Any]]
 ) -> list[Finding]:
+    """Work out how many members each data plane gets, and check that all Pods fit into each data plane."""
     data = {each["context"]: name for name, each in contexts.items() if each["plane"] == "data"}
     control, placed = _get_control_plane(contexts, facts), dict[str, Database]()
     for each in databases:
@@ -232,6 +250,7 @@ def _check_sums(
 def _check_storage_of_databases(
     context: Mapping[str, Any], facts: ContextFacts, databases: Sequence[Mapping[str, Any]]
 ) -> list[Finding]:
+    """Check that a data plane has, or can get a copy of, the StorageClass that each of its databases needs."""
     if "default_classes" not in facts:
         return []
     placed = [
@@ -248,6 +267,7 @@ def _check_storage_of_databases(
 
 
 def _check_storage(name: str, facts: ContextFacts, storage_class: str) -> list[Finding]:
+    """Check that a StorageClass, or the default class if none is named, exists and can create volumes."""
     findings = check_storage_classes(name, facts["default_classes"], storage_class, facts["storage_classes"])
     chosen = storage_class or next(iter(facts["default_classes"]), "")
     provisioner = facts["provisioners"].get(chosen)
@@ -257,7 +277,10 @@ def _check_storage(name: str, facts: ContextFacts, storage_class: str) -> list[F
 def _check_all_contexts(
     contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], params: Mapping[str, Any]
 ) -> list[Finding]:
-    """Findings that need the facts of several contexts or the requested settings."""
+    """Run the checks that compare several contexts with each other or with the requested settings.
+
+    They cover versions, networks, clocks, expiry, the operator's values and the objects of deleted databases.
+    """
     answered = {
         name: context_facts
         for name, context_facts in facts.items()
@@ -298,7 +321,7 @@ def _check_all_contexts(
 
 
 def _has_only_services(database: str, facts: Iterable[ContextFacts]) -> bool:
-    """Whether a deleted database has left no members, so that site can delete what is left."""
+    """Return whether a deleted database has left nothing but Services in the data planes, which site can delete."""
     objects = [item for context_facts in facts for item in context_facts.get("orphans", {}).get(database, [])]
     return all(item.startswith("Service ") for item in objects)
 
@@ -306,7 +329,7 @@ def _has_only_services(database: str, facts: Iterable[ContextFacts]) -> bool:
 def _check_load_balancers(
     contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], params: Mapping[str, Any]
 ) -> list[Finding]:
-    """Annotations and addresses of load balancers, and conflicts with other controllers."""
+    """Check the annotations and address pools of load balancers, and look for conflicts with other controllers."""
     etcds, findings = [each for each in params["databases"] if not each["etcd"]], list[Finding]()
     for each in etcds:
         findings += [
@@ -339,7 +362,7 @@ def _check_load_balancers(
 def _check_exposures(
     contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], etcd: Mapping[str, Any], accept: Sequence[str]
 ) -> list[Finding]:
-    """The load balancers between the members of one etcd, and those for its clients."""
+    """Check the load balancers between the members of one etcd, and the load balancers for its clients."""
     findings = []
     peers = {key: etcd[f"peer_{key}"] for key in ("exposure", "clouds", "scope", "annotations")}
     exposures = {"peers": peers} | {f"{name}, clients": each.get("clients") or {} for name, each in contexts.items()}
@@ -364,20 +387,24 @@ def _check_exposures(
 
 
 def _get_existing(database: Mapping[str, Any], control: Mapping[str, Any]) -> Any:
+    """Return the summary of a database's Cluster from the facts of the control plane, or None if there is none."""
     return control.get("clusters", {}).get(f"{database['namespace']}/{database['name']}")
 
 
 def _get_placement(
     database: Mapping[str, Any], control: Mapping[str, Any], data_planes: Sequence[str]
 ) -> Sequence[str]:
-    """Where the members run or will run: as requested, or as the existing Cluster has it."""
+    """Return the placement of a database: the requested one, else that of its Cluster, else ``data_planes``."""
     return database["placement"] or (_get_existing(database, control) or {}).get("placement") or data_planes
 
 
 def _check_clouds(name: str, facts: ContextFacts, settings: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
-    """``settings``: prefix of the variables → how this context's members are exposed."""
+    """Check that the cloud of a data plane would not put load balancers on the internet that should be internal.
+
+    ``settings`` maps a prefix of variables, such as ``etcd_peer``, to how those variables expose the members.
+    """
     if facts.get("cilium_pools") or facts.get("metallb_namespaces"):
-        return []  # these create the load balancers
+        return []  # Cilium or MetalLB creates the load balancers, and not the cloud
     providers = facts.get("providers", [])
     return [
         finding
@@ -388,11 +415,12 @@ def _check_clouds(name: str, facts: ContextFacts, settings: Mapping[str, Mapping
 
 
 def _get_load_balancer_settings(entry: Mapping[str, Any]) -> tuple[Sequence[str], str, Mapping[str, str]]:
-    """Clouds, scope and annotations."""
+    """Return the clouds, the scope and the annotations in the settings of an exposure, with their defaults."""
     return entry.get("clouds") or [], entry.get("scope") or exposure.INTERNAL, entry.get("annotations") or {}
 
 
 def _select_known(answered: Mapping[str, Mapping[str, Any]], key: str) -> dict[str, float]:
+    """Return the value of one fact for each context in which that fact is known."""
     return {name: facts[key] for name, facts in answered.items() if facts.get(key) is not None}
 
 
@@ -402,7 +430,7 @@ def _check_failure_domains(
     params: Mapping[str, Any],
     engines: Mapping[str, EngineRules],
 ) -> list[Finding]:
-    """Which data planes can fail together, and which failures the placement survives."""
+    """Check which data planes can fail together, and which failures the placement of each database survives."""
     data = {entry["context"]: entry for entry in contexts.values() if entry["plane"] == "data"}
     facts_by_context = {
         context: {**facts[entry["name"]], "uids": [facts[entry["name"]].get("uid") or ""]}
@@ -431,7 +459,11 @@ def _check_placements(
     domains: Mapping[str, str],
     complete: Collection[str],
 ) -> list[Finding]:
-    """``domains``: of all data planes. ``complete``: those whose facts are."""
+    """Check that the placement and the number of members of each database are possible, safe and unchanged.
+
+    ``domains`` maps every data plane to its failure domain. ``complete`` lists the data planes whose facts are
+    complete.
+    """
     placements = {
         f"{each['namespace']}/{each['name']}": _get_placement(each, control, list(domains)) for each in databases
     }
@@ -462,7 +494,7 @@ def _check_placements(
 def _check_cluster_change(
     database: Mapping[str, Any], existing: Mapping[str, Any] | None, placement: Sequence[str], component: str
 ) -> list[Finding]:
-    """Requested changes of the existing Cluster."""
+    """Check the requested placement and number of members against those of the existing Cluster, if any."""
     if not existing:
         return []
     findings = check_placement_change(existing["placement"], placement)
@@ -470,6 +502,6 @@ def _check_cluster_change(
 
 
 def sort_by_severity(findings: Sequence[Finding]) -> list[Finding]:
-    """Fail before warn before info, otherwise in the given order."""
+    """Return the findings with failures first, then warnings, then notes, and otherwise in the given order."""
     order = {FAIL: 0, WARN: 1, INFO: 2}
     return sorted(findings, key=lambda finding: order[finding.severity])

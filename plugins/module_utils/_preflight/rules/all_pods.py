@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Runs the checks of Pods on the facts of one context. Pure functions."""
+"""Run the checks of Pods on the facts of one context.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -15,13 +18,17 @@ from .scheduling import Demand, check_openshift, check_priority_class, check_quo
 
 
 def _is_running(facts: ContextFacts, pods: Mapping[str, Any]) -> bool:
+    """Return whether the operator or the database that ``pods`` describes already has Pods in this cluster."""
     existing = facts.get("orphans", {}).get(pods["owner"], [])
     return bool(pods.get("running", any(item.startswith("Pod ") for item in existing)))
 
 
 def check_pods(name: str, facts: ContextFacts, operator_servers: Sequence[str]) -> list[Finding]:
-    """Whether the Pods that this run creates are accepted and connected. ``operator_servers``: the API servers that the
-    operator uses."""
+    """Check that a cluster would accept the Pods that this run creates, and would let their traffic pass.
+
+    For an operator that does not run yet, a node must also have room. ``name`` is the host that the findings name.
+    ``operator_servers`` are the URLs of the API servers that the operator uses.
+    """
     findings = check_priority_class(name, facts.get("missing_priority_class", ""))
     findings += check_openshift(name, facts.get("assigned_namespaces", []))
     for pods in facts.get("pods", []):
@@ -40,7 +47,10 @@ def check_pods(name: str, facts: ContextFacts, operator_servers: Sequence[str]) 
 
 
 def check_sum(name: str, facts: ContextFacts, members: Mapping[str, int]) -> list[Finding]:
-    """Whether all Pods fit into a data plane. ``members``: how many it has of each database, by namespace/name."""
+    """Check that the Pods of all databases together fit on the nodes and into the quotas of a data plane.
+
+    ``members`` says how many members each database has in this data plane, by ``namespace/name``.
+    """
     entries = [pods for pods in facts.get("pods", []) if "others" in pods]
     demands = [demand for pods in entries for demand in _list_demands(pods, members[pods["owner"]])]
     demands = [*{(each.kind, each.namespace): each for each in demands}.values()]  # one temporary Pod at a time
@@ -53,6 +63,7 @@ def check_sum(name: str, facts: ContextFacts, members: Mapping[str, int]) -> lis
 
 
 def _list_demands(pods: Mapping[str, Any], members: int) -> list[Demand]:
+    """Return a Demand for each kind of Pod that one database has in a data plane with this many members."""
     owner, namespace = pods["owner"], pods["namespace"]
     demands = [Demand(f"the members of {owner}", namespace, members, pods["spec"])] if members else []
     for each in pods["others"]:

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Checks of a single cluster, and the tools of the Ansible host. Pure functions."""
+"""Check the facts of a single cluster, and the tools on the Ansible host.
+
+The functions are pure. Their argument ``name`` is the host of the inventory that the findings name.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,10 @@ from ..._report import FAIL, INFO, WARN, FatalFinding, Finding, shorten_list
 
 
 def check_reachability(name: str, error: Mapping[str, str]) -> Finding:
-    """``error``: ``kind`` (missing, unusable, credential, no_answer or record) and ``message``."""
+    """Turn the error of a context that could not be queried into a finding that nobody may accept.
+
+    ``error`` has ``kind`` (missing, unusable, credential, no_answer or record) and ``message``.
+    """
     if error["kind"] in ("missing", "unusable"):
         cure = "Add the context to the kubeconfig" if error["kind"] == "missing" else "Correct this"
         return FatalFinding(
@@ -51,7 +57,11 @@ def check_reachability(name: str, error: Mapping[str, str]) -> Finding:
 
 
 def check_replaced_entries(name: str, entries: Mapping[str, str], *, is_reachable: bool) -> list[Finding]:
-    """``entries``: entries of the kubeconfig that others with the same names replace → where those come from."""
+    """Return a finding for each entry of a context that an entry of the same name in another kubeconfig overrides.
+
+    ``entries`` maps each such entry to the file that it comes from, in words. The findings are warnings if the cluster
+    is reachable all the same, and failures otherwise.
+    """
     return [
         Finding(
             "context.mixed",
@@ -66,7 +76,10 @@ def check_replaced_entries(name: str, entries: Mapping[str, str], *, is_reachabl
 
 
 def check_permissions(name: str, missing: Iterable[str]) -> list[Finding]:
-    """``missing``: permissions that the credential lacks, in words."""
+    """Return a finding for each permission that the user's credential lacks.
+
+    ``missing`` has the permissions in words, such as ``list nodes``.
+    """
     return [
         Finding(
             "access.missing",
@@ -80,8 +93,10 @@ def check_permissions(name: str, missing: Iterable[str]) -> list[Finding]:
 
 
 def check_operator_account(name: str, operator: Mapping[str, Any] | None) -> list[Finding]:
-    """``operator``: the ServiceAccount that the user manages (``account``, ``exists``, ``denied``). None if the roles
-    manage it."""
+    """Return findings if the operator's ServiceAccount that the user manages is missing or lacks permissions.
+
+    ``operator`` has ``account``, ``exists`` and ``denied``. It is None if the Ansible roles manage the ServiceAccount.
+    """
     if operator is None:
         return []
     account = f"ServiceAccount {operator['account']}"
@@ -111,7 +126,7 @@ def check_operator_account(name: str, operator: Mapping[str, Any] | None) -> lis
 
 
 def check_absent_crds(name: str, crds: Sequence[str]) -> list[Finding]:
-    """``crds``: names of KubeBlocks' CRDs on a data plane."""
+    """Return a finding if a data plane has CRDs of KubeBlocks, whose names are in ``crds``."""
     if not crds:
         return []
     return [
@@ -128,7 +143,10 @@ def check_absent_crds(name: str, crds: Sequence[str]) -> list[Finding]:
 def check_storage_classes(
     name: str, defaults: Sequence[str], storage_class: str, available: Sequence[str]
 ) -> list[Finding]:
-    """``storage_class``: the requested StorageClass, empty for the default one."""
+    """Return a finding if the requested StorageClass does not exist, or if there is no single default class.
+
+    An empty ``storage_class`` requests the default class. Several default classes are only a warning.
+    """
     if storage_class and storage_class not in available:
         return [
             Finding(
@@ -155,7 +173,10 @@ def check_storage_classes(
 
 
 def check_class_copies(name: str, copies: Mapping[str, str], foreign: Collection[str]) -> list[Finding]:
-    """``copies``: name → its original. ``foreign``: the StorageClasses that are no copies."""
+    """Return a finding for each planned copy of a StorageClass whose name is taken by somebody else's class.
+
+    ``copies`` maps the name of each copy to its original. ``foreign`` has the StorageClasses that are not our copies.
+    """
     cure = "Give the databases a name that no cluster has, or remove it from kubeblocks_storage_classes of this host"
     return [
         Finding("storage.name_taken", name, f"StorageClass {copy} exists", f"it cannot be a copy of {original}", cure)
@@ -165,7 +186,7 @@ def check_class_copies(name: str, copies: Mapping[str, str], foreign: Collection
 
 
 def check_server(name: str, server: str) -> list[Finding]:
-    """``server``: the address that the operator will use for a data plane."""
+    """Return a finding if the URL at which the operator would reach a data plane has a loopback address."""
     if not _is_loopback(server):
         return []
     return [
@@ -180,7 +201,10 @@ def check_server(name: str, server: str) -> list[Finding]:
 
 
 def _is_loopback(server: str) -> bool:
-    """Whether an address is loopback or unspecified. Some tools write 0.0.0.0 into kubeconfigs."""
+    """Return whether the host in a URL is ``localhost``, a loopback address or the unspecified address.
+
+    Some tools write 0.0.0.0 into kubeconfigs.
+    """
     host = urlsplit(server).hostname or ""
     try:
         address = ipaddress.ip_address(host)
@@ -200,8 +224,10 @@ _SUPPORTED_HELM = {
 
 
 def check_tools(problems: Iterable[Mapping[str, str]]) -> list[Finding]:
-    """``problems``: what the Ansible host lacks: ``kind`` (helm, helm_3, helm_4, crds or chart), ``what`` and
-    ``message``."""
+    """Turn each problem with helm, a chart or the CRDs on the Ansible host into a finding.
+
+    A problem has ``kind`` (helm, helm_3, helm_4, crds or chart), ``what`` and ``message``.
+    """
     findings = []
     for problem in problems:
         if problem["kind"] == "helm":
@@ -243,7 +269,10 @@ def check_tools(problems: Iterable[Mapping[str, str]]) -> list[Finding]:
 
 
 def check_orphans(name: str, objects: Sequence[str], database: str) -> list[Finding]:
-    """``objects``: objects with the labels of a database that does not exist in the control plane."""
+    """Return a finding if a data plane has objects of a database that does not exist in the control plane.
+
+    ``objects`` names the objects with the labels of that database, such as ``Pod etcd-0``.
+    """
     if not objects:
         return []
     return [
@@ -265,7 +294,7 @@ def check_orphans(name: str, objects: Sequence[str], database: str) -> list[Find
 
 
 def check_completeness(name: str, parts: Sequence[str]) -> list[Finding]:
-    """``parts``: facts that the credential may not read, in words."""
+    """Return a warning if the credential may not read some facts, which ``parts`` names in words."""
     if not parts:
         return []
     return [
@@ -281,7 +310,10 @@ def check_completeness(name: str, parts: Sequence[str]) -> list[Finding]:
 
 
 def check_nodes(name: str, boot_ids: Sequence[str] | None) -> list[Finding]:
-    """``boot_ids``: of the nodes, None if they were not read."""
+    """Return a warning if a cluster has no node that reports a boot ID.
+
+    ``boot_ids`` is None if the nodes were not read, and then there is no warning.
+    """
     if boot_ids is None or boot_ids:
         return []
     return [
@@ -297,7 +329,10 @@ def check_nodes(name: str, boot_ids: Sequence[str] | None) -> list[Finding]:
 
 
 def check_namespaces(name: str, phases: Mapping[str, str]) -> list[Finding]:
-    """``phases``: namespace → phase, of existing namespaces."""
+    """Return a finding for each namespace that is being deleted.
+
+    ``phases`` maps each existing namespace to its phase.
+    """
     return [
         Finding(
             "namespace.terminating",
@@ -312,8 +347,11 @@ def check_namespaces(name: str, phases: Mapping[str, str]) -> list[Finding]:
 
 
 def check_pod_role(name: str, rules: Sequence[Any] | None, desired: Sequence[Any] | None) -> list[Finding]:
-    """``rules``: rules of the ClusterRole of database Pods on a data plane, None if it does not exist. ``desired``: the
-    control plane's, None if the operator is not installed yet."""
+    """Return a note if the ClusterRole of database Pods has other rules in a data plane than in the control plane.
+
+    ``rules`` are those of the data plane, and None if the role does not exist there. ``desired`` are those of the
+    control plane, and None if the operator is not installed yet. With None there is no note.
+    """
     if desired is None or rules is None or list(rules) == list(desired):
         return []
     return [
@@ -329,7 +367,7 @@ def check_pod_role(name: str, rules: Sequence[Any] | None, desired: Sequence[Any
 
 
 def check_pull_secrets(name: str, missing: Sequence[str]) -> list[Finding]:
-    """``missing``: as namespace/name."""
+    """Return a finding if pull Secrets are missing, which ``missing`` names as ``namespace/name``."""
     message, impact = f"the pull Secret {', '.join(missing)} does not exist", "Pods could not get their images"
     cure = "Create it, with its namespace. Or correct kubeblocks_pull_secrets and control_plane_values"
     return [Finding("image.pull_secret_missing", name, message, impact, cure)] if missing else []
@@ -345,7 +383,7 @@ _REPLACED_PROVISIONERS = {
 
 
 def check_provisioner(name: str, storage_class: str, provisioner: str, drivers: Sequence[str]) -> list[Finding]:
-    """Whether the StorageClass can create volumes. ``drivers``: the cluster's CSI drivers."""
+    """Return a finding if a StorageClass has no provisioner, or needs a CSI driver that is not in ``drivers``."""
     provisioner = _REPLACED_PROVISIONERS.get(provisioner, provisioner)
     if provisioner == "kubernetes.io/no-provisioner":
         message, impact = (
@@ -363,7 +401,11 @@ def check_provisioner(name: str, storage_class: str, provisioner: str, drivers: 
 
 
 def check_excess_permissions(name: str, operator: Mapping[str, Any] | None) -> list[Finding]:
-    """``operator``: the ServiceAccount that the user manages, with ``excess``: permissions that it does not need."""
+    """Return a warning if the operator's ServiceAccount that the user manages has needless permissions.
+
+    ``operator`` has ``account``, and those permissions in ``excess``. It is None if the Ansible roles manage the
+    ServiceAccount.
+    """
     excess = (operator or {}).get("excess") or []
     if not operator or not excess:
         return []

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Checks databases that use the first one as their coordinator, such as a PostgreSQL. Pure functions."""
+"""Check the databases that use an etcd as their coordinator, such as a PostgreSQL.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +25,12 @@ def check_dependent(
     default: Sequence[str],
     domains: Mapping[str, str],
 ) -> list[Finding]:
-    """``database``: as in the option. ``default``: the placement of its coordinator. ``domains``: of all data
-    planes."""
+    """Check the placement of a database that has a coordinator, and return the findings.
+
+    An existing database must keep its placement, and a new one needs a possible and safe placement. ``database`` is an
+    entry of the option ``databases``. ``default`` is the placement of its coordinator, whose first three data planes
+    are used if none are requested. ``domains`` maps every data plane to its failure domain.
+    """
     if existing := control.get("clusters", {}).get(f"{database['namespace']}/{database['name']}"):
         return check_placement_change(
             existing["placement"], database["placement"] or existing["placement"], engine.name
@@ -34,7 +41,10 @@ def check_dependent(
 
 
 def check_coordinator(database: Mapping[str, Any], declared: Collection[str], control: ContextFacts) -> list[Finding]:
-    """``declared``: the databases of this run, as namespace/name."""
+    """Return a finding if the coordinator of a new database is neither in the inventory nor in the control plane.
+
+    ``declared`` has the databases of this run, as ``namespace/name``.
+    """
     key = f"{database['namespace']}/{database['name']}"
     if (
         "placements" not in control
@@ -47,5 +57,8 @@ def check_coordinator(database: Mapping[str, Any], declared: Collection[str], co
 
 
 def rename_variables(findings: Sequence[Finding], engine: str) -> list[Finding]:
-    """The role of each engine has the variables that these findings name for etcd."""
+    """Return these findings with the variables ``etcd_…`` in their remedies renamed for another engine.
+
+    The Ansible role of each engine has the variables that these findings name for etcd.
+    """
     return [replace(each, remediation=each.remediation.replace("etcd_", f"{engine}_")) for each in findings]

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Checks clocks, certificates and credentials. Pure functions: the remaining seconds are arguments."""
+"""Check the clocks of the clusters, and the expiry of their CAs and of the user's credentials.
+
+The functions are pure, because they get the remaining seconds as arguments.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +17,11 @@ _CA_DAYS, _CREDENTIAL_DAYS = 30, 3
 
 
 def check_clocks(offsets: Mapping[str, float]) -> list[Finding]:
-    """``offsets``: name → seconds that the cluster's clock is ahead of this host's. Each is compared with the
-    median."""
+    """Return a finding for each cluster whose clock differs from the median of all clusters.
+
+    More than 5 seconds is a warning, and more than 60 a failure. ``offsets`` maps each name to the seconds that the
+    cluster's clock is ahead of this host's.
+    """
     if not offsets:
         return []
     median = sorted(offsets.values())[len(offsets) // 2]
@@ -34,7 +40,10 @@ def check_clocks(offsets: Mapping[str, float]) -> list[Finding]:
 
 
 def check_cas(seconds_left: Mapping[str, float]) -> list[Finding]:
-    """``seconds_left``: name → seconds until the CA of the API server expires."""
+    """Return a warning for each API server whose CA expires within 30 days, or a failure if it has expired.
+
+    ``seconds_left`` maps the name of each cluster to the seconds until its CA expires.
+    """
     return [
         Finding(
             "ca.expires",
@@ -50,7 +59,10 @@ def check_cas(seconds_left: Mapping[str, float]) -> list[Finding]:
 
 
 def check_credentials(seconds_left: Mapping[str, float]) -> list[Finding]:
-    """``seconds_left``: name → seconds until the credential in the user's kubeconfig expires."""
+    """Return a warning for each credential in the user's kubeconfig that expires within three days.
+
+    ``seconds_left`` maps the name of each cluster to the seconds until its credential expires.
+    """
     return [
         Finding(
             "credential.expires",

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Finds contexts that can fail together because they share something. Pure functions."""
+"""Find the data planes that can fail together because they share something, such as a machine or a zone.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -14,15 +17,15 @@ from ..._report import INFO, WARN, Finding
 
 @dataclass(frozen=True)
 class Tie:
-    """Something that contexts share. ``is_certain``: whether a declared failure domain cannot overrule it."""
+    """Describe one thing that several contexts share, such as a machine or a zone."""
 
-    kind: str
-    value: str
+    kind: str  # a key of _SHARED, such as "zones"
+    value: str  # what is shared, such as the name of the zone
     contexts: tuple[str, ...]
-    is_certain: bool
+    is_certain: bool  # whether the tie holds even if the user declares different failure domains
 
 
-# Key of the facts → its name, the impact, whether it is certain.
+# Key of a fact → its name in messages, the impact of sharing it, and whether such a tie is certain.
 _SHARED = {
     "uids": ("cluster", "they are one cluster", True),
     "boot_ids": ("boot ID", "they run on the same machine", True),
@@ -33,7 +36,10 @@ _SHARED = {
 
 
 def find_ties(facts: Mapping[str, Mapping[str, Any]]) -> list[Tie]:
-    """``facts``: context → ``uids``, ``boot_ids``, ``machine_ids``, ``zones``, ``backends``."""
+    """Return a Tie for each cluster, machine, zone or storage system that two or more contexts share.
+
+    ``facts`` maps each context to its ``uids``, ``boot_ids``, ``machine_ids``, ``zones`` and ``backends``.
+    """
     found_ties = []
     for kind, description in _SHARED.items():
         holders: dict[str, list[str]] = {}
@@ -47,9 +53,10 @@ def find_ties(facts: Mapping[str, Mapping[str, Any]]) -> list[Tie]:
 
 
 def assign_domains(contexts: Sequence[str], shared: Sequence[Tie], declared: Mapping[str, str]) -> dict[str, str]:
-    """The failure domain of each context, from the declared domains and the ties.
+    """Map each context to the name of its failure domain, from the ties and the domains that the user declares.
 
-    A tie that is not certain is ignored between two contexts that are declared to be in different domains.
+    Contexts that are tied, or are declared to be in one domain, get the same name. A tie that is not certain is ignored
+    between two contexts that are declared to be in different domains.
     """
     groups = {context: {context} for context in contexts}
     pairs = [
@@ -69,24 +76,31 @@ def assign_domains(contexts: Sequence[str], shared: Sequence[Tie], declared: Map
 
 
 def _are_declared_apart(one: str, other: str, declared: Mapping[str, str]) -> bool:
+    """Return whether the user has declared different failure domains for two contexts."""
     return one in declared and other in declared and declared[one] != declared[other]
 
 
 def _is_bound(one: str, contexts: Sequence[str], declared: Mapping[str, str]) -> bool:
-    """Whether a context shares its domain with another one, and not both have a declared domain."""
+    """Return whether a context is tied to another of ``contexts`` without both having a declared failure domain."""
     return any(other != one and not (one in declared and other in declared) for other in contexts)
 
 
 def _are_declared_together(one: str, other: str, declared: Mapping[str, str]) -> bool:
+    """Return whether the user has declared the same failure domain for two contexts."""
     return one in declared and declared.get(other) == declared[one]
 
 
 def _make_domain_name(group: set[str], declared: Mapping[str, str]) -> str:
+    """Name a failure domain by the declared domains of its contexts, or else by the contexts, joined with ``+``."""
     return "+".join(sorted({declared[context] for context in group if context in declared}) or sorted(group))
 
 
 def check_ties(shared: Sequence[Tie], declared: Mapping[str, str]) -> list[Finding]:
-    """A warning for each tie, unless it was declared otherwise or ``identity.duplicate`` reports it."""
+    """Return a warning for each tie, which makes its contexts count as one failure domain.
+
+    A tie that is not certain gets no warning if all its contexts have a declared domain. Neither do contexts that lead
+    to the same cluster, because ``identity.duplicate`` reports them.
+    """
     findings = []
     for tie in shared:
         word, impact = _SHARED[tie.kind][:2]
@@ -114,7 +128,10 @@ def check_ties(shared: Sequence[Tie], declared: Mapping[str, str]) -> list[Findi
 
 
 def check_subnets(servers: Mapping[str, str]) -> list[Finding]:
-    """API servers in the same /24 (IPv6: /64). Only for information. ``servers``: context → address."""
+    """Return a note for each subnet (/24, or /64 in IPv6) that has the API servers of several contexts.
+
+    ``servers`` maps each context to its URL. The note is only for information, and does not change any failure domain.
+    """
     subnets: dict[str, list[str]] = {}
     for context, server in servers.items():
         subnet = _get_subnet(server)
@@ -135,6 +152,7 @@ def check_subnets(servers: Mapping[str, str]) -> list[Finding]:
 
 
 def _get_subnet(server: str) -> str:
+    """Return the /24 or /64 network of the address in a URL, or "" if the URL has a DNS name."""
     try:
         address = ipaddress.ip_address(urlsplit(server).hostname or "")
     except ValueError:

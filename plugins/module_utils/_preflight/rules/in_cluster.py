@@ -1,6 +1,9 @@
 # Private to this collection.
-"""Checks the results from inside the clusters: connections from the operator to the data planes, and round trips
-between data planes. Pure functions."""
+"""Turn the results of the network tests from inside the clusters into findings.
+
+The tests cover the connections from the control plane to the data planes, and the round trips between data planes. The
+functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +25,12 @@ def check_vantages(
     vantages: Mapping[str, Mapping[str, Any]],
     endpoints: Mapping[str, Mapping[str, str]],
 ) -> list[Finding]:
-    """``contexts``: name → ``context``. ``vantages``: name → ``reached``, ``round_trips``, ``denied`` or ``problem``.
-    ``endpoints``: data plane's context → ``server`` that the operator uses."""
+    """Return all findings about the network tests that Pods have run inside the clusters.
+
+    ``contexts`` maps the name of each host to an entry with its ``context``. ``vantages`` is the result of
+    ``query_from_inside``, and maps each name to ``reached``, ``round_trips``, ``denied`` or ``problem``. ``endpoints``
+    maps the context of each data plane to the ``server`` that the operator uses.
+    """
     findings = []
     for name, vantage in vantages.items():
         findings += check_permissions(name, vantage.get("denied", []))
@@ -38,7 +45,10 @@ def check_vantages(
 
 
 def check_operator_reach(reached: Mapping[str, str], endpoints: Mapping[str, Mapping[str, str]]) -> list[Finding]:
-    """``reached``: data plane's context → error of a Pod in the control plane, empty if it reached the API server."""
+    """Return a finding for each data plane whose API server a Pod in the control plane could not reach.
+
+    ``reached`` maps the context of each data plane to the Pod's error, or to "" if the Pod has reached it.
+    """
     return [
         Finding(
             "reach.control_plane",
@@ -56,8 +66,10 @@ def check_operator_reach(reached: Mapping[str, str], endpoints: Mapping[str, Map
 
 
 def check_probe_problem(name: str, problem: Mapping[str, str] | None) -> list[Finding]:
-    """``problem``: why a probe Pod gave no answer: ``kind`` (image or no_answer), ``image``, ``message``. None if it
-    did."""
+    """Return a failure if the image of a probe cannot be pulled, or a warning if its Pod gave no answer.
+
+    ``problem`` has ``kind`` (image or no_answer), ``image`` and ``message``. It is None if the Pod has answered.
+    """
     if problem is None:
         return []
     if problem["kind"] == "image":
@@ -86,8 +98,11 @@ def check_probe_problem(name: str, problem: Mapping[str, str] | None) -> list[Fi
 
 
 def check_round_trips(trips: Mapping[tuple[str, str], Sequence[float]]) -> list[Finding]:
-    """``trips``: (from, to) → milliseconds of several attempts, empty if it was not reached. One finding for the
-    slowest pair, and one for all pairs that were not reached."""
+    """Return one finding for all pairs of data planes without a connection, and one for the slowest pair.
+
+    ``trips`` maps each pair of source and target to the milliseconds of several attempts. The list is empty if the
+    target was not reached.
+    """
     findings = []
     unreachable = sorted(f"{source} to {target}" for (source, target), tries in trips.items() if not tries)
     if unreachable:
@@ -106,6 +121,7 @@ def check_round_trips(trips: Mapping[tuple[str, str], Sequence[float]]) -> list[
 
 
 def _check_slowest(trips: Mapping[tuple[str, str], Sequence[float]]) -> Finding:
+    """Rate the slowest median round trip against etcd's heartbeat and election timeout, and return a finding."""
     medians = {pair: median(tries) for pair, tries in trips.items()}
     pair = max(medians, key=lambda pair: medians[pair])
     longest = max(max(tries) for tries in trips.values())
@@ -137,6 +153,9 @@ def _check_slowest(trips: Mapping[tuple[str, str], Sequence[float]]) -> Finding:
 
 
 def is_needed(mode: str, desired: str, current: str) -> bool:
-    """Whether to query from inside. ``mode``: always, when_changed or never. ``desired`` and ``current``: the
-    operator's kubeconfig as it should be, and in its Secret (empty if there is none)."""
+    """Return whether preflight should test the network from inside the clusters.
+
+    ``mode`` is always, never or when_changed. With when_changed, the test runs if the ``desired`` kubeconfig of the
+    operator differs from the ``current`` one in its Secret, which is "" if there is none.
+    """
     return mode == "always" or (mode == "when_changed" and desired != current)

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Checks that networks and load balancer ranges of the clusters do not overlap. Pure functions."""
+"""Check that the networks and address pools of the clusters do not overlap, and that MetalLB can work.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -17,13 +20,20 @@ _REMEDIATION = "Use different networks. The Pod network of a running cluster can
 
 
 def has_balanced_members(databases: Iterable[Mapping[str, Any]]) -> bool:
-    """``databases``: as in the option. A PostgreSQL has the network of its etcd."""
+    """Return whether the members of any of these databases reach each other through load balancers.
+
+    ``databases`` are entries of the option of that name. A PostgreSQL has the network of its etcd.
+    """
     return any(each["peer_exposure"] == LOAD_BALANCER for each in databases)
 
 
 def check_addresses(clusters: Mapping[str, Mapping[str, Any]], *, has_routes: bool = True) -> list[Finding]:
-    """``clusters``: name → ``pod_networks``, ``service_networks`` (CIDRs) and ``node_addresses``. Service networks of
-    different clusters may be equal, because nothing routes between them. So may Pod networks without ``has_routes``."""
+    """Return findings for Pod networks that overlap with other addresses, and for nodes that share an address.
+
+    ``clusters`` maps each name to ``pod_networks``, ``service_networks`` (both CIDRs) and ``node_addresses``. The
+    Service networks of different clusters may be equal, because nothing routes between them. So may their Pod networks
+    if ``has_routes`` is false.
+    """
     pods = {name: _merge_networks(entry.get("pod_networks", ())) for name, entry in clusters.items()}
     services = {name: _merge_networks(entry.get("service_networks", ())) for name, entry in clusters.items()}
     nodes = {name: set(entry.get("node_addresses", ())) for name, entry in clusters.items()}
@@ -55,8 +65,11 @@ def check_addresses(clusters: Mapping[str, Mapping[str, Any]], *, has_routes: bo
 
 
 def check_ipv6(name: str, primary_addresses: Sequence[str], pools: Sequence[str]) -> list[Finding]:
-    """Where a data plane uses IPv6 that the members cannot use. ``primary_addresses``: of each node, an address or Pod
-    network of the family that Services and Pods use by default. ``pools``: ranges for load balancers."""
+    """Return a finding if a data plane would give members IPv6 addresses, which they cannot use between clusters.
+
+    ``primary_addresses`` has for each node an address or Pod network of the IP family that Services and Pods use by
+    default. ``pools`` are the ranges for load balancers.
+    """
     uses = []
     if ipv6_addresses := [text for text in primary_addresses if ":" in text]:
         uses.append(f"Pods and Services use IPv6 ({shorten_list(ipv6_addresses)})")
@@ -73,26 +86,30 @@ def check_ipv6(name: str, primary_addresses: Sequence[str], pools: Sequence[str]
 
 
 def _merge_networks(texts: Iterable[str]) -> list[Network]:
-    """Adjacent networks are merged, since the nodes of a cluster share its Pod network."""
+    """Parse CIDRs and merge adjacent ones, because each node has only a part of the cluster's Pod network."""
     networks: list[Network] = [ipaddress.ip_network(text, strict=False) for text in sorted(set(texts))]
     families = ([network for network in networks if network.version == version] for version in (4, 6))
     return [network for family in families for network in ipaddress.collapse_addresses(family)]
 
 
 def _find_overlaps(ones: Iterable[Network], others: Iterable[Network]) -> list[tuple[Network, Network]]:
+    """Return each pair of a network from ``ones`` and a network from ``others`` that overlap."""
     return [(one, other) for one in ones for other in others if one.overlaps(other)]
 
 
 def _contains(network: Network, address: str) -> bool:
+    """Return whether an IP address is in a network."""
     return ipaddress.ip_address(address) in network
 
 
 def _report_pod_overlap(name: str, message: str) -> Finding:
+    """Return the finding for a Pod network that overlaps with other addresses."""
     impact = "packets would reach the wrong cluster, and members could not connect to each other"
     return Finding("address.pod_overlap", name, message, impact, _REMEDIATION)
 
 
 def _report_shared_node(name: str, message: str) -> Finding:
+    """Return the finding for two clusters whose nodes have the same address."""
     return Finding("address.node_shared", name, message, "replies would reach the wrong cluster", _REMEDIATION)
 
 
@@ -109,7 +126,11 @@ SYNTAX, OVERLAP, NETWORK, OTHER_CONTROLLER, OTHER_METALLB, NO_STRICT_ARP = (
 def check_load_balancer_class(
     pools: Mapping[str, Sequence[str]], peer_exposure: str, load_balancer_class: str
 ) -> list[Finding]:
-    """KubeBlocks cannot set a class on the peers' Services, so a MetalLB with a class would ignore them."""
+    """Return a finding if members need load balancers, but our MetalLB would serve only one class of them.
+
+    KubeBlocks cannot set a class on the Services between members, so MetalLB would ignore those Services. ``pools``
+    maps each host to its address ranges for MetalLB.
+    """
     if peer_exposure != LOAD_BALANCER or not load_balancer_class or not any(pools.values()):
         return []
     message = f"peers use load balancers, but MetalLB is configured to serve only the class {load_balancer_class}"
@@ -119,7 +140,11 @@ def check_load_balancer_class(
 
 
 def check_pools(pools: Mapping[str, Sequence[str]], clusters: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
-    """``pools``: name → ranges. ``clusters``: name → ``pod_networks``, ``service_networks``, ``node_addresses``."""
+    """Return findings for address ranges of MetalLB that are invalid, or overlap with each other or a cluster.
+
+    ``pools`` maps each host to its ranges. ``clusters`` maps each host to ``pod_networks``, ``service_networks`` and
+    ``node_addresses``.
+    """
     findings: list[Finding] = []
     ranges: list[tuple[str, str, list[Network]]] = []
     for name, texts in pools.items():
@@ -143,7 +168,7 @@ def check_pools(pools: Mapping[str, Sequence[str]], clusters: Mapping[str, Mappi
 
 
 def _describe_overlaps(networks: Sequence[Network], owner: str, entry: Mapping[str, Any]) -> list[str]:
-    """What the range overlaps with in a cluster, in words."""
+    """Describe in words which Pod networks, Service networks and nodes of a cluster overlap with a range."""
     overlaps = []
     for kind, key in (("pod", "pod_networks"), ("service", "service_networks")):
         overlapping = [
@@ -160,21 +185,25 @@ def _describe_overlaps(networks: Sequence[Network], owner: str, entry: Mapping[s
 
 
 def _overlap(ones: Iterable[Network], others: Iterable[Network]) -> bool:
+    """Return whether any network in ``ones`` overlaps with any network in ``others``."""
     return any(one.version == other.version and one.overlaps(other) for one in ones for other in others)
 
 
 def _report_syntax(name: str, text: str, problem: str) -> Finding:
+    """Return the finding for an address pool that cannot be parsed."""
     message = f"the pool {text!r} is not a range of addresses: {problem}"
     remediation = "Use a CIDR or first-last in load_balancer_addresses"
     return Finding(SYNTAX, name, message, "MetalLB could not use it", remediation)
 
 
 def _report_pool_overlap(name: str, message: str) -> Finding:
+    """Return the finding for two address pools that have addresses in common."""
     impact = "two load balancers would use the same address"
     return Finding(OVERLAP, name, message, impact, "Use different ranges for each context in load_balancer_addresses")
 
 
 def _report_pool_network(name: str, message: str) -> Finding:
+    """Return the finding for an address pool that overlaps with the networks or nodes of a cluster."""
     impact = "packets to a member would reach something else"
     remediation = "Use free addresses from the nodes' network"
     return Finding(NETWORK, name, message, impact, remediation)
@@ -188,11 +217,14 @@ def check_other_load_balancers(
     *,
     uses_load_balancers: bool = False,
 ) -> list[Finding]:
-    """Other controllers for Services of type LoadBalancer on a cluster where MetalLB is requested.
+    """Return a finding for each other controller of load balancers in a cluster in which MetalLB is requested.
 
-    ``facts``: ``cilium_pools`` and ``other_load_balancers`` (names) and ``providers`` (of the nodes). With its own
-    class, MetalLB serves only Services with that class. ``uses_load_balancers``: whether members or clients are to use
-    any.
+    ``pools`` are the ranges for MetalLB, and empty if it is not requested. With a ``load_balancer_class`` there is no
+    conflict, because MetalLB then serves only Services of that class. ``facts`` has ``cilium_pools``,
+    ``other_load_balancers``, ``metallb_namespaces`` and the ``providers`` of the nodes.
+
+    Without any MetalLB, the built-in load balancer of k3s is reported if ``uses_load_balancers`` says that members or
+    clients would use it.
     """
     is_k3s = any(provider.startswith("k3s") for provider in facts.get("providers", []))
     if is_k3s and not pools and uses_load_balancers and not facts.get("metallb_namespaces"):
@@ -227,8 +259,12 @@ def check_other_load_balancers(
 
 
 def check_metallb(name: str, pools: Sequence[str], facts: Mapping[str, Any]) -> list[Finding]:
-    """Checks a cluster where MetalLB is requested. ``facts``: ``metallb_namespaces`` (of a MetalLB that this collection
-    did not install) and ``strict_arp`` (False if kube-proxy answers requests for the addresses of all Services)."""
+    """Return findings if MetalLB is requested where another MetalLB exists, or where kube-proxy would disturb it.
+
+    MetalLB is requested if there are ``pools``. ``facts`` has ``metallb_namespaces``, where a MetalLB runs that this
+    collection did not install, and ``strict_arp``, which is False if kube-proxy answers ARP requests for the addresses
+    of all Services.
+    """
     if not pools:
         return []
     findings = []

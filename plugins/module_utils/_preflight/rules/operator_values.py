@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Checks the user's values for the operator's chart. KubeBlocks does not trim names. Pure functions."""
+"""Check the user's Helm values for the chart of the operator.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -14,9 +17,10 @@ _MANAGED_KEYS = ("contexts", "contextsDisabled", "kubeConfig", "mountPath")
 
 
 def check_operator_values(values: Mapping[str, Any], data_planes: Sequence[str]) -> list[Finding]:
-    """``values``: the user's values for the operator's chart. ``data_planes``: their contexts.
+    """Return findings for Helm values of the operator that have a wrong type, or that set its list of contexts.
 
-    Keys that the role sets are refused, even if empty: they would override the role's values and could remove a mark.
+    ``values`` are the user's, and ``data_planes`` are the contexts of the data planes. Keys that the Ansible role sets
+    are refused even if they are empty, because they would override the role's values and could remove a mark.
     """
     multi_cluster = values.get("multiCluster") or {}
     findings = [
@@ -42,7 +46,7 @@ def check_operator_values(values: Mapping[str, Any], data_planes: Sequence[str])
 
 
 def _check_value_types(values: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Values of a type that the chart does not accept."""
+    """Return a message and an impact for each value of a type that the chart does not accept."""
     image = values.get("image") or {}
     secrets = image.get("imagePullSecrets") or [] if isinstance(image, Mapping) else []
     problems = [
@@ -56,7 +60,7 @@ def _check_value_types(values: Mapping[str, Any]) -> list[tuple[str, str]]:
 
 
 def _check_contexts(multi_cluster: Mapping[str, Any], data_planes: Sequence[str]) -> list[tuple[str, str]]:
-    """Errors in the contexts that the values name."""
+    """Return a message and an impact for each error in the contexts that the values under ``multiCluster`` name."""
     contexts, disabled = (
         _split_names(multi_cluster.get("contexts")),
         _split_names(multi_cluster.get("contextsDisabled")),
@@ -78,10 +82,12 @@ def _check_contexts(multi_cluster: Mapping[str, Any], data_planes: Sequence[str]
 
 
 def _split_names(text: Any) -> list[str]:
+    """Split a list of names at its commas, and keep the blanks, because KubeBlocks does not trim names either."""
     return [name for name in str(text or "").split(",") if name]
 
 
 def _check_names(key: str, names: Sequence[str], data_planes: Sequence[str]) -> list[tuple[str, str]]:
+    """Return a message and an impact for each name that has blanks around it, is repeated or is no data plane."""
     problems = [
         (f"{key} has spaces around {name.strip()!r}", "KubeBlocks treats them as part of the name and does not start")
         for name in names

@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Checks whether namespaces accept the Pods of the operator and the members, and whether NetworkPolicies isolate them.
-Pure functions."""
+"""Check whether namespaces accept the Pods of the operator and the databases, and let their traffic pass.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -15,8 +17,8 @@ OPERATOR, PROXIES, KEEPERS, TEMPORARY = "the operator", "proxies", "keepers", "t
 # Ports that must be open: etcd's clients and peers, DNS and API servers.
 _CLIENT, _PEER, _DNS = 2379, 2380, 53
 _PORT_NAMES = {"client": _CLIENT, "peer": _PEER}
-# The user's permissions, a ServiceAccount or quota that was just created, a namespace that is being deleted, and
-# what another check reports.
+# A dry run that fails with these words says nothing about the Pod itself. They stand for the user's permissions, a
+# ServiceAccount or quota that was just created, a namespace that is being deleted, and what another check reports.
 _OTHER_REASONS = (
     "cannot create resource",
     "service account",
@@ -29,23 +31,22 @@ _PEERS_FIELD = {"ingress": "from", "egress": "to"}
 
 @dataclass(frozen=True)
 class _Traffic:
-    """Connections that some Pods need. ``pods`` names them in a message, and ``impact`` says what fails without them.
+    """Describe the connections that one kind of Pod needs in one direction."""
 
-    ``port_names`` are the names by which a rule can mean these ports. ``is_local``: the peers are in the same cluster.
-    """
-
-    pods: str
+    pods: str  # the words for these Pods in a message
     labels: Mapping[str, str]
-    direction: str
+    direction: str  # "ingress" or "egress"
     ports: Sequence[int]
-    impact: str
-    port_names: Mapping[str, int]
-    is_local: bool = False
+    impact: str  # what fails without these connections
+    port_names: Mapping[str, int]  # the names by which a rule can mean these ports
+    is_local: bool = False  # whether the other ends of the connections are in the same cluster
 
 
 def is_refusal(status: int, reason: str) -> bool:
-    """Whether the response to a dry run means that such a Pod can never be created, because of PodSecurity, a quota, a
-    limit, a webhook or its own settings."""
+    """Return whether the HTTP status and message of a failed dry run mean that such a Pod can never be created.
+
+    The cause may be PodSecurity, a quota, a limit, a webhook or the Pod's own settings.
+    """
     if any(words in reason for words in _OTHER_REASONS):
         return False
     is_wrong_setting = status in (400, 422) and any(field in reason for field in ("tolerations", "nodeSelector"))
@@ -53,9 +54,12 @@ def is_refusal(status: int, reason: str) -> bool:
 
 
 def check_pod_refusal(name: str, pods: Mapping[str, Any], *, running: bool) -> list[Finding]:
-    """``pods``: ``owner``, ``namespace`` and ``refusal``, the API server's words, and ``kind`` unless they are members.
-    ``running``: whether such Pods exist,
-    which may use up a quota themselves."""
+    """Return a finding if the API server has refused one kind of Pod in the dry run.
+
+    ``pods`` has ``owner``, ``namespace``, ``refusal`` (the API server's words, or "") and, for Pods other than members
+    and the operator, ``kind``. If such Pods are already ``running``, an exceeded quota is ignored, because they may use
+    it up themselves.
+    """
     refusal, namespace = pods["refusal"], pods["namespace"]
     if not refusal or (running and "exceeded quota" in refusal):
         return []
@@ -74,7 +78,11 @@ def check_pod_refusal(name: str, pods: Mapping[str, Any], *, running: bool) -> l
 
 
 def list_needed_ports(owner: str, api_ports: Sequence[int], own: Collection[int] = ()) -> dict[str, list[int]]:
-    """Ports to and from the Pods. ``api_ports``: of the API servers that they use. ``own``: of a client of etcd."""
+    """Return the ports that the operator or the members of a database need, under ``ingress`` and ``egress``.
+
+    ``api_ports`` are the ports of the API servers that the Pods use. ``own`` are the ports of a database that is a
+    client of etcd, such as a PostgreSQL, and are empty for an etcd.
+    """
     if own:
         return {"ingress": [*own], "egress": [_DNS, _CLIENT, *own]}
     if owner == OPERATOR:
@@ -83,10 +91,11 @@ def list_needed_ports(owner: str, api_ports: Sequence[int], own: Collection[int]
 
 
 def check_network_policies(name: str, pods: Mapping[str, Any], api_ports: Sequence[int]) -> list[Finding]:
-    """Check the traffic of the operator, or of the members of one database and of its proxies.
+    """Return warnings if NetworkPolicies block the operator, or the members, proxies or keepers of a database.
 
-    ``pods`` has ``owner``, ``namespace``, ``labels`` and ``policies``, the namespace's NetworkPolicies. A database
-    also has ``ports`` by name, ``others`` and ``proxy_ports`` by direction.
+    ``pods`` has ``owner``, ``namespace``, ``labels`` and ``policies``, the namespace's NetworkPolicies. A database also
+    has ``ports`` by name, ``others`` and ``proxy_ports`` by direction. ``api_ports`` are the ports of the API servers
+    that the Pods use.
     """
     owner, labels, own, findings = pods["owner"], pods["labels"], pods.get("ports", {}), []
     for direction, ports in list_needed_ports(owner, api_ports, own.values()).items():
@@ -105,6 +114,7 @@ def check_network_policies(name: str, pods: Mapping[str, Any], api_ports: Sequen
 
 
 def _check_traffic(name: str, pods: Mapping[str, Any], traffic: _Traffic) -> list[Finding]:
+    """Return a warning if NetworkPolicies select these Pods, and none of their rules allows a needed port."""
     direction = traffic.direction
     isolating = select_isolating(pods["policies"], traffic.labels, direction)
     rules = [rule for policy in isolating for rule in policy["spec"].get(direction) or []]
@@ -120,7 +130,11 @@ def _check_traffic(name: str, pods: Mapping[str, Any], traffic: _Traffic) -> lis
 
 
 def _is_allowed(rule: Mapping[str, Any], traffic: _Traffic, port: int) -> bool:
-    """Return whether a rule allows a port. Selectors of Pods only select those of the own cluster, where DNS is."""
+    """Return whether one rule of a NetworkPolicy allows this traffic on a port.
+
+    Selectors only select Pods of the same cluster. That is enough for DNS and for local traffic, but other traffic
+    needs a rule with an ``ipBlock`` or without peers.
+    """
     peers = rule.get(_PEERS_FIELD[traffic.direction]) or []
     needs_other_clusters = port != _DNS and not traffic.is_local
     if peers and needs_other_clusters and not any("ipBlock" in peer for peer in peers):

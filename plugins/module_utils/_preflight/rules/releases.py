@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Checks of the Helm releases in the control plane, and of KubeBlocks if it is installed already. Pure functions."""
+"""Check the Helm releases in the control plane, and any KubeBlocks that is already installed there.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -12,12 +15,17 @@ from ..._run import make_risk
 
 
 def check_releases(name: str, releases: Iterable[Mapping[str, Any]]) -> list[Finding]:
-    """``releases``: Helm releases with ``name``, ``namespace``, ``status``, ``interrupted`` (left by a killed run of
-    this collection) and ``in_progress`` (``run`` and ``minutes`` of a running one that changes the release)."""
+    """Return a finding for each Helm release that is pending, because Helm would refuse to change it.
+
+    Each release has ``name``, ``namespace``, ``status``, ``interrupted`` (whether a killed run of this collection has
+    left it) and ``in_progress``. That is None, or has the ``run`` that is changing the release and the ``minutes`` of
+    its Lease.
+    """
     return [_check_pending_release(name, each) for each in releases if each["status"].startswith("pending-")]
 
 
 def _check_pending_release(name: str, release: Mapping[str, Any]) -> Finding:
+    """Return the finding for a pending Helm release: a note if our own run was interrupted, and else a failure."""
     state = f"Helm release {release['namespace']}/{release['name']} is {release['status']}"
     if release["interrupted"]:
         return Finding(
@@ -51,8 +59,11 @@ def _check_pending_release(name: str, release: Mapping[str, Any]) -> Finding:
 def check_installed_operators(
     name: str, operators: Iterable[Mapping[str, str]], release: tuple[str, str], version: str
 ) -> list[Finding]:
-    """``operators``: KubeBlocks' managers in the cluster with ``namespace``, ``release`` and ``version``. ``release``:
-    namespace and name of the Helm release to install. ``version``: of KubeBlocks, to install."""
+    """Return a finding for each installed KubeBlocks that has another Helm release, or is newer than requested.
+
+    Each of ``operators`` has ``namespace``, ``release`` and ``version``. ``release`` is the namespace and the name of
+    the Helm release to install, and ``version`` is the version of KubeBlocks to install.
+    """
     findings = []
     for operator in operators:
         found = f"{operator['namespace']}/{operator['release']}"
@@ -81,5 +92,5 @@ def check_installed_operators(
 
 
 def _is_newer(one: str, other: str) -> bool:
-    """False if one of the versions is not that of a release."""
+    """Return whether the version ``one`` is newer than ``other``, and False if either lacks three numbers."""
     return bool(parse_version(other)) and parse_version(one) > parse_version(other)

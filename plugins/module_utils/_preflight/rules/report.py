@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Shows the result of preflight. Pure functions."""
+"""Format the result of preflight as lines of text.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ from ..._report import FAIL, Finding
 
 
 def list_skipped_vantages(vantages: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """A line for each cluster that was not checked from inside, with the reason."""
+    """Return a line of text for each cluster that was not checked from inside, with the reason."""
     return [
         f"{name}: not checked from inside: {vantage['reason']}"
         for name, vantage in vantages.items()
@@ -19,7 +22,10 @@ def list_skipped_vantages(vantages: Mapping[str, Mapping[str, Any]]) -> list[str
 
 
 def format_findings(findings: Sequence[Finding], blocking_findings: Sequence[Finding]) -> list[str]:
-    """The findings as a table."""
+    """Return the lines of a table with the severity, context, id and message of each finding.
+
+    A failure that is not among ``blocking_findings`` is shown as ``accepted``.
+    """
     if not findings:
         return ["preflight: no findings"]
     rows = [

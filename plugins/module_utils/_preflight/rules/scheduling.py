@@ -1,6 +1,8 @@
 # Private to this collection.
-"""Checks whether the nodes and quotas of a cluster have room for all Pods, and whether it has what these name. Pure
-functions."""
+"""Check that the nodes and quotas of a cluster have room for all Pods, and that it permits their settings.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -19,16 +21,19 @@ OPENSHIFT_RULE = "nonroot-v2"  # the SecurityContextConstraints that allow any u
 
 @dataclass(frozen=True)
 class Demand:
-    """``count`` Pods of one ``kind``, in words. ``spec``: of each."""
+    """Describe a number of equal Pods that need room in one namespace."""
 
-    kind: str
+    kind: str  # the words for these Pods in a message
     namespace: str
     count: int
-    spec: Mapping[str, Any]
+    spec: Mapping[str, Any]  # the spec of each Pod
 
     @property
     def each(self) -> Counter[str]:
-        """What one of them counts in a quota, in thousandths."""
+        """Return what one of these Pods counts in a ResourceQuota, in thousandths of Pods, processors and bytes.
+
+        The keys are those of a quota, such as ``pods``, ``requests.cpu`` and ``limits.memory``.
+        """
         total = Counter({"pods": 1000})
         for container in self.spec["containers"]:
             resources = container.get("resources") or {}
@@ -40,31 +45,40 @@ class Demand:
 
 
 def _get_section(resources: Mapping[str, Any], name: str) -> Mapping[str, Any]:
-    """Another check reports resources of another form."""
+    """Return the ``requests`` or ``limits`` of a container, or nothing if they are not a dictionary.
+
+    Another check reports resources that have the wrong form.
+    """
     return resources[name] if isinstance(resources.get(name), Mapping) else {}
 
 
 def _count(quantity: object) -> int:
+    """Return a quantity of Kubernetes in thousandths of its unit."""
     return round(1000 * parse_quantity(quantity))
 
 
 def _add_up(demands: Iterable[Demand]) -> Counter[str]:
+    """Return what all Pods of these demands count in a ResourceQuota together, in thousandths."""
     return sum((each.each for each in demands for _pod in range(each.count)), Counter())
 
 
 def _format(name: str, thousandths: int) -> str:
+    """Format thousandths of the resource ``name`` for a message: memory as a size, and all else as a number."""
     return format_size(thousandths // 1000) if name.endswith("memory") else f"{thousandths / 1000:g}"
 
 
 def _list_taints(node: Mapping[str, Any], spec: Mapping[str, Any]) -> list[str]:
-    """Those that keep this Pod away."""
+    """Return the taints of a node that keep a Pod with this spec away, each as ``key=value:effect``."""
     others = [each for each in node["taints"] if not is_tolerated(each, spec.get("tolerations") or [])]
     return [f"{each['key']}={each.get('value', '')}:{each['effect']}" for each in others]
 
 
 def check_room(name: str, nodes: Sequence[Mapping[str, Any]], demands: Sequence[Demand]) -> list[Finding]:
-    """``nodes``: ``labels``, ``taints`` and ``allocatable`` of each. ``demands``: all have the same selector and
-    tolerations. What other Pods use is not counted."""
+    """Return findings if no node matches the selector and tolerations of these Pods, or the nodes are too small.
+
+    Each of ``nodes`` has ``labels``, ``taints`` and ``allocatable``. All ``demands`` must have the same selector and
+    tolerations. What other Pods use is not counted.
+    """
     if not (nodes and demands):
         return []
     spec, kinds = demands[0].spec, shorten_list([each.kind for each in demands])
@@ -85,6 +99,7 @@ def check_room(name: str, nodes: Sequence[Mapping[str, Any]], demands: Sequence[
 
 
 def _find_shortage(resource: str, nodes: Sequence[Mapping[str, Any]], demands: Sequence[Demand]) -> list[str]:
+    """Return messages for Pods that request more of a resource than any node has, or than all nodes have together."""
     sizes, key = [_count(node["allocatable"].get(resource)) for node in nodes], f"requests.{resource}"
     if not all(sizes):  # a node has not reported it yet
         return []
@@ -103,8 +118,11 @@ def _find_shortage(resource: str, nodes: Sequence[Mapping[str, Any]], demands: S
 def check_quotas(
     name: str, namespace: str, quotas: Iterable[Mapping[str, Any]], demands: Sequence[Demand], *, is_running: bool
 ) -> list[Finding]:
-    """``quotas``: the ResourceQuotas of this namespace. What other Pods use is not counted. ``is_running``: whether
-    all members exist, so that only the next change would fail."""
+    """Return a finding for each limit in the ResourceQuotas of a namespace that these Pods together exceed.
+
+    What other Pods use is not counted, and quotas with scopes are ignored. ``is_running`` says that all members exist.
+    Then only the next change would fail, and the findings are warnings.
+    """
     total = _add_up(each for each in demands if each.namespace == namespace)
     return [
         Finding(
@@ -124,12 +142,16 @@ def check_quotas(
 
 
 def check_priority_class(name: str, missing: str) -> list[Finding]:
+    """Return a finding if ``missing`` names a PriorityClass that does not exist, and none if it is empty."""
     message, cure = f"PriorityClass {missing} does not exist", "Create it, or correct kubeblocks_priority_class"
     return [Finding("pods.priority_class", name, message, "no Pod could be created", cure)] if missing else []
 
 
 def check_openshift(name: str, namespaces: Sequence[str]) -> list[Finding]:
-    """``namespaces``: those whose Pods are not known to be allowed their own user IDs."""
+    """Return a finding if OpenShift would assign the user IDs of Pods in some namespaces.
+
+    ``namespaces`` are those whose Pods are not known to be allowed the user IDs of their images.
+    """
     groups = " ".join(f"system:serviceaccounts:{each}" for each in namespaces)
     message = f"OpenShift assigns the user IDs of Pods in {', '.join(namespaces)}"
     cure = f"Run in this cluster: oc adm policy add-scc-to-group {OPENSHIFT_RULE} {groups}"

@@ -1,5 +1,8 @@
 # Private to this collection.
-"""Checks versions of KubeBlocks and Kubernetes. Pure functions."""
+"""Check the versions of KubeBlocks and Kubernetes.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -9,24 +12,33 @@ from ..._kube.lines import Line, is_supported
 from ..._kube.versions import parse_minor
 from ..._report import INFO, WARN, FatalFinding, Finding, shorten_list
 
-# The oldest Kubernetes with the APIs that KubeBlocks 1.0 and this collection need, and the number of minor versions
-# between clusters from which there is a warning.
+# The oldest minor version of Kubernetes with the APIs that KubeBlocks 1.0 and this collection need, and how many minor
+# versions the clusters may be apart without a warning.
 OLDEST_MINOR = 25
 _MAX_MINORS_APART = 2
 
 
 def crds_belong_on_data_planes(version: str) -> bool:
-    """From 1.1 on, each data plane runs an operator and needs the CRDs. Before, they must not exist there."""
+    """Return whether a version of KubeBlocks needs its CRDs in the data planes, as 1.1 and newer do.
+
+    From 1.1 on, each data plane runs an operator. With earlier versions, the CRDs must not exist there.
+    """
     return parse_minor(version) >= (1, 1)
 
 
 def needs_instance_api(version: str) -> bool:
-    """From 1.1 on, components of a Cluster across contexts need ``enableInstanceAPI``."""
+    """Return whether a version of KubeBlocks needs ``enableInstanceAPI`` for a Cluster across contexts.
+
+    From 1.1 on, each component of such a Cluster must set it.
+    """
     return parse_minor(version) >= (1, 1)
 
 
 def check_kubeblocks_version(version: str, *, experimental: bool) -> list[Finding]:
-    """Whether this collection supports the requested version of KubeBlocks."""
+    """Return a finding if this collection does not support the requested version of KubeBlocks.
+
+    With ``experimental``, 1.1 and newer only get a warning.
+    """
     line = parse_minor(version)
     if is_supported(version):
         return []
@@ -58,7 +70,10 @@ def check_kubeblocks_version(version: str, *, experimental: bool) -> list[Findin
 
 
 def check_line(line: Line, features: Collection[str], installed: Mapping[str, str]) -> list[Finding]:
-    """``features``: that are requested. ``installed``: name of a cluster → of its line, empty if it has none."""
+    """Return findings if a release series of KubeBlocks lacks requested features, or a cluster has another series.
+
+    ``installed`` maps the name of each cluster to the name of its release series, or to "" if it has none.
+    """
     findings: list[Finding] = [
         FatalFinding("version.feature", "inventory", reason, "site could not create it", cure)
         for reason, cure in line.list_refusals(features)
@@ -72,7 +87,10 @@ def check_line(line: Line, features: Collection[str], installed: Mapping[str, st
 
 
 def check_kubernetes_versions(versions: Mapping[str, str]) -> list[Finding]:
-    """``versions``: name → version of the API server."""
+    """Return a finding for each Kubernetes that is too old, and one if the clusters differ in their minor version.
+
+    ``versions`` maps the name of each cluster to the version of its API server.
+    """
     minors = {name: parse_minor(version)[1] for name, version in versions.items() if parse_minor(version) != (0, 0)}
     findings = [
         Finding(
@@ -105,7 +123,10 @@ def check_kubernetes_versions(versions: Mapping[str, str]) -> list[Finding]:
 
 
 def check_instance_api(version: str, components: Mapping[str, bool]) -> list[Finding]:
-    """``components``: name of a component → whether it enables the Instance API."""
+    """Return a finding for each component that lacks the Instance API, if this version of KubeBlocks needs it.
+
+    ``components`` maps the name of each component of a Cluster to whether it enables that API.
+    """
     if not needs_instance_api(version):
         return []
     return [
@@ -122,7 +143,11 @@ def check_instance_api(version: str, components: Mapping[str, bool]) -> list[Fin
 
 
 def check_equal_crds(name: str, data_plane: Mapping[str, str], control: Mapping[str, str]) -> list[Finding]:
-    """From 1.1 on. ``data_plane`` and ``control``: name of a CRD → digest of its versions."""
+    """Return findings if CRDs of KubeBlocks are missing in a data plane, or differ from the control plane's.
+
+    This check is for KubeBlocks 1.1 and newer. ``data_plane`` and ``control`` map the name of each CRD to a digest of
+    its versions.
+    """
     absent = sorted(set(control) - set(data_plane)) if control else [] if data_plane else ["any"]
     differing = sorted(crd for crd in set(control) & set(data_plane) if control[crd] != data_plane[crd])
     problems = []
