@@ -1,1 +1,4 @@
-"""``make demo``, and the picture of it in the README. Like the benchmarks, it uses the helpers of the tests."""
+"""Run ``make demo``, and draw the picture of it for the README.
+
+Like the benchmarks, the demo uses the package ``helpers`` of the tests.
+"""

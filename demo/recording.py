@@ -1,4 +1,7 @@
-"""Runs the last step of the demo again, and draws its output as the picture in the README. Run: make recording"""
+"""Run the last step of the demo again, and draw its output as the picture in the README.
+
+Run: make recording
+"""
 
 from __future__ import annotations
 
@@ -25,6 +28,10 @@ Line = tuple[float, str]  # when it was printed, and its text
 
 
 def record() -> list[Line]:
+    """Run the demo of a failover, and return each line of its output with the time at which it was printed.
+
+    The times are in seconds of the monotonic clock. Exits with an error if the demo fails.
+    """
     with subprocess.Popen([sys.executable, "-u", "-m", "demo.failover"], stdout=subprocess.PIPE, text=True) as demo:
         lines = [(time.monotonic(), line.rstrip()) for line in demo.stdout or ()]
     if demo.returncode:
@@ -33,12 +40,17 @@ def record() -> list[Line]:
 
 
 def choose_class(text: str) -> str:
+    """Return the CSS class for a line of the demo: ``cut`` for the outage, ``result`` for the outcome, or ``plain``."""
     if text.startswith("---") or text.endswith("none"):
         return "cut"
     return "result" if text.startswith("Writes") or text.endswith("missing.") else "plain"
 
 
 def draw(lines: Sequence[Line], description: str) -> str:
+    """Return an SVG picture of a terminal in which each of these lines lights up at the time that it was printed.
+
+    ``description`` becomes the picture's element ``desc``.
+    """
     width = round(max(len(text) for _time, text in lines) * _CHARACTER_WIDTH) + 2 * _MARGIN
     height = len(lines) * _LINE_HEIGHT + 2 * _MARGIN
     parts = [
@@ -55,6 +67,7 @@ def draw(lines: Sequence[Line], description: str) -> str:
 
 
 def main() -> None:
+    """Run the demo of a failover in the lab, and write its output as a picture to ``docs/pictures/demo.svg``."""
     warn_if_busy()
     PICTURE.write_text(draw(record(), f"A run of make demo. {machine()}"))
 

@@ -1,1 +1,1 @@
-"""Builds what users get: the page of variables, the site with the documentation, and the archive of a release."""
+"""Build what users get: the page of variables, the website with the documentation, and the release archive."""

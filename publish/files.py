@@ -1,4 +1,4 @@
-"""What the site and the archive are made from, and where they go."""
+"""Name the folders of the checkout and of the build, and copy the sources for the website and the archive."""
 
 from __future__ import annotations
 
@@ -11,7 +11,11 @@ BUILD = ROOT / "build"
 
 
 def copy_sources(target: Path, *patterns: str) -> None:
-    """Copy the files that git tracks, or those that match. So no kubeconfig that lies in the checkout is published."""
+    """Copy the files that git tracks into ``target``, or only those that match one of the git pathspecs ``patterns``.
+
+    The files keep their relative paths. Untracked files are left out, so that no kubeconfig in the checkout is
+    published.
+    """
     command = ["git", "ls-files", "-z", "--", *patterns]
     listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
     for name in filter(None, listed.split("\0")):

@@ -1,4 +1,7 @@
-"""Writes the page with all variables, from the argument specs of the roles. Run: make docs"""
+"""Write the reference page with all variables, from the argument specs of the roles.
+
+Run: make docs
+"""
 
 from __future__ import annotations
 
@@ -29,18 +32,24 @@ _MARKUP = re.compile(r"\b[CVEO]\(([^()]*)\)")
 
 
 def read_spec(role: str) -> dict[str, Any]:
-    """That of the role's first entry point. All of them have the same options."""
+    """Return the argument spec of a role's first entry point. All its entry points have the same options."""
     specs = yaml.safe_load((ROOT / "roles" / role / "meta" / "argument_specs.yml").read_text())["argument_specs"]
     return dict(next(iter(specs.values())))
 
 
 def format_value(value: object) -> str:
+    """Return a value as Markdown code, in JSON unless it is a string, or the word ``none`` for "" and None."""
     if value in ("", None):
         return "none"
     return f"`{value if isinstance(value, str) else json.dumps(value)}`"
 
 
 def format_row(name: str, option: Mapping[str, Any]) -> str:
+    """Return the Markdown table row of one variable, with its name, its default and its meaning.
+
+    Ansible's markup in the description becomes Markdown code. The choices are added unless the description has them
+    all.
+    """
     meaning = _MARKUP.sub(r"`\1`", " ".join(option["description"].split()))
     choices = [choice for choice in option.get("choices", ()) if choice != ""]
     if any(format_value(choice) not in meaning for choice in choices):
@@ -50,6 +59,7 @@ def format_row(name: str, option: Mapping[str, Any]) -> str:
 
 
 def format_role(role: str) -> str:
+    """Return the Markdown section of one role, with its short description and the table of its variables."""
     spec = read_spec(role)
     lines = [f"## {role}", "", f"{spec['short_description']}.", "", "| variable | default | meaning |", "|---|---|---|"]
     lines += [format_row(name, option) for name, option in spec["options"].items()]
@@ -57,6 +67,7 @@ def format_role(role: str) -> str:
 
 
 def format_page() -> str:
+    """Return the whole Markdown page of variables: the introduction, and then a section for each role."""
     others = sorted({path.name for path in (ROOT / "roles").iterdir()} - {*_FIRST_ROLES})
     return "\n".join([_INTRODUCTION, *map(format_role, [*_FIRST_ROLES, *others])])
 

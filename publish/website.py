@@ -1,4 +1,7 @@
-"""Builds the site in build/site with Sphinx: the pages, and the reference of all modules and roles. Run: make docs"""
+"""Build the website in ``build/site`` with Sphinx, from the pages and the reference of all modules and roles.
+
+Run: make docs
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,10 @@ _NAME, _REFERENCE = "kubeblocks.multicluster", "collection"
 
 
 def make_navigation(contents: str) -> str:
-    """Sphinx's tables of contents for the sections and links of docs/README.md."""
+    """Return a hidden ``toctree`` for Sphinx for each section of ``docs/README.md``, with the pages that it lists.
+
+    ``contents`` is the text of that file. The section "Reference" also gets the reference of modules and roles.
+    """
     lines = []
     for section in contents.split("\n## ")[1:]:
         caption = section.splitlines()[0]
@@ -30,7 +36,11 @@ def make_navigation(contents: str) -> str:
 
 
 def collect_pages(source: Path) -> None:
-    """They keep their places, so that the same links work in the repository. The README becomes the start page."""
+    """Copy the pages, and the files to which they refer, into Sphinx's folder ``source``.
+
+    The files keep their places, so that the same hyperlinks work in the repository. The README becomes the start page,
+    and gets the navigation.
+    """
     copy_sources(source, "docs", "README.md", "CHANGELOG.rst", "CONTRIBUTING.md", "SECURITY.md")
     copy_sources(source, "execution-environment.yml", "inventories", "*.py")  # pages link to some of them
     start = (source / "README.md").rename(source / "index.md")
@@ -38,6 +48,10 @@ def collect_pages(source: Path) -> None:
 
 
 def add_reference(source: Path) -> None:
+    """Generate the reference pages of all modules and roles with antsibull-docs in Sphinx's folder ``source``.
+
+    Raises CalledProcessError if antsibull-docs fails.
+    """
     (source / _REFERENCE).mkdir(mode=0o700)
     options = ["--use-current", "--squash-hierarchy", "--fail-on-error", "--dest-dir", str(source / _REFERENCE)]
     settings = ["--config-file", str(SETTINGS / "antsibull-docs.cfg")]
@@ -47,7 +61,11 @@ def add_reference(source: Path) -> None:
 
 
 def render(source: Path, site: Path, repository: str = "") -> subprocess.CompletedProcess[str]:
-    """Each warning is an error, so also each link to a page, a heading or a picture that does not exist."""
+    """Run Sphinx to turn the folder ``source`` into HTML in ``site``, and return the finished process.
+
+    Each warning makes Sphinx fail, and so does each hyperlink to a page, a heading or a picture that does not exist.
+    The caller must check the return code. Each page refers to the URL ``repository``, unless that is empty.
+    """
     options = ["--quiet", "--fail-on-warning", "--nitpicky", "--jobs", "auto", "--conf-dir", str(SETTINGS)]
     options += ["--doctree-dir", str(source / ".doctrees")]
     if repository:
@@ -58,7 +76,10 @@ def render(source: Path, site: Path, repository: str = "") -> subprocess.Complet
 
 
 def build_site(repository: str = "") -> None:
-    """``repository``: a URL to which each page links. Exits with the warnings if there are any."""
+    """Replace ``build/site`` with a new build of the website, or exit with Sphinx's warnings and leave no website.
+
+    Each page refers to the URL ``repository``, unless that is empty.
+    """
     shutil.rmtree(SITE, ignore_errors=True)
     with tempfile.TemporaryDirectory() as folder:
         collect_pages(Path(folder))

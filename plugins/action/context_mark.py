@@ -1,4 +1,4 @@
-"""In-process body of the module context_mark."""
+"""Provide the action plugin of the module ``context_mark``."""
 
 from __future__ import annotations
 
@@ -7,5 +7,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action im
 
 
 class ActionModule(InProcess):
+    """Run the module ``context_mark``, inside ansible-playbook if the task allows that."""
+
     ARGUMENT_SPEC = ARGUMENT_SPEC
     RUN = run

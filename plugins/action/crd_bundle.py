@@ -1,4 +1,4 @@
-"""In-process body of the module crd_bundle."""
+"""Provide the action plugin of the module ``crd_bundle``."""
 
 from __future__ import annotations
 
@@ -7,5 +7,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action im
 
 
 class ActionModule(InProcess):
+    """Run the module ``crd_bundle``, inside ansible-playbook if the task allows that."""
+
     ARGUMENT_SPEC = ARGUMENT_SPEC
     RUN = run

@@ -1,4 +1,4 @@
-"""In-process body of the module postgresql_cluster."""
+"""Provide the action plugin of the module ``postgresql_cluster``."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action im
 
 
 class ActionModule(InProcess):
+    """Run the module ``postgresql_cluster``, inside ansible-playbook if the task allows that."""
+
     ARGUMENT_SPEC = ARGUMENT_SPEC
     RUN = run
     IS_PART_OF_SITE = True

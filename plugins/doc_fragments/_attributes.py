@@ -1,10 +1,12 @@
 # Private to this collection.
-"""Attributes: check mode, diff mode and idempotence."""
+"""Document the attributes of the modules: check mode, diff mode and idempotence."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
+    """Hold the documentation of check mode and idempotence, and of diff mode for modules that write or only read."""
+
     DOCUMENTATION = r"""
 options: {}
 attributes:

@@ -1,10 +1,12 @@
 # Private to this collection. Keep in sync with AUTH_OPTIONS in plugins/module_utils/_module.py.
-"""Options that select a context."""
+"""Document the options that select the context of a task."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
+    """Hold the documentation of ``kubeconfig``, ``context``, ``request_timeout`` and ``operator_namespace``."""
+
     DOCUMENTATION = r"""
 options:
   kubeconfig:

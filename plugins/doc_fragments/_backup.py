@@ -1,10 +1,12 @@
 # Private to this collection. Keep in sync with STORE_OPTIONS in plugins/module_utils/_backup/backups.py.
-"""Options that say where backups are kept."""
+"""Document the options that say where backups are kept."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
+    """Hold the documentation of the options ``folder`` and ``s3``, which say where backups are kept."""
+
     DOCUMENTATION = r"""
 options:
   folder:

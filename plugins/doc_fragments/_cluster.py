@@ -1,10 +1,12 @@
 # Private to this collection. Keep in sync with CLUSTER_OPTIONS in plugins/module_utils/_kubeblocks/clusters.py.
-"""Options of modules that need a Cluster and its operator."""
+"""Document the options of modules that need a Cluster and its operator."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
+    """Hold the documentation of the options that name a Cluster and the namespace of its operator."""
+
     DOCUMENTATION = r"""
 options:
   namespace:

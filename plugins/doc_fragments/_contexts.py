@@ -1,10 +1,12 @@
 # Private to this collection. Keep in sync with CONTEXTS_OPTION in plugins/module_utils/_contexts.py.
-"""The option ``contexts`` of modules that use several contexts."""
+"""Document the option ``contexts`` of modules that use several clusters."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
+    """Hold the documentation of the option ``contexts``, which describes each cluster of the inventory."""
+
     DOCUMENTATION = r"""
 options:
   contexts:

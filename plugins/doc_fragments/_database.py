@@ -1,10 +1,12 @@
 # Private to this collection. Keep in sync with DATABASE_OPTIONS in plugins/module_utils/_kubeblocks/members.py.
-"""Options of modules that run commands in the members of a database."""
+"""Document the options of modules that run commands in the members of a database."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
+    """Hold the documentation of the options that name a database, and of the Secret with the login for etcd."""
+
     DOCUMENTATION = r"""
 options:
   namespace:

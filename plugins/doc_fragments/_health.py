@@ -1,10 +1,12 @@
 # Private to this collection. Keep in sync with HEALTH_OPTIONS in plugins/module_utils/_health/observe.py.
-"""Options of modules that check whether clusters are dead."""
+"""Document the options of modules that check whether clusters are dead."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
+    """Hold the documentation of the options that say from where and for how long clusters are observed."""
+
     DOCUMENTATION = r"""
 options:
   databases:

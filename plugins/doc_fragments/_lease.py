@@ -1,10 +1,12 @@
 # Private to this collection. Keep in sync with LEASE_OPTIONS in plugins/module_utils/_run_lock.py.
-"""Options of modules that hold the Lease."""
+"""Document the options of modules that hold the Lease against other runs."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
+    """Hold the documentation of the options ``accept`` and ``run_id`` of modules that take the Lease."""
+
     DOCUMENTATION = r"""
 options:
   accept:

@@ -1,10 +1,12 @@
 # Private to this collection. Keep in sync with MEMBERS_OPTIONS in plugins/module_utils/_kubeblocks/members.py.
-"""Options that select a database."""
+"""Document the options that select a database whose members are checked."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
+    """Hold the documentation of the options that name a database and its expected number of members."""
+
     DOCUMENTATION = r"""
 options:
   namespace:

@@ -1,10 +1,12 @@
 # Private to this collection. Keep in sync with POD_OPTIONS in plugins/module_utils/_kubeblocks/rules/pod_settings.py.
-"""Options of modules that create Pods."""
+"""Document the options of modules that create Pods."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
+    """Hold the documentation of the options for all Pods, such as tolerations, pull secrets and labels."""
+
     DOCUMENTATION = r"""
 options:
   pull_secrets:

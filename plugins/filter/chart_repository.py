@@ -1,4 +1,4 @@
-"""Filter that returns the repository of a Helm chart."""
+"""Provide the filter that returns the repository for a Helm chart."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.rele
 
 
 class FilterModule:
-    """Registers the filter."""
+    """Register the filter ``chart_repository`` with Ansible."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
+        """Return the function of the filter ``chart_repository`` by its name in templates."""
         return {"chart_repository": choose_repository}

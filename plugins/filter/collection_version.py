@@ -1,4 +1,4 @@
-"""Filter that returns the version of an installed collection."""
+"""Provide the filter that returns the version of an installed Ansible collection."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ import yaml
 
 
 def collection_version(name: str) -> str:
-    """The version from the collection's manifest, or from its galaxy.yml in a checkout. Empty if there is none."""
+    """Return the version of an installed collection, such as ``kubernetes.core``, or "" if there is none.
+
+    The version comes from the collection's ``MANIFEST.json``, or in a checkout from its ``galaxy.yml``.
+    """
     try:
         folder = Path(import_module(f"ansible_collections.{name}").__path__[0])
     except ImportError:
@@ -24,7 +27,8 @@ def collection_version(name: str) -> str:
 
 
 class FilterModule:
-    """Registers the filter."""
+    """Register the filter ``collection_version`` with Ansible."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
+        """Return the function of the filter ``collection_version`` by its name in templates."""
         return {"collection_version": collection_version}

@@ -1,4 +1,4 @@
-"""Filter that creates the list of contexts from the inventory."""
+"""Provide the filter that makes the modules' option ``contexts`` from the inventory."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
-# Host variables cluster_mesh_* that modules need for all clusters.
+# The host variables cluster_mesh_*, without that prefix, that the modules need to know of all clusters.
 MESH_OPTIONS = (
     "id",
     "name",
@@ -35,7 +35,11 @@ _OF_CLIENTS = {
 
 
 def contexts(hostvars: Mapping[str, Any], groups: Mapping[str, list[str]]) -> list[dict[str, Any]]:
-    """The hosts of ``control_plane`` and ``data_plane`` as contexts, in the order of the inventory."""
+    """Return an entry of the option ``contexts`` for each host in ``control_plane`` and then in ``data_plane``.
+
+    The hosts keep the order of the inventory. Each entry has ``name``, ``context`` and ``plane``, and the options for
+    which the host has variables. After preflight, it also has the identity that preflight saw as ``expected_uid``.
+    """
     planes = [(name, "control") for name in groups.get("control_plane", [])]
     planes += [(name, "data") for name in groups.get("data_plane", [])]
     variables = {name: hostvars[name] for name, _plane in planes}
@@ -47,6 +51,7 @@ def contexts(hostvars: Mapping[str, Any], groups: Mapping[str, list[str]]) -> li
 
 
 def _make_context(name: str, plane: str, variables: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the entry of the option ``contexts`` for one inventory host, from the variables that it sets."""
     context: dict[str, Any] = {"name": name, "context": variables.get("kubeblocks_context") or name, "plane": plane}
     for option, variable in (("operator_name", "name"), ("kubeconfig", "kubeconfig"), ("server", "server")):
         value = variables.get(f"kubeblocks_{variable}")
@@ -70,7 +75,10 @@ def _make_context(name: str, plane: str, variables: Mapping[str, Any]) -> dict[s
 
 
 def _get_load_balancer_options(variables: Mapping[str, Any]) -> dict[str, Any]:
-    """The load balancer variables of a host. Only those that are set: the modules have the defaults."""
+    """Return the options ``pools`` and ``clients`` of a data plane from its variables for load balancers.
+
+    Variables that are not set are left out, because the modules have the defaults.
+    """
     clients = {option: variables[name] for option, name in _OF_CLIENTS.items() if variables.get(name)}
     pools = variables.get("load_balancer_addresses")
     ranges = [pools] if isinstance(pools, str) else list(pools or [])
@@ -78,7 +86,8 @@ def _get_load_balancer_options(variables: Mapping[str, Any]) -> dict[str, Any]:
 
 
 class FilterModule:
-    """Registers the filter."""
+    """Register the filter ``contexts`` with Ansible."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
+        """Return the function of the filter ``contexts`` by its name in templates."""
         return {"contexts": contexts}

@@ -1,4 +1,4 @@
-"""Filters that make one list of the databases of the inventory, and choose from it."""
+"""Provide the filters that make one list of the databases of the inventory, and choose from it."""
 
 from __future__ import annotations
 
@@ -35,7 +35,16 @@ KEYS = {
 
 
 def databases(declared: Mapping[str, Mapping[str, Any]], *, with_users: bool = False) -> list[Entry]:
-    """See databases.yml. Raises AnsibleFilterError with all mistakes."""
+    """Return one list of all databases that the inventory declares, first each etcd and then each PostgreSQL.
+
+    ``declared`` has the variables ``name``, ``namespace`` and ``clusters`` of each engine's role, and for PostgreSQL
+    also ``etcd``. Without any etcd, there is one with the name ``etcd``. Each entry gets ``engine``, ``namespace`` and
+    ``key``, which is ``namespace/name``, and a PostgreSQL gets the key of its coordinator as ``etcd``.
+
+    Entries only keep their ``users`` if ``with_users`` is true, because Ansible prints the items of a loop with the
+    passwords. Raises AnsibleFilterError with all malformed entries, for an unknown etcd, and for a database that occurs
+    twice.
+    """
     problems = [problem for engine in KEYS for problem in _check_entries(engine, declared[engine]["clusters"])]
     if problems:
         raise AnsibleFilterError(" ".join(problems))
@@ -53,6 +62,7 @@ def databases(declared: Mapping[str, Mapping[str, Any]], *, with_users: bool = F
 
 
 def _check_entries(engine: str, entries: object) -> list[str]:
+    """Return a message for each mistake in the variable ``ENGINE_clusters``: a wrong shape or unknown keys."""
     variable, known = f"{engine}_clusters", ", ".join(sorted(KEYS[engine]))
     if not isinstance(entries, list) or not all(isinstance(each, Mapping) and each.get("name") for each in entries):
         return [f"{variable} must be a list of entries with a name, such as [{{name: orders}}]."]
@@ -64,7 +74,10 @@ def _check_entries(engine: str, entries: object) -> list[str]:
 
 
 def _list_entries(engine: str, declared: Mapping[str, Any]) -> list[Entry]:
-    """The short form first, unless an entry is the same database."""
+    """Return the declared databases of one engine, each with its ``namespace``, ``engine`` and ``key``.
+
+    The database of the short form, the variable ``ENGINE_name``, comes first, unless the list has the same database.
+    """
     entries = [{"namespace": declared["namespace"], **each} for each in declared["clusters"]]
     short = {"namespace": declared["namespace"], "name": declared["name"]}
     if declared["name"] and not any(short.items() <= each.items() for each in entries):
@@ -73,11 +86,16 @@ def _list_entries(engine: str, declared: Mapping[str, Any]) -> list[Entry]:
 
 
 def _find_etcd(etcds: Sequence[Entry], name: str) -> str:
+    """Return ``namespace/name`` of the etcd that ``name`` means, or of the first etcd if ``name`` is empty."""
     return str(choose_database(etcds, name)["key"] if name else etcds[0]["key"])
 
 
 def choose_databases(entries: Sequence[Entry], name: str) -> list[Entry]:
-    """See choose_databases.yml."""
+    """Return all entries if ``name`` is empty, and otherwise a list with the one database that it names.
+
+    ``name`` is a name or ``namespace/name``. The second form need not be in the inventory, and then gives an entry with
+    an empty ``engine``. Raises AnsibleFilterError if the name fits no database, or several.
+    """
     if not name:
         return list(entries)
     name = str(name)
@@ -95,7 +113,11 @@ def choose_databases(entries: Sequence[Entry], name: str) -> list[Entry]:
 
 
 def choose_database(entries: Sequence[Entry], name: str) -> Entry:
-    """See choose_database.yml."""
+    """Return the entry of the one database that a run works on: the one with this ``name``, or the only one.
+
+    ``name`` is as for ``choose_databases``. The coordinator of a PostgreSQL does not count as a second database. Raises
+    AnsibleFilterError if the name fits no database, or if the choice is ambiguous.
+    """
     found = choose_databases(entries, name)
     # An etcd that is only there for the one PostgreSQL does not count as a second database.
     own_etcds = {each.get("etcd") for each in found}
@@ -109,7 +131,10 @@ def choose_database(entries: Sequence[Entry], name: str) -> Entry:
 
 
 def with_defaults(entries: Sequence[Entry], defaults: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
-    """See with_defaults.yml."""
+    """Return each entry with the settings in ``defaults`` for its engine, and its own values where it has some.
+
+    An entry also keeps its ``engine``, ``namespace``, ``name`` and ``etcd``. All its other keys are left out.
+    """
     names = ("engine", "namespace", "name", "etcd")
     return [
         {name: each.get(name, value) for name, value in defaults[each["engine"]].items()}
@@ -119,7 +144,8 @@ def with_defaults(entries: Sequence[Entry], defaults: Mapping[str, Mapping[str, 
 
 
 class FilterModule:
-    """Registers the filters."""
+    """Register the filters that list and choose the databases of the inventory with Ansible."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
+        """Return the functions of the four filters for databases by their names in templates."""
         return {each.__name__: each for each in (databases, choose_databases, choose_database, with_defaults)}

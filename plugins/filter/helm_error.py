@@ -1,4 +1,4 @@
-"""Filter that returns why a Helm task failed, without secrets from its values."""
+"""Provide the filter that returns why a Helm task failed, without the secrets in its values."""
 
 from __future__ import annotations
 
@@ -9,14 +9,18 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report im
 
 
 def helm_error(result: Mapping[str, Any], values: Mapping[str, Any]) -> str:
-    """The message of a failed task. Empty if it succeeded."""
+    """Return the message of a failed task of ``kubernetes.core.helm``, or "" if the task succeeded.
+
+    The strings in the chart's ``values`` are hidden in the message, because they may be secrets.
+    """
     if "status" in result:  # only successful tasks return the release
         return ""
     return str(hide_secrets(str(result.get("msg") or "no reason given"), dict(values)))
 
 
 class FilterModule:
-    """Registers the filter."""
+    """Register the filter ``helm_error`` with Ansible."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
+        """Return the function of the filter ``helm_error`` by its name in templates."""
         return {"helm_error": helm_error}

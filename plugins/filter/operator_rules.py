@@ -1,4 +1,4 @@
-"""Filters that return what depends on the version of KubeBlocks."""
+"""Provide the filters that return what depends on the version of KubeBlocks."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 
 
 def operator_rules(version: str) -> list[dict[str, Any]]:
-    """The rules of the ClusterRole for a version of KubeBlocks. Raises AnsibleFilterError for an unknown version."""
+    """Return the rules of the ClusterRole that this version of KubeBlocks needs in a data plane.
+
+    Raises AnsibleFilterError for a version that this collection does not support.
+    """
     if not is_supported(version):
         raise AnsibleFilterError(
             f"this collection does not know which permissions KubeBlocks {version!r} needs on a data plane. Set "
@@ -23,11 +26,17 @@ def operator_rules(version: str) -> list[dict[str, Any]]:
 
 
 def version_defaults(version: str) -> dict[str, Any]:
+    """Return the defaults that the roles use with this version of KubeBlocks.
+
+    The keys are ``etcd_chart_version``, ``etcd_definition``, ``operator_values`` and ``images``. An unknown version
+    gets the defaults of the release series 1.0.
+    """
     return dict(find_line(version).defaults)
 
 
 class FilterModule:
-    """Registers the filters."""
+    """Register the filters ``operator_rules`` and ``version_defaults`` with Ansible."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
+        """Return the functions of ``operator_rules`` and ``version_defaults`` by their names in templates."""
         return {"operator_rules": operator_rules, "version_defaults": version_defaults}

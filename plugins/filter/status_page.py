@@ -1,4 +1,7 @@
-"""Filter that makes the page of the status. Ansible's own templates ignore Jinja's autoescape."""
+"""Provide the filters that make the HTML page of the status, and add warnings to its data.
+
+The page is made by a filter because Ansible's own templates ignore Jinja's autoescape.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,11 @@ _TEMPLATES = Path(__file__).parents[2] / "roles" / "report" / "templates"
 
 
 def status_page(overview: Mapping[str, Any], inventories: str) -> str:
-    """See status_page.yml."""
+    """Return the status as one page of HTML in which all text is escaped.
+
+    ``overview`` is that result of the module ``status_info``. ``inventories`` has the options of ``ansible-playbook``
+    for the commands on the page, such as ``-i inventory``.
+    """
     loader = FileSystemLoader(_TEMPLATES)
     environment = Environment(loader=loader, autoescape=True, trim_blocks=True, undefined=StrictUndefined)
     places = _place_on_circle([each["name"] for each in overview["clusters"] if each["plane"] == "data"])
@@ -23,13 +30,14 @@ def status_page(overview: Mapping[str, Any], inventories: str) -> str:
 
 
 def _place_on_circle(names: Sequence[str]) -> dict[str, dict[str, float]]:
-    """With the radius 1, clockwise from the top."""
+    """Return ``x`` and ``y`` for each name, evenly spaced on a circle with the radius 1, clockwise from the top."""
     angles = {name: 2 * math.pi * number / len(names) for number, name in enumerate(names)}
     return {name: {"x": round(math.sin(angle), 3), "y": round(-math.cos(angle), 3)} for name, angle in angles.items()}
 
 
 class FilterModule:
-    """Registers the filters."""
+    """Register the filters ``status_page`` and ``with_warnings`` with Ansible."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
+        """Return the functions of ``status_page`` and ``with_warnings`` by their names in templates."""
         return {"status_page": status_page, "with_warnings": add_warnings}

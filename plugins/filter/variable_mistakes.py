@@ -1,4 +1,4 @@
-"""Filter that finds misspelled variables, and values that cannot be read."""
+"""Provide the filter that finds misspelled variables, and values that cannot be read."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _ROLES = Path(__file__).parents[2] / "roles"
 
 @cache
 def read_options() -> dict[str, Any]:
-    """Return the argument spec of each variable of all roles."""
+    """Return the argument spec of each variable of all roles by its name, from their ``argument_specs.yml``."""
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     options: dict[str, Any] = {}
     for path in _ROLES.glob("*/meta/argument_specs.yml"):
@@ -36,9 +36,10 @@ def read_options() -> dict[str, Any]:
 
 
 def _evaluate(variables: Mapping[str, Any], name: str) -> Any:
-    """Return the value of a variable as plain data, or None if it has none yet.
+    """Return the value of a variable as plain data, or None if it cannot be evaluated yet.
 
-    Its template may need the defaults of a role, which Ansible only loads for that role. The role then checks it.
+    Its template may need the defaults of a role, which Ansible only loads for that role. The role then checks the
+    value.
     """
     with suppress(Exception):  # Ansible has no public class for what an undefined part of a value raises
         return json.loads(json.dumps(variables[name], default=str))
@@ -46,7 +47,13 @@ def _evaluate(variables: Mapping[str, Any], name: str) -> Any:
 
 
 def variable_mistakes(hostvars: Mapping[str, Any], hosts: Sequence[str], *, strict: bool = False) -> list[str]:
-    """See variable_mistakes.yml."""
+    """Return a message for each misspelled variable and each unreadable value of these hosts.
+
+    The names are compared with the variables of this collection's roles. A suspicious name from the command line is a
+    mistake, and one in the inventory only causes a warning. With ``strict``, a name in the inventory that is near a
+    known one is a mistake too, and the values in the inventory are checked as well as those of the command line. A name
+    is left alone if ``kubeblocks_accept`` has ``inventory.variable=NAME``.
+    """
     known, given = read_options(), load_extra_vars(DataLoader())
     names: set[str] = set()
     accepted: list[str] = []
@@ -70,7 +77,8 @@ def variable_mistakes(hostvars: Mapping[str, Any], hosts: Sequence[str], *, stri
 
 
 class FilterModule:
-    """Registers the filter."""
+    """Register the filter ``variable_mistakes`` with Ansible."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
+        """Return the function of the filter ``variable_mistakes`` by its name in templates."""
         return {"variable_mistakes": variable_mistakes}

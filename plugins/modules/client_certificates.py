@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Writes the files that the clients of a database need for TLS."""
+"""Write the files that the clients of a database need for TLS into a directory of this host."""
 
 from __future__ import annotations
 
@@ -82,7 +82,12 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ModuleError if a file cannot be written."""
+    """Write the CA of a database, and its client certificate if it has one, into the option ``directory``.
+
+    The contents come from the control plane. Returns ``changed``, and the paths as ``files``. The list is empty if the
+    Cluster does not exist or has no TLS. If the Cluster cannot be read, there is only a warning, and the files stay as
+    they are. Raises ModuleError if a file cannot be written.
+    """
     params, contexts = module.params, Contexts(module.params)
     control = contexts.client(contexts.control)
     try:
@@ -104,6 +109,7 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _select_files(module: Module, control: Client, cluster: dict[str, Any]) -> dict[str, str]:
+    """Return the name and the text of each file for the clients of this Cluster, or nothing without TLS."""
     database = choose_database(cluster, {**module.params, "component": ""})
     engine = get_engine(database.definition)
     if not engine.list_tls_copies(cluster):
@@ -116,6 +122,11 @@ def _select_files(module: Module, control: Client, cluster: dict[str, Any]) -> d
 
 
 def _may_have_clients(module: Module, control: Client, key: str) -> bool:
+    """Return whether a client certificate may be written for the etcd ``key``, and warn if it may not.
+
+    Each client of a coordinator controls the databases that use it. So a coordinator only gets a client certificate if
+    the risk ``tls.client`` is accepted for it.
+    """
     names = ["{namespace}/{name}".format(**each["metadata"]) for _dependence, each in list_dependents(control, key)]
     if not names or f"tls.client={key}" in module.params["accept"]:
         return True
@@ -127,11 +138,15 @@ def _may_have_clients(module: Module, control: Client, key: str) -> bool:
 
 
 def _is_written(path: Path, text: str) -> bool:
+    """Return whether the file has exactly this text, and only its owner has access to it."""
     return path.is_file() and not path.stat().st_mode & 0o077 and path.read_bytes() == text.encode()
 
 
 def _write(path: Path, text: str) -> None:
-    """A client never reads half of it, and nobody else any."""
+    """Replace a file in one step with this text, readable only by its owner.
+
+    So a client never reads half of the file, and other users never read any of it.
+    """
     descriptor, partial = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
     with os.fdopen(descriptor, "w") as file:
         file.write(text)
@@ -139,6 +154,7 @@ def _write(path: Path, text: str) -> None:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Copies the ClusterRole of database Pods to a data plane."""
+"""Copy the ClusterRole for the Pods of databases from the control plane to a data plane."""
 
 from __future__ import annotations
 
@@ -77,7 +77,12 @@ _HELM_LABELS = (
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Copy the resolved rules of the control plane's role to the data plane."""
+    """Copy the resolved rules of the control plane's ClusterRole to the ClusterRole in the task's data plane.
+
+    Returns ``changed``, the ``differences`` in words, and usually a ``diff``. Nothing is written if the data plane is
+    the control plane's own cluster. Raises ModuleError if the role in the control plane has no rules or does not exist.
+    Check mode allows a missing role, because the operator may not be installed yet.
+    """
     params = module.params
     source = {"context": params["source_context"], "kubeconfig": params["source_kubeconfig"]}
     desired = make_role(params["name"])
@@ -111,11 +116,16 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def make_role(name: str) -> dict[str, Any]:
+    """Return the body of a ClusterRole with this name and without rules."""
     return {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": name}}
 
 
 def find_differences(observed: dict[str, Any] | None, desired: dict[str, Any]) -> list[str]:
-    """How the existing role differs from the desired one, in words."""
+    """Return a line for each way in which the existing ClusterRole differs from the desired one.
+
+    ``observed`` is None if the role does not exist. Missing and surplus rules count, and so do an aggregation rule and
+    the labels of Helm.
+    """
     if observed is None:
         return ["it does not exist"]
     differences = []
@@ -132,13 +142,17 @@ def find_differences(observed: dict[str, Any] | None, desired: dict[str, Any]) -
 
 
 def _describe_rule(rule: dict[str, Any]) -> str:
+    """Return an RBAC rule as text, such as ``get, list pods (core)``."""
     resources = ", ".join(rule.get("resources", rule.get("nonResourceURLs", [])))
     groups = ", ".join(group or "core" for group in rule.get("apiGroups", []))
     return f"{', '.join(rule['verbs'])} {resources} ({groups})"
 
 
 def _apply(client: Client, observed: dict[str, Any] | None, desired: dict[str, Any]) -> None:
-    """Apply the role. Server-side apply cannot remove an aggregationRule or labels of others, so a merge patch does."""
+    """Write the desired ClusterRole, without the aggregation rule and Helm's labels that it may have now.
+
+    Server-side apply cannot remove fields that belong to other managers, so a merge patch removes them first.
+    """
     if observed is not None:
         labels = {label: None for label in _HELM_LABELS if label in observed["metadata"].get("labels", {})}
         if labels or observed.get("aggregationRule"):
@@ -147,6 +161,7 @@ def _apply(client: Client, observed: dict[str, Any] | None, desired: dict[str, A
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

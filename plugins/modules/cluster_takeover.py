@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Lets the operator manage the databases that a lost control plane has left."""
+"""Let the operator manage the databases that a lost control plane has left in the data planes."""
 
 from __future__ import annotations
 
@@ -87,7 +87,13 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Create the Clusters, and replace the owners."""
+    """Create the Clusters of running databases again, and make them the owners of their objects.
+
+    The Clusters are created in the task's control plane, from the copies of them in the data planes. Returns
+    ``changed``, the databases that were ``created`` and ``taken_over`` as ``namespace/name``, and ``problems`` with the
+    reason for each database that the operator still does not manage. Raises ModuleError if the database of the options
+    ``namespace`` and ``name`` has such a problem. Other databases only cause a warning.
+    """
     params, contexts, control = module.params, Contexts(module.params), module.client()
     clients = {context: contexts.client(context) for context in contexts.data}
     objects = list_objects(clients)
@@ -108,6 +114,7 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Checks from several vantages whether clusters are dead, and what that means for each etcd."""
+"""Check from several vantages whether clusters are dead, and what their loss means for each database."""
 
 from __future__ import annotations
 
@@ -102,7 +102,12 @@ ARGUMENT_SPEC: dict[str, Any] = {**HEALTH_OPTIONS, "request_timeout": {"type": "
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Observe all contexts until the verdicts are stable."""
+    """Observe all data planes until their verdicts are stable, and display the verdicts as a table.
+
+    Returns ``verdicts``, ``quorums``, ``members``, ``marked``, ``not_checked``, ``samples`` and ``table``, as RETURN
+    describes them. A dead cluster is no error. Raises ModuleError if the options ``window`` and ``samples`` are too
+    small for a verdict.
+    """
     require_long_observation(module.params)
     health = observe_health(module)
     result = _make_result(health)
@@ -111,6 +116,10 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _make_result(health: HealthReport) -> dict[str, Any]:
+    """Turn a health report into the result of the module.
+
+    The table has the verdicts, and then the quorum of each database without each of its data planes that is not alive.
+    """
     suspects = [context for context, verdict in health.verdicts.items() if verdict.verdict != rules.ALIVE]
     quorums = {key: _calculate_quorums(health, key) for key, members in health.members.items() if members}
     lines = [
@@ -135,13 +144,17 @@ def _make_result(health: HealthReport) -> dict[str, Any]:
 
 
 def _calculate_quorums(health: HealthReport, key: str) -> dict[str, Any]:
-    """The quorum without each data plane, and under the empty name the current one."""
+    """Return the quorum of the database ``key`` without each data plane, by the name of that data plane.
+
+    The current quorum is under the empty name.
+    """
     lost = {"": list[str](), **{context: [context] for context in health.verdicts}}
     quorums = {context: health.quorum_without(key, without) for context, without in lost.items()}
     return {context: quorum.as_dict() for context, quorum in quorums.items() if quorum}
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Verifies which cluster a context leads to, before any task writes to it."""
+"""Verify which cluster a context leads to, before any task writes to it."""
 
 from __future__ import annotations
 
@@ -93,7 +93,11 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Identify the cluster of the task's context. Raises ModuleError if it is not the expected one."""
+    """Return the identity of the task's cluster, and how tasks of kubernetes.core reach that cluster.
+
+    The result has only the key ``identity``, which RETURN describes. Raises ModuleError if the option ``expected_uid``
+    is set and the cluster has another identity.
+    """
     identity, expected_uid = describe_identity(module), module.params["expected_uid"]
     if expected_uid not in ("", identity["uid"]):
         raise make_other_cluster_error(identity["context"], "write", expected_uid, identity["uid"])
@@ -101,6 +105,7 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

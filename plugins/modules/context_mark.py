@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Marks contexts as unavailable, and unmarks them."""
+"""Mark data planes as unavailable to the operator, and remove these marks."""
 
 from __future__ import annotations
 
@@ -256,7 +256,11 @@ __all__ = ["ARGUMENT_SPEC", "run"]
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Mark or unmark contexts."""
+    """Mark data planes as unavailable to the operator or remove their marks, as the option ``state`` says.
+
+    Both change the operator's Deployments and the record of marks in the control plane. RETURN describes the result.
+    Raises ModuleError with all refusals that were not accepted.
+    """
     return mark_contexts(module) if module.params["state"] == MARKED else unmark_contexts(module)
 
 
@@ -285,6 +289,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Applies the CRDs of KubeBlocks from a file, directory or URL, if anything has changed."""
+"""Apply the CRDs of KubeBlocks from a file, a directory or a URL, if anything has changed."""
 
 from __future__ import annotations
 
@@ -84,7 +84,13 @@ _PAUSE = 5.0
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Apply the CRDs that differ from the record of the last run. The record contains each CRD's generation."""
+    """Apply the CRDs that have changed since the last run, and update the record of applied CRDs.
+
+    That record is a ConfigMap with the version of the source and the generation of each CRD. All CRDs are applied if
+    the source has changed, and otherwise only those that are missing or have another generation. Returns ``objects``
+    with an entry for each CRD, and after a change also ``changed`` and ``diff``. Raises ModuleError if the source
+    cannot be read.
+    """
     client, source = module.client(at_least=_APPLY_TIMEOUT), module.params["source"]
     recorded = read_crd_record(client, module.params["namespace"])
     live = {
@@ -111,14 +117,21 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _is_recorded(body: dict[str, Any], recorded: dict[str, Any], live: dict[str, int], version: str) -> bool:
+    """Return whether this CRD was applied from this version of the source, and has not changed since.
+
+    ``recorded`` is the record of applied CRDs, and ``live`` has the present generation of each CRD in the cluster.
+    """
     name = body["metadata"]["name"]
     known = recorded.get("generations", {}).get(name)
     return recorded.get("version") == version and known is not None and live.get(name) == known
 
 
 def _apply(client: Client, body: dict[str, Any]) -> Any:
-    """Apply a CRD. Repeated after a timeout, because a slow API server responds late while it still processes the
-    previous ones."""
+    """Apply a CRD, and return it as the API server has saved it.
+
+    After a timeout, the request is repeated for up to five minutes, because a slow API server responds late while it
+    still processes the previous CRDs.
+    """
     deadline = time.monotonic() + _RETRY_SECONDS
     while True:
         try:
@@ -130,12 +143,13 @@ def _apply(client: Client, body: dict[str, Any]) -> Any:
 
 
 def _apply_crds(client: Client, bodies: list[dict[str, Any]]) -> dict[str, int]:
-    """Apply the CRDs. Returns their generations."""
+    """Apply these CRDs one after the other, and return the generation of each by its name."""
     applied = [_apply(client, body) for body in bodies]
     return {body["metadata"]["name"]: body["metadata"]["generation"] for body in applied}
 
 
 def _make_record(namespace: str, record: dict[str, Any]) -> dict[str, Any]:
+    """Return the ConfigMap that holds the record of applied CRDs as JSON."""
     return {
         "apiVersion": "v1",
         "kind": "ConfigMap",
@@ -145,6 +159,7 @@ def _make_record(namespace: str, record: dict[str, Any]) -> dict[str, Any]:
 
 
 def _make_result(name: str, method: str) -> dict[str, Any]:
+    """Return the entry of one CRD in the result ``objects``. The ``method`` is ``apply`` or ``none``."""
     return {
         "api_version": "apiextensions.k8s.io/v1",
         "kind": "CustomResourceDefinition",
@@ -156,6 +171,7 @@ def _make_result(name: str, method: str) -> dict[str, Any]:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Saves a snapshot of a database, checks it, and deletes old ones."""
+"""Back up a database, check the backup, and delete old backups."""
 
 from __future__ import annotations
 
@@ -184,7 +184,12 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ModuleError unless there is a new backup."""
+    """Make a new backup of the database that the options name, also while the control plane is down.
+
+    An engine that takes its own backups, as PostgreSQL does, is asked for one. Of an etcd, a snapshot is saved in a
+    folder or a store, and old backups are deleted. RETURN describes the result. Raises ModuleError or ApiError if no
+    backup could be made.
+    """
     cluster, marked, record = _read_control_plane(module, Contexts(module.params))
     database = choose_database(cluster, module.params)
     uids = {context: entry["uid"] for context, entry in record.items()}
@@ -196,7 +201,10 @@ def run(module: Module) -> dict[str, Any]:
 def _save_snapshot(
     module: Module, database: Database, marked: Sequence[str], uids: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Of a member that has the latest writes, and then delete old backups."""
+    """Save a snapshot of a member that has the latest writes, then delete old backups, and return the result.
+
+    Members in the ``marked`` contexts are not used. ``uids`` has the recorded identity of each context.
+    """
     params = module.params
     store = open_store(params)
     key = make_database_key(database.namespace, database.name, database.component)
@@ -244,7 +252,10 @@ def _save_snapshot(
 
 
 def _note(module: Module, backup: Backup, location: str, uids: Mapping[str, str]) -> None:
-    """In the control plane, if it responds and is the recorded one."""
+    """Write a finished backup into the record of backups in the control plane, so that ``status`` shows it.
+
+    That is only done if the control plane responds and has its recorded identity. An error is only a warning.
+    """
     contexts = Contexts(module.params)
     try:
         if contexts.control in uids:
@@ -256,6 +267,7 @@ def _note(module: Module, backup: Backup, location: str, uids: Mapping[str, str]
 
 
 def _describe(module: Module, store: Store, backup: Backup, deleted: int) -> str:
+    """Return the summary of a backup for the user. ``deleted`` is the number of old backups that were deleted."""
     if module.check_mode:
         return (
             f"would save a snapshot of {backup.context} {backup.member} in {store.location}, and delete {deleted} old"
@@ -269,8 +281,11 @@ def _describe(module: Module, store: Store, backup: Backup, deleted: int) -> str
 def _read_control_plane(
     module: Module, contexts: Contexts
 ) -> tuple[Mapping[str, Any], Sequence[str], Mapping[str, Mapping[str, str]]]:
-    """The Cluster, marked contexts, and the recorded identities. If the control plane does not respond, a backup is
-    possible all the same: the data planes have copies of the Cluster."""
+    """Return the Cluster of the database, the marked contexts, and the record of contexts.
+
+    A backup is possible without the control plane. The Cluster then comes from its copies in the data planes, and the
+    other two values are empty. Raises ModuleError if the data planes do not agree on a copy either.
+    """
     namespace = module.params["operator_namespace"]
     try:
         if contexts.control:
@@ -291,7 +306,11 @@ def _read_control_plane(
 
 
 def _save(module: Module, store: Store, source: BackupSource, backup: Backup) -> Backup:
-    """The manifest is written first, so that a later run finds and deletes what this one leaves if it is killed."""
+    """Take a snapshot, save it with its manifest in the folder or store, and return the complete backup.
+
+    An incomplete manifest is written first, so that a later run finds and deletes what this run leaves if it is killed.
+    After an ApiError or a ModuleError, the files are deleted at once.
+    """
     params = module.params
     write_manifest(store, backup)
     try:
@@ -307,7 +326,10 @@ def _save(module: Module, store: Store, source: BackupSource, backup: Backup) ->
 
 
 def _delete(module: Module, store: Store, backups: Iterable[Backup]) -> list[Backup]:
-    """Delete backups, and return those that were deleted. An error is only a warning: a new backup matters more."""
+    """Delete these backups, and return those that were deleted.
+
+    An error is only a warning, because a new backup matters more.
+    """
     deleted = []
     for backup in backups:
         try:
@@ -319,6 +341,7 @@ def _delete(module: Module, store: Store, backups: Iterable[Backup]) -> list[Bac
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Lets each data plane give the members of databases their Pods back by itself."""
+"""Run a keeper for each database in each data plane, so that members get new Pods without the operator."""
 
 from __future__ import annotations
 
@@ -77,11 +77,16 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Update the keepers. Raises ModuleError if an object is somebody else's, or a keeper does not work in time."""
+    """Create or update the keepers of the databases in the option ``databases``, and wait until they work.
+
+    Marked data planes are skipped. Returns ``changed``, and the ``objects`` that were written. Raises ModuleError if an
+    object belongs to somebody else, or if a keeper does not work in time.
+    """
     return update_keepers(module, read_named_databases(module.client(), module.params["databases"]))
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

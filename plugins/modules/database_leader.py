@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Moves the leader of a database to another member."""
+"""Move the leader of a database to another member."""
 
 from __future__ import annotations
 
@@ -90,7 +90,13 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Move the leader if it is not where it should be. Raises ModuleError if no member can lead."""
+    """Move the leader of a database to the option ``member``, or out of the avoided and marked contexts.
+
+    The Lease is held during the move. If the leader ends up away from its home on purpose, an annotation of the Cluster
+    says so, and ``site`` does not move it back. Returns ``changed``, ``diff``, the Pods ``leader`` and
+    ``previous_leader``, and ``leader_context``. Raises ModuleError if ``avoid`` has an unknown context, if there is no
+    leader, or if the leader must move and no suitable member can lead.
+    """
     params, client = module.params, module.client()
     contexts = Contexts(params)
     unknown = [name for name in params["avoid"] if name not in contexts]
@@ -135,6 +141,7 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Checks each member of a database through the API server of its own cluster."""
+"""Check each member of a database through the API server of its own cluster."""
 
 from __future__ import annotations
 
@@ -114,11 +114,16 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Check once, or until the members form one etcd."""
+    """Check the members of a database once, or with the option ``wait`` until they form one healthy database.
+
+    Returns ``members``, ``problems``, ``phase``, ``unavailable_members``, ``healthy``, and the seconds that it has
+    ``waited``. A database that is still not healthy after the timeout is no error.
+    """
     return check_members(module, module.params)
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

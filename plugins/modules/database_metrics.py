@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Lets the Prometheus of each data plane see the databases, and gives it alerts."""
+"""Let the Prometheus of each data plane collect the metrics of the databases, and give it alerting rules."""
 
 from __future__ import annotations
 
@@ -141,7 +141,12 @@ Body = dict[str, Any]
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ModuleError if an object is somebody else's, or an exporter does not start."""
+    """Write the exporters, NetworkPolicies and Prometheus objects to each data plane that is not marked.
+
+    If the option ``enabled`` is false, these objects are deleted instead. Returns ``changed``, ``objects``, the
+    contents of ``files`` for a plain Prometheus, and as ``without_operator`` the data planes that lack the CRDs of the
+    Prometheus Operator. Raises ModuleError if an object belongs to somebody else, or if an exporter does not start.
+    """
     params, control, clients = module.params, module.client(), connect_unmarked(module)
     if params["enabled"]:
         control.line.require(control.context, lines.METRICS)
@@ -169,7 +174,8 @@ def run(module: Module) -> dict[str, Any]:
 def _read_overdue_times(module: Module, clients: Mapping[str, Client]) -> dict[str, float]:
     """Return when certificates have a quarter of their life left, for each database and for the mesh.
 
-    All databases in these namespaces count, so that a run for one of them keeps the alerts of the others.
+    The times are in seconds since the epoch, or 0 without such a certificate. All databases in the option
+    ``namespaces`` count, so that a run for one of them keeps the alerts of the others.
     """
     control, contexts = module.client(), Contexts(module.params)
     databases = [each for each in list_databases(control).supported if each.namespace in module.params["namespaces"]]
@@ -180,10 +186,12 @@ def _read_overdue_times(module: Module, clients: Mapping[str, Client]) -> dict[s
 
 
 def _has_operator(client: Client, bodies: Sequence[Body]) -> bool:
+    """Return whether the cluster has the CRDs of the Prometheus Operator for the kinds of these objects."""
     return {body["kind"] for body in bodies} <= client.read_kinds(prometheus.API_VERSION)
 
 
 def _list_exporters(context: str, clusters: Mapping[str, Body], image: str) -> list[Body]:
+    """Return the Deployments of the exporters that the databases of these Clusters need in one data plane."""
     return [
         body
         for engine in ENGINES
@@ -194,6 +202,10 @@ def _list_exporters(context: str, clusters: Mapping[str, Body], image: str) -> l
 
 
 def _list_policies(context: str, clusters: Mapping[str, Body], namespace: str) -> list[Body]:
+    """Return the NetworkPolicies that let Prometheus reach the metrics of these Clusters in one data plane.
+
+    ``namespace`` is the namespace of Prometheus.
+    """
     return [
         prometheus.make_policy(database, source, namespace)
         for engine in ENGINES
@@ -204,13 +216,21 @@ def _list_policies(context: str, clusters: Mapping[str, Body], namespace: str) -
 
 
 def _plan_writes(client: Client, bodies: Sequence[Body]) -> Sequence[Change | Removal]:
+    """Return a change for each of these objects that is missing or differs in the cluster.
+
+    Raises ModuleError if an existing object belongs to somebody else.
+    """
     observed = [client.get(object_path(body)) for body in bodies]
     require_own_objects(client.context, observed)
     return plan_changes(observed, bodies, FIELD_MANAGER)
 
 
 def _plan_removals(client: Client, bodies: Sequence[Body]) -> Sequence[Change | Removal]:
-    """Those who never use metrics need no rights for them."""
+    """Return a removal for each of these objects that exists in the cluster and belongs to this collection.
+
+    An object that the credential may not read is skipped, so that users who never enable metrics need no rights for
+    them.
+    """
     removals = []
     for body in bodies:
         try:
@@ -224,6 +244,7 @@ def _plan_removals(client: Client, bodies: Sequence[Body]) -> Sequence[Change | 
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Replaces members of a database that cannot recover by themselves, and makes room in a full one."""
+"""Replace the members of a database that cannot recover by themselves, and make room in a full database."""
 
 from __future__ import annotations
 
@@ -123,7 +123,11 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Repair all members that can be repaired. Raises ModuleError with the others."""
+    """Let the engine of a database repair all members that can be repaired.
+
+    Returns the engine's result with ``steps``, ``left_out`` and ``table``. Raises ModuleError with the members that
+    cannot be repaired, or if the engine or the release series of KubeBlocks does not support a repair.
+    """
     database = read_database(module.client(), module.params)
     database.line.require(database.key, REPAIR)
     engine = get_engine(database.definition)
@@ -131,6 +135,7 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Continues a database that has lost its quorum, or restores a backup into a new one."""
+"""Continue a database that has lost its quorum, or restore a backup into a new database."""
 
 from __future__ import annotations
 
@@ -141,7 +141,12 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Restore a backup, or continue without the lost members. Raises ModuleError if that is refused."""
+    """Restore the option ``backup`` into a database, or without it continue with the members that are left.
+
+    In check mode, with ``folder`` and without ``backup``, the available backups are displayed first. Returns the
+    engine's result with ``source``, ``revision``, ``given_up`` and ``summary``, and a ``diff``. Raises ModuleError if
+    the options do not fit together, or if the restore is refused.
+    """
     params = module.params
     if params["backup"] and params["give_up"]:
         raise ModuleError("give_up: cannot be used with backup, because all members get the data of the backup.")
@@ -167,7 +172,11 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _require_unused_origin(module: Module, control: Client, target: str) -> None:
-    """Raises ModuleError if the backup is of another database, which a PostgreSQL uses."""
+    """Raise ModuleError if the backup comes from another etcd than ``target``, and a PostgreSQL uses that etcd.
+
+    The PostgreSQL would keep its coordinator, and not move to ``target``. The risk ``restore.in_use`` overrides this.
+    The origin is read from the name of the backup.
+    """
     origin = "/".join(module.params["backup"].split("_")[:2])
     users = [cluster["metadata"]["name"] for _engine, cluster in list_dependents(control, origin)]
     if users and origin != target and _IN_USE not in module.params["accept"]:
@@ -182,7 +191,10 @@ def _require_unused_origin(module: Module, control: Client, target: str) -> None
 
 
 def _show_backups(module: Module, control: Client) -> None:
-    """Those that this user can see, and the last one of anybody. The database may have been deleted."""
+    """Display the usable backups of the database that this user can see, and the last backup that anybody made.
+
+    The last backup comes from the record of backups in the control plane. The database may have been deleted.
+    """
     params = module.params
     database = choose_database(control.get(cluster_path(params["namespace"], params["name"])), params)
     key = make_database_key(database.namespace, database.name, database.component)
@@ -200,6 +212,7 @@ def _show_backups(module: Module, control: Client) -> None:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

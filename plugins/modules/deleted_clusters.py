@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Deletes what deleted Clusters have left in the data planes."""
+"""Delete what deleted Clusters have left in the data planes."""
 
 from __future__ import annotations
 
@@ -104,7 +104,13 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ApiError if an object cannot be deleted."""
+    """Wait for Clusters that are being deleted, and then delete what deleted Clusters have left.
+
+    That includes their objects and keepers in the data planes, their stubs, and the remains of each PostgreSQL that is
+    not in the option ``kept``. Nothing is done while a data plane is marked. Returns ``changed``, and as ``deleted``
+    the orphans of each context in words. Raises ApiError if an object cannot be deleted, and ModuleError if a data
+    plane does not respond while the Cluster of the options does not exist yet.
+    """
     contexts, control = Contexts(module.params), module.client()
     # Before the first installation, KubeBlocks' CRDs are missing.
     if control.get(CLUSTERS) is None or read_unavailable_contexts(control, module.params["operator_namespace"]):
@@ -126,22 +132,28 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _delete_keepers(control: Client, client: Client) -> None:
-    """Delete the keepers of deleted Clusters. Members without a Cluster may be waiting for a new control plane."""
+    """Delete the keepers in one data plane whose database has neither a Cluster nor members there.
+
+    Members without a Cluster keep their keeper, because they may be waiting for a new control plane.
+    """
     for kept in list_keepers(client):
         if not (control.get(cluster_path(kept.namespace, kept.name)) or has_members(client, kept)):
             delete_keeper(client, kept)
 
 
 def _delete_stubs(module: Module, contexts: Contexts) -> list[tuple[str, str]]:
-    """Those of deleted Clusters, each with its context."""
+    """Delete the stubs of deleted Clusters in all data planes, and return the context and a description of each."""
     existing = list_clusters(module.client())
     delete = partial(delete_stubs, is_deleted=lambda key: key not in existing, dry_run=module.check_mode)
     return [(name, stub) for name in contexts.data for stub in delete(contexts.client(name))]
 
 
 def _read_remains(module: Module, contexts: Contexts) -> dict[str, list[Orphan]]:
-    """What deleted Clusters have left in each context. Raises ModuleError if a data plane does not respond and the Cluster
-    does not exist, because a new one could use what an earlier one has left."""
+    """Return the objects that deleted Clusters have left, by data plane.
+
+    The result is empty if a data plane does not respond. If the Cluster of the options does not exist then, ModuleError
+    is raised instead, because a new database could use what an earlier one of that name has left.
+    """
     params, control = module.params, module.client()
     key = f"{params['namespace']}/{params['name']}"
     workload = f"{key}-etcd"
@@ -161,16 +173,18 @@ def _read_remains(module: Module, contexts: Contexts) -> dict[str, list[Orphan]]
 
 
 def _list_services(client: Client, labels: str = make_selector(KUBEBLOCKS_LABEL)) -> list[dict[str, Any]]:
+    """Return the metadata of the Services with these labels in all namespaces, by default those of KubeBlocks."""
     services = client.list("/api/v1/services", metadata_only=True, labels=labels)
     return [{**body, "apiVersion": "v1", "kind": "Service"} for body in services]
 
 
 def _list_objects(client: Client) -> list[dict[str, Any]]:
-    """Those of KubeBlocks, and this collection's Services for clients."""
+    """Return the objects of KubeBlocks in a data plane, and the Services that this collection made for clients."""
     return list_kubeblocks_objects(client) + _list_services(client, DATABASE_LABEL)
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

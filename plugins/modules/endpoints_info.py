@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Finds the current addresses of an etcd's members, and tests them from every cluster."""
+"""Find the current addresses of the members of a database, and test them from every cluster."""
 
 from __future__ import annotations
 
@@ -214,7 +214,13 @@ ClusterFacts = dict[str, dict[str, Any]]
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Find the members' addresses and test each of them from every cluster."""
+    """Find the addresses of a database's members, test each from every vantage, and display them as a table.
+
+    The tests can create temporary Pods. The control plane may be down: the Cluster then comes from its copies in the
+    data planes. RETURN describes the result, whose key ``rendered`` has the configuration for clients that the option
+    ``render`` asks for. Raises ModuleError if that configuration would lead nowhere or lack addresses, so that clients
+    keep what they have.
+    """
     params = module.params
     contexts = Contexts(params)
     clusters = _query_clusters(contexts, params)
@@ -224,7 +230,7 @@ def run(module: Module) -> dict[str, Any]:
     database = choose_database(cluster, params)
     engine = get_engine(database.definition)
     marked = [context for context in control_plane.get("marked", []) if context in data_planes]
-    for entry in data_planes.values():  # another Pod could also report wrong addresses of the members
+    for entry in data_planes.values():  # a Pod that is no member could report wrong addresses
         entry.update(entry.get("by_engine", {}).get(engine, {}))
         entry["samples"] = select_members(database, entry.get("samples", []))[0]
     _complete_member_list(contexts, data_planes, params, engine)
@@ -264,6 +270,10 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _query_clusters(contexts: Contexts, params: Mapping[str, Any]) -> ClusterFacts:
+    """Read the control plane and all data planes in parallel, and return the facts of each context.
+
+    A context that fails or misses the deadline only has the key ``error``, with the reason.
+    """
     clients = contexts.clients()
     # Credential plugins need time of their own. Their errors are reported with the first request.
     without = [context for context, client in clients.items() if not client.has_credential]
@@ -279,6 +289,10 @@ def _query_clusters(contexts: Contexts, params: Mapping[str, Any]) -> ClusterFac
 
 
 def _read_control_plane(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what the control plane knows: the database's Cluster, the marks and the record of contexts.
+
+    The facts also have its identity as ``uid``, and the settings of the operator's Pods as ``operator_pod``.
+    """
     record = read_record(client, params["operator_namespace"]) or {}
     operator_pod = get_pod_settings(list_operator_deployments(client, params["operator_namespace"]))
     facts = {"error": "", "uid": read_cluster_uid(client), "record": record, "operator_pod": operator_pod}
@@ -287,6 +301,11 @@ def _read_control_plane(client: Client, params: Mapping[str, Any]) -> dict[str, 
 
 
 def _read_data_plane(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the identity of a data plane, and the Services and member samples that the database has there.
+
+    The engine is not known yet, so ``by_engine`` has an entry for each engine: the Services for clients as ``own``, the
+    peer Services or links as ``peers``, and the ``samples``.
+    """
     uid = read_cluster_uid(client)
     by_engine = {
         engine: {
@@ -304,7 +323,11 @@ def _read_data_plane(client: Client, params: Mapping[str, Any]) -> dict[str, Any
 def _complete_member_list(
     contexts: Contexts, data_planes: Mapping[str, dict[str, Any]], params: Mapping[str, Any], engine: Engine
 ) -> None:
-    """If the leader did not respond, get the member list from the first member that does."""
+    """Ask the first member that responds for the member list, if the leader has not returned one.
+
+    The list is added to the facts of that member's data plane as ``member_list``. Nothing is done if the engine has no
+    way to read such a list.
+    """
     answering = [
         (context, sample["pod"])
         for context, entry in data_planes.items()
@@ -322,13 +345,17 @@ def _complete_member_list(
 
 
 def _find_control_plane_problems(clusters: Mapping[str, Mapping[str, Any]], control: str) -> list[str]:
-    """Problems of the control plane only. Those of data planes are reported with their members."""
+    """Return a line if the control plane could not be read, because the marks are unknown then.
+
+    The problems of data planes are reported with their members.
+    """
     if not control or not clusters[control]["error"]:
         return []
     return [f"{control}: {clusters[control]['error']}; it is unknown whether contexts are marked as unavailable"]
 
 
 def _make_endpoint_result(member: rules.Member, protocols: Mapping[str, str]) -> dict[str, Any]:
+    """Return a member for the result ``endpoints``, with the protocol of each address and whether it was reached."""
     addresses = [
         {**address, "protocol": get_protocol(protocols, format_host_port(address), address["scheme"])}
         for address in member["addresses"]
@@ -337,11 +364,13 @@ def _make_endpoint_result(member: rules.Member, protocols: Mapping[str, str]) ->
 
 
 def _describe_commits(commits: Mapping[str, float]) -> list[str]:
+    """Return one line with the milliseconds that a commit from each data plane waits, or no line without times."""
     times = ", ".join(f"from {context} {milliseconds:.1f} ms" for context, milliseconds in commits.items())
     return [f"a commit waits for the network: {times}. Disks and queries add to that"] if commits else []
 
 
 def _list_skipped_vantages(vantages: Mapping[str, Mapping[str, str]]) -> list[str]:
+    """Return a line with the reason for each vantage from which the addresses were not tested."""
     return [
         f"{vantage}: not tested from there: {entry['reason']}" for vantage, entry in vantages.items() if entry["reason"]
     ]
@@ -350,7 +379,11 @@ def _list_skipped_vantages(vantages: Mapping[str, Mapping[str, str]]) -> list[st
 def format_endpoints(
     members: Sequence[rules.Member], protocols: Mapping[str, str], vantages: Sequence[str]
 ) -> list[str]:
-    """A table with a row for each address, the leader's first."""
+    """Return the lines of a table with a row for each address of each member, in the order of ``members``.
+
+    A member without an address gets one row. ``protocols`` has the protocol of each ``host:port``, and ``vantages``
+    gives the order in which the times from the vantages are shown.
+    """
     rows = [_HEADER]
     for member in members:
         role = "leader" if member["leader"] else "learner" if member["learner"] else "-"
@@ -364,6 +397,7 @@ def format_endpoints(
 def _format_address(
     address: Mapping[str, Any], protocols: Mapping[str, str], vantages: Sequence[str]
 ) -> tuple[str, str, str, str]:
+    """Return the table cells of an address: ``host:port``, its kind, the times from the vantages, and its protocol."""
     target = format_host_port(address)
     reached = address["reached"]
     times = [f"{vantage} {reached[vantage]:.1f} ms" for vantage in vantages if reached.get(vantage) is not None]
@@ -372,6 +406,7 @@ def _format_address(
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Adds the addresses of an etcd's Services to its certificate."""
+"""Add the addresses of an etcd's Services to the certificate of its members."""
 
 from __future__ import annotations
 
@@ -64,11 +64,16 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ModuleError if the members do not get it in time."""
+    """Give the members of an etcd a new certificate if theirs is outdated, for example if it lacks an address.
+
+    Returns ``changed``, and with TLS the ``objects`` that were written. Nothing is done if the etcd does not exist or
+    has no TLS. Raises ModuleError if the members do not get the certificate in time.
+    """
     return update_certificates(module, list_tls_copies)
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Creates the KubeBlocks Cluster of an etcd across several contexts."""
+"""Create or change an etcd whose members run in several data planes."""
 
 from __future__ import annotations
 
@@ -291,7 +291,16 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """The version comes first. If it were changed in the Cluster, KubeBlocks would restart the members itself."""
+    """Create or update the Cluster of an etcd, and wait until its members work.
+
+    The steps are the version, the Cluster, the certificates, the member list, the settings, the copies of the Cluster
+    in the data planes, and the check of the ports. The version comes first, because KubeBlocks would restart the
+    members itself if the version were changed in the Cluster. Without the option ``contexts``, only the Cluster and the
+    objects that it needs are written.
+
+    Returns the joined results of the steps, as RETURN describes them. Raises ModuleError if a change is refused, or if
+    the etcd does not work in time.
+    """
     params = module.params
     key = f"{params['namespace']}/{params['name']}"
     require_features(module)
@@ -310,7 +319,11 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _await_members(module: Module, key: str, applied: dict[str, Any]) -> dict[str, Any]:
-    """Correct the member list, wait until all members work, and add the changes to the result ``applied``."""
+    """Write moved peer addresses into the member list, and wait until all members of the etcd work.
+
+    Returns the result ``applied`` with these changes added. Raises ModuleError if the etcd is not healthy after the
+    timeout, except in check mode.
+    """
     moved = update_peer_urls(module)
     members = check_members(module, module.params | _WAIT)
     if moved is None:  # etcd had no quorum, and may have got one during that wait
@@ -330,6 +343,7 @@ def _await_members(module: Module, key: str, applied: dict[str, Any]) -> dict[st
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Creates the Services for an etcd's clients in one context, and opens the client port on the peer Services."""
+"""Create the Services for an etcd's clients in one data plane, and open the client port on the peer Services."""
 
 from __future__ import annotations
 
@@ -178,7 +178,12 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Update the Services for clients in this context, then wait until each has its address."""
+    """Update the Services for an etcd's clients in the task's data plane, and wait until each has its address.
+
+    This also deletes client Services that are no longer needed, opens the client port on the peer Services, and writes
+    a PodDisruptionBudget if the data plane has several members. Returns ``changed`` and ``objects``. Raises ModuleError
+    if the exposure is refused, or if a load balancer gets no address in time.
+    """
     params, client = module.params, module.client()
     database, is_secure = read_database(params)
     exposure = make_exposure(params, several=len(database.members_in(client.context)) > 1, has_tls=is_secure)
@@ -188,7 +193,11 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _plan_budget(client: Client, database: Database) -> list[Change]:
-    """With one member it would block every drain. It belongs to the Service of a member, and is deleted with it."""
+    """Return the change, if any, for a PodDisruptionBudget that lets a data plane evict one member at a time.
+
+    A data plane with a single member gets no budget, because it would block every drain. The budget belongs to the
+    Service of the first member and is deleted with it, so there is none while that Service is missing.
+    """
     pods = database.members_in(client.context)
     path = f"/api/v1/namespaces/{database.namespace}/services"
     service = client.get(f"{path}/{database.get_service(pods[0])}") if len(pods) > 1 else None
@@ -210,8 +219,11 @@ def _plan_budget(client: Client, database: Database) -> list[Change]:
 
 
 def read_database(params: Mapping[str, Any]) -> tuple[Database, bool]:
-    """The etcd as its Cluster in the control plane describes it, and whether it has TLS. Without a Cluster it has no
-    members, and so nothing to protect."""
+    """Return the etcd as its Cluster in the control plane describes it, and whether it has TLS.
+
+    If the Cluster does not exist or is being deleted, the etcd has no members. It then counts as having TLS, because
+    there is nothing to protect. Raises ModuleError if the option ``contexts`` has no control plane.
+    """
     names = (params["namespace"], params["name"], params["component"])
     contexts = Contexts(params)
     if not contexts.control:
@@ -223,7 +235,12 @@ def read_database(params: Mapping[str, Any]) -> tuple[Database, bool]:
 
 
 def _plan_peer_changes(module: Module, client: Client, database: Database) -> list[Change]:
-    """Opens the client port on the peer Services too, because members advertise that address. Not on the internet."""
+    """Return the changes that open or close the client port on the peer Services in this data plane.
+
+    The port is opened because the members advertise that address to clients. On a load balancer on the internet, it is
+    only opened if that risk is accepted. Otherwise there is a warning, and a port that this collection has opened is
+    closed.
+    """
     changes, params = [], module.params
     for body in list_peer_services(client, database, rules.PEER_PORT) if database.line.keeps_ports else ():
         has_load_balancer = body["spec"].get("type") == "LoadBalancer"
@@ -245,18 +262,23 @@ def _plan_peer_changes(module: Module, client: Client, database: Database) -> li
 
 
 def _is_own_port(body: Mapping[str, Any]) -> bool:
+    """Return whether this collection has added the client port to a Service, according to its managed fields."""
     ports = get_applied_fields(body, FIELD_MANAGER).get("f:spec", {}).get("f:ports", {})
     return any(f'"port":{rules.CLIENT_PORT}' in key for key in ports)
 
 
 def _set_client_port(body: Mapping[str, Any], *, is_open: bool) -> dict[str, Any]:
-    """Our part of KubeBlocks' Service. With the UID, the API server creates no new Service if it was deleted."""
+    """Return what this collection applies to a peer Service of KubeBlocks: the client port, or no port.
+
+    The body has the UID, so that the API server creates no new Service if this one was deleted meanwhile.
+    """
     metadata = {key: body["metadata"][key] for key in ("namespace", "name", "uid")}
     spec = {"ports": [rules.CLIENT_PORT_ENTRY]} if is_open else {}
     return {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Lets only one run at a time change Helm releases, and clears what an interrupted run left."""
+"""Let only one run at a time change Helm releases, and clear what an interrupted run has left."""
 
 from __future__ import annotations
 
@@ -145,7 +145,14 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Acquire or release the Lease for these releases. Clearing an interrupted release counts as a change."""
+    """Acquire, check or release the Lease that protects the Helm releases, as the option ``state`` says.
+
+    With ``locked``, unfinished releases are cleared, which is the only thing that counts as a change. The result then
+    has the ``cleared`` releases, the status and revision of the requested ``releases``, the ``marked_contexts``, and
+    with ``contexts`` the ``identity``. With the other states, ``releases`` and ``marked_contexts`` are empty, and
+    ``outdated`` lists the releases that may differ from the option ``charts``, if that is set. Raises ModuleError if
+    another run has the Lease, or if another Helm has left a release pending.
+    """
     client, namespace = module.client(), module.params["namespace"]
     run_id = module.params["run_id"] or str(get_run_id())
     if module.params["state"] != "locked":
@@ -173,7 +180,10 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _check_or_release(module: Module, client: Client, namespace: str, run_id: str) -> None:
-    """Raises ModuleError if the Lease was taken over while Helm worked."""
+    """Check that this run has not lost the Lease while Helm worked, and release it unless ``state`` is ``held``.
+
+    Raises ModuleError if another run holds the Lease, and with ``held`` also if nobody does.
+    """
     holder = (read_lease(client, namespace) or {"spec": {}})["spec"].get("holderIdentity")
     is_needed = module.params["state"] == "held"
     if holder != run_id and (holder or is_needed):
@@ -183,7 +193,11 @@ def _check_or_release(module: Module, client: Client, namespace: str, run_id: st
 
 
 def _lock(module: Module, client: Client, namespace: str, releases: list[str], run_id: str) -> list[dict[str, Any]]:
-    """Acquire the Lease and clear interrupted releases. Returns their records."""
+    """Acquire the Lease, clear the releases that are interrupted or failed, and return Helm's records of them.
+
+    Raises ModuleError if a release is pending, but not because a run of this collection was interrupted. Check mode
+    writes nothing.
+    """
     if not module.check_mode:
         wait_for_helm(module, client, releases)
     accept, now = module.params["accept"], datetime.datetime.now(datetime.UTC)
@@ -208,6 +222,7 @@ def _lock(module: Module, client: Client, namespace: str, releases: list[str], r
 
 
 def _refuse_other_helm(client: Client, record: Mapping[str, Any]) -> NoReturn:
+    """Raise the ModuleError for a release that a Helm outside of this collection has left pending."""
     raise ModuleError(
         f"{client.context}: cannot use Helm release {record['namespace']}/{record['name']}: it is {record['status']}, "
         "but not by an interrupted run of this collection. Wait until the other Helm has finished, or clear the "
@@ -216,6 +231,7 @@ def _refuse_other_helm(client: Client, record: Mapping[str, Any]) -> NoReturn:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

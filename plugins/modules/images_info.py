@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Lists the images that charts would pull."""
+"""List the container images that Helm charts would pull."""
 
 from __future__ import annotations
 
@@ -91,7 +91,11 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ModuleError if a chart cannot be rendered."""
+    """Render the option ``charts`` with helm, and return the images of all Pods that the charts make.
+
+    No cluster is contacted. Returns the sorted names as ``images``, and the name, version and repository of each chart
+    as ``charts``. Raises ModuleError if a chart cannot be rendered.
+    """
     params = module.params
     charts = [each | {"repo": choose_repository(params["repository"], each["ref"])} for each in params["charts"]]
     rendered = render_charts(params["helm_binary"], charts, "default")
@@ -102,6 +106,7 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Detaches data planes from a control plane that is gone for good."""
+"""Detach data planes from a control plane that is gone for good."""
 
 from __future__ import annotations
 
@@ -87,7 +87,12 @@ _SECONDS = 30.0
 
 @check_identity_itself
 def run(module: Module) -> dict[str, Any]:
-    """Detach the data planes that still belong to the lost control plane."""
+    """Detach the data planes that still belong to the lost control plane, whose identity is the option ``uid``.
+
+    Each of them gets a new ServiceAccount for the operator, and loses the annotation that names its control plane.
+    Returns ``changed``, and these data planes as ``detached``. Raises ModuleError before any change if a data plane
+    does not respond, if ``uid`` does not fit, or if the takeover could not be finished afterwards.
+    """
     params, contexts = module.params, Contexts(module.params)
     clients = {context: contexts.client(context) for context in contexts.data}
     namespace = f"/api/v1/namespaces/{params['operator_namespace']}"
@@ -109,7 +114,11 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _find_obstacles(clients: Mapping[str, Client], namespace: str) -> list[str]:
-    """What would stop the run after the data planes are detached, a line each."""
+    """Return a line for each thing that would stop the takeover after these data planes are detached.
+
+    These are missing permissions, or else contexts that had another name in KubeBlocks. Raises ModuleError if the
+    release series of KubeBlocks does not support a takeover.
+    """
     for context, client in clients.items():
         client.line.require(context, TAKEOVER)
     missing = {
@@ -125,7 +134,7 @@ def _find_obstacles(clients: Mapping[str, Client], namespace: str) -> list[str]:
 
 
 def _list_permissions(namespace: str) -> list[Permission]:
-    """What replacing the control plane needs, besides the permissions of site."""
+    """Return the permissions in a data plane that replacing the control plane needs, besides those of ``site``."""
     needed = make_permissions("", "serviceaccounts", ("create", "delete"), namespace=namespace)
     for kind, api_version in KINDS.items():
         resource = collection_path(api_version, kind).rpartition("/")[2]
@@ -134,7 +143,11 @@ def _list_permissions(namespace: str) -> list[Permission]:
 
 
 def _detach(client: Client, namespace: str, params: Mapping[str, Any]) -> None:
-    """All tokens of the ServiceAccount end with it. The record is removed last, so that a killed run is repeated."""
+    """Create the operator's ServiceAccount in a data plane again, and remove the annotation of its control plane.
+
+    All tokens of the old ServiceAccount end with it. The annotation is removed last, so that the next run repeats the
+    work of a killed run. ``namespace`` is the API path of the operator's namespace.
+    """
     account = service_account_path(params["operator_namespace"], params["service_account"])
     existing = client.get(account)
     client.delete(account)
@@ -147,6 +160,7 @@ def _detach(client: Client, namespace: str, params: Mapping[str, Any]) -> None:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,7 +1,9 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Creates the CA of the mesh in one cluster, and optionally the certificates of its mesh API. The CA is created once
-and stored in the control plane. Private keys are only copied from Secret to Secret."""
+"""Give one cluster the CA of the mesh, and optionally sign the certificates of its mesh API.
+
+The CA is created once and saved in the control plane. Private keys are only copied from Secret to Secret.
+"""
 
 from __future__ import annotations
 
@@ -142,7 +144,12 @@ _KEEP = {"helm.sh/resource-policy": "keep"}
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ModuleError and writes nothing if the CAs differ or cannot sign."""
+    """Copy the mesh's CA to the task's cluster, and with the option ``managed`` sign its mesh API certificates.
+
+    If the control plane has no CA yet, it first gets that of the data planes, or a new one. Returns ``changed``,
+    ``objects``, the CA's ``fingerprint``, and as ``renewed`` the reason for each certificate that was signed. Raises
+    ModuleError and writes nothing to the task's cluster if the CAs differ, or if the CA cannot sign.
+    """
     require_cryptography()
     params, client = module.params, module.client()
     params["control_plane_uid"] = params["control_plane_uid"] or module.uids.get(Contexts(params).control, "")
@@ -177,8 +184,11 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _keep_secrets_of_helm(client: Client, params: Mapping[str, Any]) -> list[Change]:
-    """The CA and the certificates of a Cilium that was installed with other values. Helm deletes what the new values no
-    longer contain, unless it has this annotation."""
+    """Return the changes that keep Helm from deleting the Secrets of the mesh's CA and certificates.
+
+    Helm owns these Secrets if Cilium was installed with other values. It deletes what the new values no longer contain,
+    unless the object has the annotation ``helm.sh/resource-policy: keep``.
+    """
     names = [CA_SECRET, *(spec.secret for spec in make_certificate_specs(params))]
     secrets = client.list(f"/api/v1/namespaces/{params['namespace']}/secrets", metadata_only=True)
     observed = {secret["metadata"]["name"]: secret["metadata"].get("annotations") or {} for secret in secrets}
@@ -190,12 +200,17 @@ def _keep_secrets_of_helm(client: Client, params: Mapping[str, Any]) -> list[Cha
 
 
 def _make_annotations(params: Mapping[str, Any], name: str, annotations: Mapping[str, str]) -> dict[str, Any]:
+    """Return the body of a Secret in Cilium's namespace that has only its name and these annotations."""
     metadata = {"namespace": params["namespace"], "name": name, "annotations": dict(annotations)}
     return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
 
 
 def plan_ca_copy(namespace: str, ca: SecretData, own_ca: SecretData, *, needs_key: bool) -> list[Change]:
-    """The change of a cluster's own copy of the CA. Existing Secrets only get or lose the private key."""
+    """Return the change, if any, that gives a cluster its copy of the mesh's CA, with or without the private key.
+
+    ``own_ca`` is the data of the cluster's present Secret, and empty if it has none. An existing Secret only gets or
+    loses the private key, as ``needs_key`` says.
+    """
     if not own_ca:
         files = {name: content for name, content in ca.items() if needs_key or name != "ca.key"}
         return [Change(None, _make_secret(namespace, CA_SECRET, files))]
@@ -211,7 +226,11 @@ def plan_ca_copy(namespace: str, ca: SecretData, own_ca: SecretData, *, needs_ke
 
 
 def _read_or_create_ca(module: Module, client: Client) -> tuple[SecretData, list[Change]]:
-    """The CA of the mesh, and the changes that store it in the control plane."""
+    """Return the CA of the mesh, and the change that has saved it in the control plane, if this call did that.
+
+    If the control plane has no CA, it gets that of the data planes, or else a new one. Check mode only plans that
+    change. Raises ModuleError if the CA cannot sign.
+    """
     namespace, control_plane = module.params["namespace"], _make_control_plane_client(module)
     existing = read_secret(control_plane, namespace, CA_SECRET)
     others = {} if existing else _read_cas(module, client)
@@ -239,7 +258,7 @@ def _read_or_create_ca(module: Module, client: Client) -> tuple[SecretData, list
 
 
 def _find_renewal_reasons(params: Mapping[str, Any], client: Client, ca: SecretData) -> dict[str, str]:
-    """Secret → why its certificate must be replaced."""
+    """Return why each certificate of the mesh API must be replaced, by its Secret. Good ones are left out."""
     min_seconds_left = RENEWAL_SHARE * params["days"] * 86400
     reasons = {
         spec.secret: find_renewal_reason(
@@ -251,7 +270,11 @@ def _find_renewal_reasons(params: Mapping[str, Any], client: Client, ca: SecretD
 
 
 def make_certificate_specs(params: Mapping[str, Any]) -> list[CertificateSpec]:
-    """The four certificates of a mesh API. Cilium's etcd grants permissions by their common names."""
+    """Return the Secret and the names for each of the four certificates of a cluster's mesh API.
+
+    They are the certificates ``server``, ``admin``, ``remote`` and ``local``. Cilium's etcd grants permissions by their
+    common names.
+    """
     prefix, cluster = "clustermesh-apiserver", params["cluster"]
     names = [f"{prefix}.cilium.io", "*.mesh.cilium.io", f"{prefix}.{params['namespace']}.svc", "127.0.0.1", "::1"]
     return [
@@ -263,7 +286,7 @@ def make_certificate_specs(params: Mapping[str, Any]) -> list[CertificateSpec]:
 
 
 def _make_control_plane_client(module: Module) -> Client:
-    """A client for the control plane, after its identity was verified."""
+    """Return a client for the control plane, or raise ModuleError if its identity is not the expected one."""
     contexts = Contexts(module.params)
     control_plane = contexts.client(contexts.control)
     require_cluster_uid(control_plane, module.params["control_plane_uid"], "store the mesh's CA")
@@ -271,7 +294,10 @@ def _make_control_plane_client(module: Module) -> Client:
 
 
 def _read_cas(module: Module, client: Client) -> dict[str, SecretData]:
-    """The CA of each data plane in the mesh, empty if it has none. All must respond before one may be created."""
+    """Return the data of the CA's Secret in each data plane of the mesh, which is empty where there is none.
+
+    Raises ModuleError unless all of them respond, because a new CA may only be created if none has one.
+    """
     params = module.params
     contexts = Contexts(params, by="name")
     members = [name for name in contexts.data if (contexts[name].get("mesh") or {}).get("id")]
@@ -289,8 +315,11 @@ def _read_cas(module: Module, client: Client) -> dict[str, SecretData]:
 
 
 def _choose_ca(params: Mapping[str, Any], answers: Mapping[str, SecretData]) -> SecretData:
-    """The CA that the data planes have. Empty if there is none. Raises ModuleError if one of them would decide whom all
-    clusters trust."""
+    """Return the CA that the data planes already have, or an empty dictionary if none has one.
+
+    Raises ModuleError if they have different CAs. It also does if too few of them have the CA and the risk
+    ``mesh.existing_ca`` is not accepted, because a single data plane could then decide whom all clusters trust.
+    """
     cas = {name: ca for name, ca in answers.items() if ca}
     versions = list_versions({name: ca.get("ca.crt", b"").strip().decode(errors="replace") for name, ca in cas.items()})
     if len(versions) > 1:
@@ -309,7 +338,10 @@ def _choose_ca(params: Mapping[str, Any], answers: Mapping[str, SecretData]) -> 
 
 
 def _make_secret(namespace: str, name: str, files: SecretData, *, kind: str = "Opaque") -> dict[str, Any]:
-    """Without the annotation, Helm would delete the CA when its values change."""
+    """Return the body of a Secret with these files, which belongs to this collection and which Helm keeps.
+
+    Without the annotation that says so, Helm would delete the CA when its values change.
+    """
     metadata: dict[str, Any] = {
         "namespace": namespace,
         "name": name,
@@ -321,6 +353,7 @@ def _make_secret(namespace: str, name: str, files: SecretData, *, kind: str = "O
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,7 +1,10 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Tests the mesh: a short-lived Pod in every cluster connects to the Pods of all others. The Pods belong to Jobs with a
-deadline, and the Services to these Jobs, so the clusters delete everything if the run is killed."""
+"""Test the mesh with a temporary Pod in every cluster, which connects to the Pods in all others.
+
+The Pods belong to Jobs with a deadline, and the Services belong to these Jobs. So the clusters delete everything if the
+run is killed.
+"""
 
 from __future__ import annotations
 
@@ -136,23 +139,28 @@ ARGUMENT_SPEC: dict[str, Any] = {
 }
 RUN_PROGRAM = "import os; exec(os.environ['PROGRAM'])"
 _MIN_CLUSTERS = 2
-_REQUESTS = 4  # maximum number of requests, in addition to the Pod's start
+_REQUESTS = 4  # the start of a Pod may take the time of so many requests, in addition to start_timeout
 _POD_DEADLINE = 180  # activeDeadlineSeconds of the Pods
 _QUESTIONS_TIMEOUT = 120.0  # seconds for all tests of one cluster
 
 
 @dataclass(frozen=True)
 class MeshSite:
-    """A member of the mesh: its client, its name in the mesh, its recorded UID, and what Pods need to start there."""
+    """Describe one cluster of the mesh in which a test Pod runs."""
 
     client: Client
-    cluster: str
-    uid: str
-    pod_settings: PodSettings
+    cluster: str  # its name in the mesh
+    uid: str  # its identity, from the record of contexts
+    pod_settings: PodSettings  # what Pods need to start there
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Deletes all that it creates. Raises ModuleError with every failed test and its reason."""
+    """Test the connections between all clusters of the mesh that are not marked, from temporary Pods.
+
+    The Pods and Services are deleted at the end. Check mode creates none, and so tests nothing. Returns ``healthy``,
+    ``checks``, ``marked``, ``table`` and ``junit``. Raises ModuleError with every failed test and its reason, or if
+    fewer than two clusters can be tested.
+    """
     params, control_plane = module.params, module.client()
     contexts = Contexts(params, by="name")
     members, marked = get_mesh_members(contexts, control_plane, params["operator_namespace"])
@@ -175,6 +183,10 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _run_tests(params: Mapping[str, Any], sites: Mapping[str, MeshSite]) -> list[mesh_checks.Result]:
+    """Start a Pod in each cluster, let each test its connections to the others, and return all results.
+
+    ``sites`` are by their names in the mesh. If a Pod does not start or answer, its tests fail with that reason.
+    """
     name_format = f"connectivity-{uuid.uuid4().hex[:8]}-{{}}"
     with ExitStack() as stack:
 
@@ -200,7 +212,11 @@ def _run_tests(params: Mapping[str, Any], sites: Mapping[str, MeshSite]) -> list
 def _start_pod(
     params: Mapping[str, Any], site: MeshSite, name_format: str, clusters: Sequence[str], stack: ExitStack
 ) -> dict[str, Any]:
-    """Create the Pod of one cluster, and the Services, which are the same in all clusters. ``stack`` deletes them."""
+    """Create the test Pod and the global Services in one cluster, and return the running Pod.
+
+    All clusters get the same Services: one with the Pods of all clusters, and one for the Pod of each cluster.
+    ``name_format`` makes their names from a suffix. They are deleted with the Pod when ``stack`` is closed.
+    """
     client, namespace = site.client, params["operator_namespace"]
     require_cluster_uid(client, site.uid, "create a Pod that tests the mesh")
     command = ("python3", "-c", RUN_PROGRAM, "serve", site.cluster)
@@ -218,12 +234,15 @@ def _start_pod(
 
 
 def get_program() -> str:
-    """The source of the program that the Pods run."""
+    """Return the Python source of the program that the test Pods run."""
     return inspect.getsource(probing)
 
 
 def _make_service(namespace: str, name: str, pod: Mapping[str, Any], *, selects: bool) -> dict[str, Any]:
-    """Like KubeBlocks' Services in a mesh: the same in every cluster, with a Pod behind it in only one."""
+    """Return a global Service that belongs to the Job of this test Pod, and leads to the Pod if ``selects`` is true.
+
+    So a Service can exist in every cluster and have a Pod behind it in only one, like those of KubeBlocks in a mesh.
+    """
     job, label = pod["metadata"]["ownerReferences"][0], pod["metadata"]["labels"][PROBE_LABEL]
     owner = {key: job[key] for key in ("apiVersion", "kind", "name", "uid")}
     metadata = {
@@ -241,6 +260,7 @@ def _make_service(namespace: str, name: str, pod: Mapping[str, Any], *, selects:
 
 
 def _make_result(module: Module, results: Sequence[mesh_checks.Result], marked: Sequence[str]) -> dict[str, Any]:
+    """Display the test results and return the result of the module, or raise ModuleError with it if a test failed."""
     lines, failures = mesh_checks.format_results(results), mesh_checks.list_failures(results)
     module.display(*lines)
     result = {
@@ -258,6 +278,7 @@ def _make_result(module: Module, results: Sequence[mesh_checks.Result], marked: 
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Reads the state of the mesh from every cluster's agents and kvstoremesh, and checks each connection."""
+"""Read the state of the mesh from Cilium's agents and kvstoremesh in every cluster, and check each connection."""
 
 from __future__ import annotations
 
@@ -155,7 +155,11 @@ _MIN_DAYS = 30  # site and the CronJob renew certificates earlier
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Read the state of the mesh. With ``wait``, raises ModuleError with what is missing after the timeout."""
+    """Read and display the state of the mesh, and with the option ``wait`` wait until all clusters are connected.
+
+    Returns ``healthy``, ``links``, ``clusters``, ``marked``, ``problems``, ``failures`` and ``table``, as RETURN
+    describes them. With ``wait``, raises ModuleError with what is still missing after the timeout.
+    """
     params = module.params
     result: dict[str, Any] = {}
 
@@ -178,11 +182,16 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _list_missing(link: MeshLink, params: Mapping[str, Any]) -> list[str]:
+    """Return the problems of a connection, and with the option ``wait_for_probes`` also its unprobed nodes."""
     return [*link.problems, *(link.unprobed if params["wait_for_probes"] else ())]
 
 
 def read_mesh(params: Mapping[str, Any]) -> tuple[list[MeshLink], dict[str, Any]]:
-    """The connections of all members that are not marked, and the result for the user."""
+    """Query all clusters of the mesh that are not marked, and return their connections and the module's result.
+
+    There is one connection for each pair of clusters and direction. A cluster that does not respond causes no error:
+    its facts only have the key ``problem``.
+    """
     contexts = Contexts(params, by="name")
     members, marked = get_mesh_members(contexts, contexts.client(contexts.control), params["operator_namespace"])
 
@@ -209,11 +218,13 @@ def read_mesh(params: Mapping[str, Any]) -> tuple[list[MeshLink], dict[str, Any]
 
 
 def _describe_broken(links: Sequence[MeshLink]) -> list[str]:
+    """Return one line that names the connections with problems, or no line if there are none."""
     ends = [f"{link.source} -> {link.target}" for link in links if link.problems]
     return [f"the mesh is broken for {shorten_list(ends)}. The output of status says why"] if ends else []
 
 
 def _describe_lost_nodes(facts: Mapping[str, MeshState]) -> list[str]:
+    """Return a line for each node that was not checked because it does not respond."""
     return [
         f"{name}: node {node} does not respond, and was not checked"
         for name, state in facts.items()
@@ -222,14 +233,20 @@ def _describe_lost_nodes(facts: Mapping[str, MeshState]) -> list[str]:
 
 
 def _describe_overdue(facts: Mapping[str, MeshState], now: float) -> list[str]:
-    """Return a line if certificates that we have issued were not renewed. ``now``: seconds since the epoch."""
+    """Return one line if a mesh certificate that this collection has issued is in the last quarter of its life.
+
+    ``now`` is in seconds since the epoch.
+    """
     names = [name for name, state in facts.items() if 0 < state.get("overdue", 0) <= now]
     problem = f"a certificate of the mesh in {shorten_list(names)} has less than a quarter of its life left"
     return [f"{problem}. Run site, which renews it, or says how to change the CA"] if names else []
 
 
 def _describe_certificates(facts: Mapping[str, MeshState]) -> list[str]:
-    """Certificates that were not renewed in time. All clusters may disconnect when they expire."""
+    """Return a line for each certificate of the mesh that expires within 30 days, and so was not renewed in time.
+
+    All clusters may disconnect when the certificates expire.
+    """
     return [
         f"{name}: the certificate in Secret {secret} expires in {days:.0f} days, and was not renewed. With "
         "cluster_mesh_certificates: managed, run site. Otherwise check the CronJob clustermesh-apiserver-generate-certs"
@@ -240,12 +257,15 @@ def _describe_certificates(facts: Mapping[str, MeshState]) -> list[str]:
 
 
 def _select_public_facts(entry: MeshState) -> dict[str, Any]:
-    """The facts of one cluster that do not belong to a single connection."""
+    """Return the facts of one cluster without those of its agents and kvstoremesh, which describe connections."""
     return {key: value for key, value in entry.items() if key not in ("agents", "kvstoremesh")}
 
 
 def format_matrix(members: Sequence[MeshMember], links: Sequence[MeshLink]) -> list[str]:
-    """A table of all connections, and a line for each problem."""
+    """Return the lines of a table with the state of each connection, followed by a line for each problem.
+
+    The rows are the sources of the connections, and the columns their targets. Unprobed nodes get a line too.
+    """
     names = [member.context for member in members]
     by_ends = {(link.source, link.target): link for link in links}
     rows = [("MESH", *names)]
@@ -259,12 +279,14 @@ def format_matrix(members: Sequence[MeshMember], links: Sequence[MeshLink]) -> l
 
 
 def _format_cell(link: MeshLink) -> str:
+    """Return the state of a connection in a few words, such as ``ok``, ``not probed yet`` or ``broken``."""
     if not link.problems:
         return "ok" if link.healthy else "not probed yet"
     return "broken, but agents report ok" if link.agents_ready else "broken"
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,7 +1,9 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Removes dead clusters from the peer lists of the other clusters, and adds them again when they return. Needs neither
-the dead cluster nor a chart. Removed entries are stored in a Secret next to the list."""
+"""Remove dead clusters from the peer lists of the other clusters, and add them again when they return.
+
+This needs neither the dead cluster nor a chart. The removed entries are saved in a Secret next to the lists.
+"""
 
 from __future__ import annotations
 
@@ -131,30 +133,32 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "assume_dead": {"type": "list", "elements": "str", "default": []},
     "deadline": {"type": "float", "default": 20.0},
 }
-KEPT_SECRET = "kubeblocks-multicluster-peers"  # noqa: S105 - Secret: list.key → the entry that was taken out
+# This Secret has each entry that was removed from a peer list, under the key "<name of the list>.<key of the entry>".
+KEPT_SECRET = "kubeblocks-multicluster-peers"  # noqa: S105 - the name of a Secret
 _SECRETS = f"/api/v1/namespaces/{NAMESPACE}/secrets"
 _PODS = f"/api/v1/namespaces/{NAMESPACE}/pods"
-# On Pods: changing an annotation makes the kubelet update the files of a Pod at once.
+# Cilium's Pods get this annotation, because a changed annotation makes the kubelet update the files of a Pod at once.
 _DISCONNECTED_ANNOTATION = "kubeblocks.multicluster/peers-cut"
 SecretData = dict[str, str]
 
 
 @dataclass(frozen=True)
 class PeerChanges:
-    """What is to be written in one cluster. ``kept``: the Secret with disconnected entries, before and after.
-    ``lists``: the peer lists that change, before and after. ``pods``: Pods that have to reload their list, with their
-    current annotation."""
+    """Hold what must be written in one cluster to update its peer lists. It is false if there is nothing."""
 
-    kept: tuple[SecretData, SecretData]
-    lists: Mapping[str, tuple[SecretData, SecretData]]
-    pods: Mapping[str, str]
-    disconnected: str
+    kept: tuple[SecretData, SecretData]  # the data of the Secret with the removed entries, before and after
+    lists: Mapping[str, tuple[SecretData, SecretData]]  # the peer lists that change, by Secret, before and after
+    pods: Mapping[str, str]  # the Pods that have to reload their list, each with its current annotation
+    disconnected: str  # their new annotation: the names of the disconnected peers, joined by commas
 
     def __bool__(self) -> bool:
         return bool(self.lists or self.pods or self.kept[0] != self.kept[1])
 
     def changes(self) -> list[Change | Removal]:
-        """The changes for a diff. It shows names of peers, not the entries themselves."""
+        """Return the changes of the Secrets and Pods for the module's result and diff.
+
+        The diff shows the names of peers, and not their entries.
+        """
         changes: list[Change | Removal] = []
         before, after = self.kept
         if before and not after:
@@ -169,7 +173,15 @@ class PeerChanges:
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ModuleError with every cluster that failed, after all others were updated."""
+    """Remove dead clusters from Cilium's peer lists in the other clusters, and restore those that have returned.
+
+    With the state ``connected``, no further cluster is removed. Former members, and members that a restore has given
+    up, are then stopped first. Only clusters whose Cilium this collection manages are changed.
+
+    Returns ``changed``, ``objects``, and the inventory names of the clusters that are ``disconnected``, have
+    ``returned``, or have an ``outdated`` Helm release. Raises ModuleError with every cluster that failed, after all
+    others were updated.
+    """
     params, control_plane = module.params, module.client()
     contexts = Contexts(params, by="name")
     members, _marked = get_mesh_members(contexts, control_plane, params["operator_namespace"])
@@ -177,7 +189,7 @@ def run(module: Module) -> dict[str, Any]:
     assume_dead = params["assume_dead"] if module.check_mode else ()
     is_connecting, aside = params["state"] == CONNECTED, list[str]()
     if is_connecting:
-        # Before members are connected again: otherwise they would respond to clients with old data.
+        # This comes before the clusters are connected again, or these members would respond to clients with old data.
         clients = Contexts(params).clients()
         stop_former_members(module, control_plane, clients, dismiss_member)
         aside = prepare_return(module, control_plane, clients)
@@ -187,7 +199,7 @@ def run(module: Module) -> dict[str, Any]:
     record = read_record(control_plane, params["operator_namespace"]) or {}
     reachable = dict.fromkeys([*(member.context for member in members), *returned])
     managed = [name for name in reachable if name not in disconnected and is_managed(contexts[name])]
-    # While clusters are connected, others stay as they are: a slow one would be disconnected.
+    # The state "connected" disconnects no cluster, because a cluster that only responds slowly would count as dead.
     lost = [names[name] for name in disconnected]
     disconnected_names, undecided = ([], lost) if is_connecting else (lost, [])
 
@@ -226,6 +238,7 @@ def _add_warnings(
     unmanaged: Sequence[str],
     disconnected: Sequence[str],
 ) -> None:
+    """Warn of clusters whose Helm release lacks a returned peer, or whose Cilium this collection does not manage."""
     if outdated:
         module.warn(
             f"{', '.join(outdated)}: Cilium's release does not contain {', '.join(returned)}, which returned. Run "
@@ -240,7 +253,7 @@ def _add_warnings(
 
 
 def _is_outdated(client: Client, returned: Sequence[str]) -> bool:
-    """Whether Cilium's release does not contain all returned clusters. Then it does not know their addresses."""
+    """Return whether Cilium's Helm release lacks one of the ``returned`` peers, and so does not know its addresses."""
     cilium = read_cilium(client)
     if not cilium or not cilium["version"]:
         return False
@@ -250,7 +263,11 @@ def _is_outdated(client: Client, returned: Sequence[str]) -> bool:
 def _plan_changes(
     client: Client, disconnected: Sequence[str], members: Sequence[str], undecided: Sequence[str]
 ) -> PeerChanges:
-    """``undecided``: peers that stay disconnected if they are."""
+    """Return what must change in one cluster so that its peer lists have all ``members`` but the ``disconnected``.
+
+    Only entries that were removed earlier are added. The ``undecided`` peers stay disconnected if they are, and
+    otherwise stay connected. All names are those in the mesh.
+    """
     kept_before = _read_entries(client, KEPT_SECRET)
     kept_by_list = {
         name: {key.removeprefix(f"{name}."): value for key, value in kept_before.items() if key.startswith(f"{name}.")}
@@ -271,12 +288,15 @@ def _plan_changes(
 
 
 def _read_entries(client: Client, name: str) -> SecretData:
-    """The data of a Secret, base64-encoded as the API returns it."""
+    """Return the data of a Secret in Cilium's namespace, still in base64, or nothing if it does not exist."""
     return dict((client.get(f"{_SECRETS}/{name}") or {}).get("data") or {})
 
 
 def _find_outdated_pods(client: Client, disconnected: str) -> dict[str, str]:
-    """Cilium's Pods that have not reloaded the current peer list, and their annotations."""
+    """Return the Pods of Cilium that were not made to reload the current peer list, each with its annotation.
+
+    The annotation of these Pods differs from ``disconnected``, the names of the disconnected peers joined by commas.
+    """
     pods = [pod for program in PEER_APPS for pod in client.list(_PODS, labels=f"k8s-app={program}")]
     annotations = {
         pod["metadata"]["name"]: (pod["metadata"].get("annotations") or {}).get(_DISCONNECTED_ANNOTATION, "")
@@ -286,7 +306,10 @@ def _find_outdated_pods(client: Client, disconnected: str) -> dict[str, str]:
 
 
 def _apply(client: Client, steps: PeerChanges) -> None:
-    """Removed entries are stored first and forgotten last, so that the next run finds them if this one is killed."""
+    """Write the new peer lists to one cluster, and annotate Cilium's Pods so that they reload the lists.
+
+    Removed entries are saved first and forgotten last, so that the next run finds them if this run is killed.
+    """
     before, after = steps.kept
     if after.items() - before.items():
         client.apply(f"{_SECRETS}/{KEPT_SECRET}", _make_secret(KEPT_SECRET, {**before, **after}))
@@ -303,15 +326,17 @@ def _apply(client: Client, steps: PeerChanges) -> None:
 
 
 def _make_data_patch(before: SecretData, after: SecretData) -> dict[str, str | None]:
-    """The desired data, with None for keys to delete."""
+    """Return a merge patch for the data of a Secret: the new data, with None for each key to delete."""
     return {**dict.fromkeys(before), **after}
 
 
 def _make_diff(name: str, before: SecretData, after: SecretData) -> Change:
+    """Return the change of a Secret's data for the diff. A Secret without data before counts as created."""
     return Change(_make_secret(name, before) if before else None, _make_secret(name, _make_data_patch(before, after)))
 
 
 def _make_secret(name: str, data: Mapping[str, str | None]) -> dict[str, Any]:
+    """Return the body of a Secret in Cilium's namespace. Only that with the removed entries gets our labels."""
     metadata: dict[str, Any] = {"namespace": NAMESPACE, "name": name}
     if name == KEPT_SECRET:
         metadata["labels"] = dict(OWN_LABELS)
@@ -319,11 +344,13 @@ def _make_secret(name: str, data: Mapping[str, str | None]) -> dict[str, Any]:
 
 
 def _make_pod(name: str, disconnected: str) -> dict[str, Any]:
+    """Return a Pod of Cilium for the diff, with only its name and the annotation of the disconnected peers."""
     metadata = {"namespace": NAMESPACE, "name": name, "annotations": {_DISCONNECTED_ANNOTATION: disconnected}}
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

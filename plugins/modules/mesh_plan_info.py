@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Plans the mesh: the Helm values and peers of every cluster, or everything that prevents it."""
+"""Calculate the Helm values and the peers of every cluster in the mesh, or report what prevents the mesh."""
 
 from __future__ import annotations
 
@@ -180,7 +180,12 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Read the clusters and plan the mesh. Raises ModuleError with everything that must be fixed before writing."""
+    """Check all clusters of the mesh, and return the Helm release of Cilium that each should have.
+
+    Nothing is written. Returns the ``plan`` by inventory host, the host that is ``updated_first``,
+    ``first_was_updated``, ``findings``, ``marked`` and ``disconnected``. Raises ModuleError with all findings that must
+    be fixed before anything is written. Other findings are warnings.
+    """
     params = module.params
     contexts = Contexts(params, by="name")
     clusters, marked, disconnected = _query_clusters(params, contexts)
@@ -226,8 +231,13 @@ def make_plan(
     disconnected: Sequence[str],
     marked: Sequence[str],
 ) -> dict[str, Any]:
-    """Context → ``cluster``, ``version``, ``helm_values``, ``server_names`` and ``wait`` of each member that responded and
-    is not marked."""
+    """Return the Helm release of Cilium for each cluster of the mesh that has responded and is not marked.
+
+    The keys are inventory hosts. Each entry has ``cluster``, ``version``, ``helm_values``, ``server_names`` and
+    ``wait``, as RETURN describes them. ``clusters`` has the facts of the clusters that have responded. Any other
+    cluster stays a peer, with its configured endpoints or the addresses that the others know. The ``disconnected``
+    clusters are in no list of peers.
+    """
     members = {config.context: config for config in select_members(configs.values())}
     peers = {}
     for name, config in members.items():
@@ -259,7 +269,10 @@ def make_plan(
 
 
 def get_known_addresses(cluster: str, ciliums: Sequence[Mapping[str, Any] | None]) -> list[str]:
-    """The addresses of a cluster that the other clusters' releases contain now."""
+    """Return the sorted IP addresses that the Helm releases of other clusters now have for this peer.
+
+    ``cluster`` is the peer's name in the mesh. ``ciliums`` has the installed Cilium of each other cluster, or None.
+    """
     entries = [
         entry
         for cilium in ciliums
@@ -271,8 +284,11 @@ def get_known_addresses(cluster: str, ciliums: Sequence[Mapping[str, Any] | None
 
 
 def _query_clusters(params: Mapping[str, Any], contexts: Contexts) -> tuple[ClusterFacts, list[str], list[str]]:
-    """What each member reports, which contexts are marked, and which are disconnected. Marked contexts are only queried
-    if they returned. Nothing is written there, but the other clusters need their addresses."""
+    """Return the facts of each cluster in the mesh, the marked hosts, and the disconnected hosts.
+
+    A marked cluster is only queried if it has returned, and is left out if that fails. Nothing is written there, but
+    the other clusters need its addresses.
+    """
     control_plane, members = contexts.client(contexts.control), list_mesh_contexts(contexts)
     unavailable = read_unavailable_contexts(control_plane, params["operator_namespace"])
     marked = [name for name, entry in contexts.items() if entry["context"] in unavailable]
@@ -287,6 +303,7 @@ def _query_clusters(params: Mapping[str, Any], contexts: Contexts) -> tuple[Clus
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

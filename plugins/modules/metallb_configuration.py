@@ -1,7 +1,10 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Applies MetalLB's configuration in one context, and waits until MetalLB accepts it. This is not a list of plain
-objects, because ready Pods do not mean that the webhook responds, and an accepted object may still be invalid."""
+"""Apply MetalLB's configuration in one cluster, and wait until MetalLB accepts it.
+
+A plain list of objects would not do. MetalLB's webhook may not respond although its Pods are ready, and an object that
+the webhook has accepted may still be invalid.
+"""
 
 from __future__ import annotations
 
@@ -204,7 +207,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "wait_sleep": {"type": "float", "default": 1.0},
 }
 _KINDS = ((V1, "IPAddressPool"), (V2, "BGPPeer"), (V1, "L2Advertisement"), (V1, "BGPAdvertisement"))
-# The webhook has no endpoint or certificate yet, or the API server does not serve the kind yet.
+# These mean that the webhook has no endpoint or certificate yet, or that the API server does not serve the kind yet.
 _RETRY_STATUSES = (0, 404, 500, 503)
 # After this time the same timestamp counts as a new check: timestamps have whole seconds, and not every component
 # checks again.
@@ -212,7 +215,12 @@ _SETTLE_SECONDS = 5.0
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Apply the configuration, delete our old objects, and wait until MetalLB reports that it is valid."""
+    """Apply MetalLB's address pool, announcements and BGP peers, and wait until MetalLB reports that they are valid.
+
+    Objects of this collection that are no longer desired are deleted. Returns ``changed``, ``objects``, the ``states``
+    of the controller and the speakers, and the use of the ``pools``. Raises ModuleError if an object belongs to
+    somebody else, if an address in use would leave the pool, or if MetalLB does not accept the configuration in time.
+    """
     params, client = module.params, module.client()
     desired = make_objects(params)
     observed = [client.get(object_path(body)) for body in desired]
@@ -240,7 +248,11 @@ def run(module: Module) -> dict[str, Any]:
 def _require_unused_addresses(
     client: Client, params: Mapping[str, Any], own_objects: Sequence[Mapping[str, Any]]
 ) -> None:
-    """Addresses in use must stay in the pool. MetalLB would replace them at once, including those of members."""
+    """Raise ModuleError if a load balancer has an address that would be removed from this collection's pools.
+
+    MetalLB would replace such addresses at once, including those of members. ``own_objects`` are the MetalLB objects
+    that this collection has in the cluster now.
+    """
     old_addresses = [
         text for body in own_objects if body["kind"] == "IPAddressPool" for text in body["spec"].get("addresses", [])
     ]
@@ -263,7 +275,10 @@ def _require_unused_addresses(
 
 
 def _find_superfluous(client: Client, params: Mapping[str, Any], desired: Sequence[Mapping[str, Any]]) -> list[Removal]:
-    """Our objects that are no longer desired, ordered so that objects that refer to others come first."""
+    """Return a removal for each MetalLB object of this collection that is no longer desired.
+
+    Objects that refer to others come first.
+    """
     names = {(body["kind"], body["metadata"]["name"]) for body in desired}
     label = ",".join(f"{key}={value}" for key, value in OWN_LABELS.items())
     removals = []
@@ -275,7 +290,11 @@ def _find_superfluous(client: Client, params: Mapping[str, Any], desired: Sequen
 
 
 def _wait_for_webhook(module: Module, client: Client, changes: Sequence[Change]) -> None:
-    """Retry a dry run until the webhook responds. Raises ModuleError with all objects that it rejects."""
+    """Repeat a dry run of these changes until MetalLB's webhook accepts them.
+
+    Raises ModuleError with all objects that the webhook rejects, or if it does not respond in time. Check mode tries
+    once, and allows a webhook that does not respond.
+    """
     timeout = module.params["wait_timeout"]
 
     def refused() -> list[str]:
@@ -303,14 +322,17 @@ def _wait_for_webhook(module: Module, client: Client, changes: Sequence[Change])
 
 
 def _read_check_times(client: Client, namespace: str) -> dict[str, str]:
-    """Name → when the controller or speaker last checked its configuration."""
+    """Return when the controller and each speaker last checked the configuration, by ConfigurationState."""
     states = client.list(f"/apis/{V1}/namespaces/{namespace}/configurationstates")
     return {state["name"]: state["at"] for state in map(_parse_state, states)}
 
 
 def _wait_until_valid(module: Module, client: Client, before: Mapping[str, str]) -> list[dict[str, str]]:
-    """The state that the controller and the speakers report. Empty before MetalLB 0.15.3. ``before``: the times of
-    their last checks before this run wrote anything. Those results are out of date."""
+    """Wait until the controller and the speakers report a valid configuration, and return their states.
+
+    The list is empty before MetalLB 0.15.3, which reports no states. ``before`` has the times of the last checks before
+    this run wrote anything, whose results are out of date. Raises ModuleError after the timeout.
+    """
     began, timeout = time.monotonic(), module.params["wait_timeout"]
     path = f"/apis/{V1}/namespaces/{module.params['namespace']}/configurationstates"
     states: list[dict[str, str]] = []
@@ -332,7 +354,10 @@ def _wait_until_valid(module: Module, client: Client, before: Mapping[str, str])
 
 
 def _list_missing(states: Sequence[Mapping[str, str]], before: Mapping[str, str]) -> list[str]:
-    """What is still missing, in words."""
+    """Return a line for each component of MetalLB that has not found the new configuration valid yet.
+
+    A state whose time is still that in ``before`` counts as not checked.
+    """
     missing = [
         f"{state['name']} has not checked it yet" for state in states if before.get(state["name"]) == state["at"]
     ]
@@ -345,6 +370,10 @@ def _list_missing(states: Sequence[Mapping[str, str]], before: Mapping[str, str]
 
 
 def _parse_state(item: Mapping[str, Any]) -> dict[str, str]:
+    """Return the name, component, node, result, time and error of a ConfigurationState of MetalLB.
+
+    The time has the key ``at``. The ``error`` is empty or begins with a colon, so that it can follow the result.
+    """
     status, labels = item.get("status", {}), item["metadata"].get("labels", {})
     error = status.get("errorSummary") or ""
     return {
@@ -358,7 +387,7 @@ def _parse_state(item: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _read_pools(client: Client, namespace: str) -> dict[str, dict[str, Any]]:
-    """Name → addresses, and how many are assigned and available, for every pool."""
+    """Return each address pool by name, with its ``addresses`` and how many are ``assigned`` and ``available``."""
     pools = client.list(f"/apis/{V1}/namespaces/{namespace}/ipaddresspools")
     return {
         item["metadata"]["name"]: {
@@ -371,11 +400,13 @@ def _read_pools(client: Client, namespace: str) -> dict[str, dict[str, Any]]:
 
 
 def _sum_addresses(item: Mapping[str, Any], what: str) -> int:
+    """Return how many IPv4 and IPv6 addresses of a pool are ``assigned`` or ``available``, as ``what`` says."""
     status = item.get("status", {})
     return sum(int(status.get(f"{what}IPv{version}", 0)) for version in (4, 6))
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Compares objects with the cluster, so that a run without changes applies nothing."""
+"""Compare the definitions of objects with the cluster, so that a run without changes applies nothing."""
 
 from __future__ import annotations
 
@@ -97,7 +97,12 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Compare each definition with the object in the cluster."""
+    """Compare each of the option ``definitions`` with its object in the cluster, and return those that differ.
+
+    Returns the ``drifted`` definitions, those of them that are ``applicable`` in check mode, the ``differences`` in
+    words, and with ``contexts`` the ``identity`` of the cluster. Raises ModuleError for a kind that is not supported,
+    and if an existing binding has another ``roleRef``, which cannot be changed.
+    """
     client, definitions = module.client(), module.params["definitions"]
     identity = describe_identity(module) if module.params["contexts"] else {}
     if module.params["name_control_plane"] and (uid := identity.get("control_plane_uid")):
@@ -122,6 +127,7 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _name_control_plane(body: dict[str, Any], namespace: str, uid: str) -> dict[str, Any]:
+    """Return a definition, annotated with the control plane's ``uid`` if it defines the Namespace ``namespace``."""
     if body.get("kind") != "Namespace" or body["metadata"]["name"] != namespace:
         return body
     annotations = body["metadata"].get("annotations", {}) | {CONTROL_PLANE_ANNOTATION: uid}
@@ -129,10 +135,12 @@ def _name_control_plane(body: dict[str, Any], namespace: str, uid: str) -> dict[
 
 
 def _binds_another_role(change: Change) -> bool:
+    """Return whether the object exists with another ``roleRef`` than the desired one."""
     return change.observed is not None and change.observed.get("roleRef") != change.desired.get("roleRef")
 
 
 def _describe_immutable(context: str, body: dict[str, Any]) -> str:
+    """Return the error message for a binding whose ``roleRef`` would have to change, with a command to delete it."""
     kind, name, role = body["kind"], body["metadata"]["name"], body["roleRef"]["name"]
     return (
         f"{context}: cannot apply {kind} {name}: its roleRef is not {role}, and Kubernetes does not allow changes "
@@ -142,11 +150,13 @@ def _describe_immutable(context: str, body: dict[str, Any]) -> str:
 
 
 def _describe_difference(observed: dict[str, Any] | None, desired: dict[str, Any]) -> str:
+    """Return a line that names the object, and says that it does not exist or that it differs."""
     name = f"{desired['kind']} {desired['metadata']['name']}"
     return f"{name} does not exist" if observed is None else f"{name} differs"
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

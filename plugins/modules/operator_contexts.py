@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Keeps what the control plane knows about each context: which cluster it is, and the operator's credential."""
+"""Keep the record of contexts, and the operator's credentials for the data planes, in the control plane."""
 
 from __future__ import annotations
 
@@ -127,21 +127,31 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """The record comes first, because only a recorded cluster may create a token."""
+    """Update the record of contexts, and then the Secret with the operator's kubeconfig and tokens.
+
+    The record comes first, because only a recorded cluster may create a token. With the state ``pruned``, this instead
+    deletes the marks and credentials of contexts that the operator no longer uses. RETURN describes the result. Raises
+    ModuleError if a context leads to another cluster than recorded, or if a new context does not respond.
+    """
     if module.params["state"] == "pruned":
         return _change_with_lock(module, delete_removed_contexts)
     return join_results(_change_with_lock(module, update_record), update_credentials(module))
 
 
 def _change_with_lock(module: Module, change: RunFunction) -> dict[str, Any]:
+    """Call ``change`` in check mode, and again for real under the Lease if it would change something.
+
+    Returns the result of the last call. In check mode there is only the first call.
+    """
     planned = change(replace(module, check_mode=True))
     if module.check_mode or not planned["changed"]:
         return planned
     with hold_lock(module, module.client(), module.params["operator_namespace"], []):
-        return change(module)  # reads again: another run may just have ended
+        return change(module)  # it reads everything again, because another run may just have ended
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

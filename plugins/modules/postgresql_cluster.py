@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Creates a PostgreSQL over three data planes."""
+"""Create, change or restore a PostgreSQL over three data planes."""
 
 from __future__ import annotations
 
@@ -342,7 +342,12 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ModuleError if it is refused, or does not work in time."""
+    """Create or restore the PostgreSQL that the options describe, or change it if its Cluster exists.
+
+    With the option ``preflight``, this only checks that the database could be created. In check mode, a ``restore``
+    that names neither a backup nor a time only displays the times that can be reached. RETURN describes the result.
+    Raises ModuleError if the request is refused, or if the database does not work in time.
+    """
     params, control = module.params, module.client()
     remember_secrets(user["password"] for user in params["users"] if user["password"])
     control.line.require(f"{params['namespace']}/{params['name']}", lines.POSTGRESQL)
@@ -364,17 +369,22 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _create(module: Module, lock: Callable[[], object], stores: OpenStore) -> dict[str, Any]:
+    """Create a PostgreSQL that has no Cluster yet, empty or from a backup, and wait until it serves clients.
+
+    Returns the result of the module. ``lock`` takes the Lease for the rest of the task, and ``stores`` opens the
+    coordinator.
+    """
     params, control = module.params, module.client()
     path, restore = cluster_path(params["namespace"], params["name"]), params["restore"]
     etcd, state = _read_etcd(module, control)
-    if module.check_mode and etcd is None and not restore:  # the same run would create it
+    if module.check_mode and etcd is None and not restore:  # a real run would have created the etcd by now
         refuse(module, check_request(module, make_setup(params, None, ())), "create")
         return {"changed": True, "objects": []}
     rendering, settings = plan_new_cluster(module, etcd, state)
     if module.check_mode:
         return create(module, rendering, settings, stores)
     with hold_lock(module, control, params["operator_namespace"], []):
-        if control.get(path):  # with another scope and other passwords
+        if control.get(path):  # another run's Cluster would have another scope and other passwords
             raise ModuleError(f"{params['namespace']}/{params['name']}: another run has just created it. Run again.")
         created = create(module, rendering, settings, stores)
     if restore:
@@ -384,7 +394,10 @@ def _create(module: Module, lock: Callable[[], object], stores: OpenStore) -> di
 
 
 def _read_etcd(module: Module, control: Client) -> tuple[dict[str, Any] | None, QuorumState | None]:
-    """Return its Cluster and its quorum, or None if it does not exist. Raises ModuleError if that is unknown."""
+    """Return the Cluster and the quorum of the PostgreSQL's coordinator, or twice None if it does not exist.
+
+    Raises ModuleError if a data plane or a member does not respond, so that the quorum is unknown.
+    """
     namespace, _slash, name = module.params["etcd"].partition("/")
     cluster = control.get(cluster_path(namespace, name)) if name else None
     if cluster is None:
@@ -398,6 +411,7 @@ def _read_etcd(module: Module, control: Client) -> tuple[dict[str, Any] | None, 
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

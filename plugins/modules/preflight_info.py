@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Checks all contexts before anything is written, and reports all findings at once."""
+"""Check all contexts before anything is written, and report all findings at once."""
 
 from __future__ import annotations
 
@@ -288,7 +288,12 @@ _PRIVATE_FACTS = frozenset(
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Check all contexts and report the findings. Raises ModuleError with every unaccepted failure."""
+    """Check the inventory, the charts and all clusters before an installation, and display the findings.
+
+    Only temporary Pods are created, and none in check mode. If the inventory itself has findings, no cluster is
+    queried. Returns ``preflight_report`` and ``table``. Raises ModuleError, with the same result, if a finding of the
+    severity ``fail`` is not accepted.
+    """
     params = module.params
     by_name = Contexts(params, by="name")
     findings = check_inventory(params["contexts"])
@@ -332,7 +337,10 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _check_mesh(params: Mapping[str, Any], contexts: Contexts, facts: Mapping[str, ContextFacts]) -> list[Finding]:
-    """Findings of the clusters that are to form a mesh. Contexts that did not respond are reported elsewhere."""
+    """Return the findings of the clusters that are to form a mesh.
+
+    Contexts that did not respond are left out, because other checks report them.
+    """
     members = list_mesh_contexts(contexts)
     if not members:
         return []
@@ -342,7 +350,10 @@ def _check_mesh(params: Mapping[str, Any], contexts: Contexts, facts: Mapping[st
 
 
 def _check_former_members(params: Mapping[str, Any], facts: Mapping[str, ContextFacts]) -> list[Finding]:
-    """Members of deleted Clusters in marked contexts. Missing permissions are reported elsewhere."""
+    """Return the findings about former members in marked contexts.
+
+    The list is empty after an error of the API, because other checks report missing permissions.
+    """
     marks: Mapping[str, Any] = next(
         (context_facts["marks"] for context_facts in facts.values() if "marks" in context_facts), {}
     )
@@ -353,16 +364,18 @@ def _check_former_members(params: Mapping[str, Any], facts: Mapping[str, Context
 
 
 def _list_new_data_planes(contexts: Sequence[Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Data planes that the operator does not use yet."""
+    """Return the inventory hosts of the data planes that the operator does not use yet."""
     in_use = {context for context_facts in facts.values() for context in context_facts.get("operator_contexts", [])}
     return [each["name"] for each in contexts if each["plane"] == "data" and each["context"] not in in_use]
 
 
 def _select_public_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the facts of a context or a vantage without those that the report leaves out."""
     return {key: value for key, value in facts.items() if key not in _PRIVATE_FACTS}
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Says what is wrong and what to do, and shows all contexts and members."""
+"""Report what is wrong and what to do about it, and show all clusters and members."""
 
 from __future__ import annotations
 
@@ -180,7 +180,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
 }
 _ELECTION_SECONDS = 3.0
 _EXEC_SECONDS = 4.0
-_AT_ONCE = 4  # databases
+_AT_ONCE = 4  # so many databases are queried in parallel
 _NOT_IN_INVENTORY = (
     "{key} is not in the inventory, so site neither changes nor deletes it. Add it, or run uninstall "
     "-e uninstall_level=databases -e uninstall_databases={key}"
@@ -190,25 +190,31 @@ Result = TypeVar("Result")
 
 
 class _Connections(Contexts):
-    """All databases share the connections to a cluster."""
+    """Give access to the contexts with cached clients, so that all databases share the connections to a cluster."""
 
     def __init__(self, params: Mapping[str, Any]) -> None:
         super().__init__(params)
         self._connect = cache(super().client)
 
     def client(self, key: str, timeout: float | None = None) -> Client:
+        """Return the client for this context and timeout, which is created at the first call and then reused."""
         return self._connect(key, timeout)
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Query all contexts in parallel. A context that does not respond is shown as such."""
+    """Query all clusters in parallel, and display the status of the databases with what to do about problems.
+
+    A cluster that does not respond is shown as such. Everything is observed a second time if a database cannot write,
+    or if further databases turn up, such as the coordinator of a PostgreSQL. Returns ``status_report``, ``overview``,
+    ``table`` and ``login``. An unhealthy database is no error here: the report lists it in ``failures``.
+    """
     params, contexts = module.params, _Connections(module.params)
     keys = list(dict.fromkeys([f"{params['namespace']}/{params['name']}", *params["others"]]))
     states, statuses, refused = _observe(contexts, params, keys)
     unknown = sorted({*states.get(contexts.control, {}).get("databases", ())} - {*keys})
     further = sorted({*unknown, *(each.coordinator for each in statuses)} - {"", *keys})
     if further or any(each.samples and not each.can_write for each in statuses):
-        time.sleep(0 if further else _ELECTION_SECONDS)  # an election must not wake anybody
+        time.sleep(0 if further else _ELECTION_SECONDS)  # a short election must not cause an alarm
         patience = 0.8 * params["request_timeout"] if any(each.is_unknown for each in statuses) else 0
         states, statuses, refused = _observe(contexts, params, [*keys, *further], max(_EXEC_SECONDS, patience))
     statuses = _map_parallel(partial(_add_failures, contexts, states), statuses)
@@ -226,7 +232,11 @@ def _describe(
     refused: list[str],
     unknown: Sequence[str],
 ) -> dict[str, Any]:
-    """``unknown``: the databases that are not in the inventory."""
+    """Turn the observations into the ``status_report``, the ``overview`` and the ``table`` of the result.
+
+    ``refused`` has the lines about problems that ``_observe`` has found, and ``unknown`` the databases that are not in
+    the inventory.
+    """
     now, backups = time.time(), _describe_backups(states, statuses)
     findings = _check_marks(contexts, states) + _check_former_members(contexts, states) + _check_tokens(states)
     late, expiring = find_expiring(statuses, now)
@@ -261,6 +271,7 @@ def _describe(
 
 
 def _map_parallel(function: Callable[[Item], Result], items: Sequence[Item]) -> list[Result]:
+    """Call a function for each item, in at most four threads, and return the results in the order of the items."""
     if len(items) == 1:
         return [function(items[0])]
     with ThreadPoolExecutor(_AT_ONCE) as pool:
@@ -270,9 +281,10 @@ def _map_parallel(function: Callable[[Item], Result], items: Sequence[Item]) -> 
 def _observe(
     contexts: Contexts, params: Mapping[str, Any], keys: Sequence[str], seconds: float = _EXEC_SECONDS
 ) -> tuple[States, list[DatabaseStatus], list[str]]:
-    """Return the contexts, the databases, and a line for each object that only looks like a part of them.
+    """Query all clusters once, and return the state of each context, the status of each database, and problems.
 
-    ``seconds``: in which a member must answer.
+    The databases are the ``keys``, as ``namespace/name``. The problems are lines about objects that only look like a
+    part of a database, about unfinished changes, and about keepers. A member must answer within ``seconds``.
     """
 
     def query(context: str) -> dict[str, Any]:
@@ -314,6 +326,11 @@ def _observe(
 
 
 def _add_failures(contexts: Contexts, states: States, status: DatabaseStatus) -> DatabaseStatus:
+    """Return the status of a database with the failures, advice, notes and backups that its engine finds.
+
+    Only a database that can write is inspected. One that cannot gets the expiry times of its certificates from the
+    control plane instead, if they can be read.
+    """
     if status.samples and status.phase not in ("", ABSENT) and not status.can_write:
         with suppress(ApiError):  # the credential may not read the Secret
             # Members whose certificates have expired may not start, and so cannot say that.
@@ -326,6 +343,7 @@ def _add_failures(contexts: Contexts, states: States, status: DatabaseStatus) ->
 
 
 def _connect_available(contexts: Contexts, states: States, status: DatabaseStatus) -> dict[str, Client]:
+    """Return a client for each data plane that has responded and is not marked, by context."""
     available = [name for name in contexts.data if not states[name]["error"] and name not in status.marked]
     return {name: contexts.client(name) for name in available}
 
@@ -333,6 +351,10 @@ def _connect_available(contexts: Contexts, states: States, status: DatabaseStatu
 def _add_wrong_links(
     contexts: Contexts, states: States, statuses: Sequence[DatabaseStatus], namespace: str
 ) -> list[DatabaseStatus]:
+    """Return the statuses with a failure added for each link of a database that is wrong in a data plane.
+
+    Links are only checked if some database has a coordinator. ``namespace`` is that of the operator.
+    """
     links: Mapping[str, Sequence[Link]] = {}
     if any(each.coordinator for each in statuses):
         with suppress(ApiError):  # the credential may not read them
@@ -342,7 +364,10 @@ def _add_wrong_links(
 
 
 def _select(params: Mapping[str, Any], key: str) -> dict[str, Any]:
-    """The options for one of the databases."""
+    """Return the options ``namespace``, ``name`` and ``component`` for the database ``key``.
+
+    The task's ``component`` only applies to the database that the task itself names.
+    """
     namespace, _slash, name = key.partition("/")
     is_first = (namespace, name) == (params["namespace"], params["name"])
     return {"namespace": namespace, "name": name, "component": params["component"] if is_first else ""}
@@ -354,7 +379,11 @@ def _make_status(
     found: Sequence[Mapping[Engine, list[MemberSample]]],
     phase: str,
 ) -> DatabaseStatus:
-    """With the engine of the Cluster, or else the one with most Pods. ``found``: in each data plane."""
+    """Return the status of one database from its Cluster and from the samples of its Pods.
+
+    ``found`` has the samples by engine for each data plane. The engine is that of the Cluster, or without a Cluster the
+    engine with the most Pods.
+    """
     most = max(ENGINES, key=lambda engine: sum(len(each[engine]) for each in found))
     database = choose_database(cluster, names) if cluster else guess_databases(names)[most]
     engine = get_engine(database.definition)
@@ -365,6 +394,11 @@ def _make_status(
 
 
 def _read_members(client: Client, names: Mapping[str, Any], seconds: float) -> dict[Engine, list[MemberSample]]:
+    """Query the Pods of one database in a data plane, and return their samples by the engine that their labels fit.
+
+    A member must answer within ``seconds``. The sample of a member with an error also gets the space on its volume, if
+    the engine can read that.
+    """
     namespace = names["namespace"]
     pods = client.list(f"/api/v1/namespaces/{namespace}/pods", labels=f"app.kubernetes.io/instance={names['name']}")
     pods = [pod for pod in pods if is_host(pod["metadata"]["name"])]  # names become parts of commands
@@ -388,6 +422,10 @@ def _read_members(client: Client, names: Mapping[str, Any], seconds: float) -> d
 def _check_cluster(
     contexts: Contexts, available: Collection[str], cluster: Mapping[str, Any], status: DatabaseStatus
 ) -> list[str]:
+    """Return lines about the unfinished change of a database, its keepers, and objects that only look like its own.
+
+    The objects are searched in the ``available`` data planes. What the credential may not read is skipped.
+    """
     clients = {context: contexts.client(context) for context in contexts.data if context in available}
     lines = [f"{status.name}: {line}" for line in status.engine.find_unfinished_change(cluster, status.samples)]
     for context in (each for each in contexts.data if each not in status.unreachable):
@@ -400,7 +438,11 @@ def _check_cluster(
 
 
 def _describe_backups(states: States, statuses: Sequence[DatabaseStatus]) -> dict[str, str]:
-    """A line for each database of which they are known."""
+    """Return a line about the last backup of each database for which that is known, by ``namespace/name``.
+
+    The line comes from the database if it takes its own backups, and otherwise from the record of backups in the
+    control plane.
+    """
     notes = next((state["backups"] for state in states.values() if "backups" in state), None)
     lines = {each.name: each.backups for each in statuses}
     for each in statuses:
@@ -414,6 +456,10 @@ def _describe_backups(states: States, statuses: Sequence[DatabaseStatus]) -> dic
 
 
 def _check_marks(contexts: Contexts, states: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
+    """Return the findings about the record of marks and the contexts that are disabled in the operator.
+
+    The list is empty if the control plane has not responded.
+    """
     names = {context: entry["name"] for context, entry in contexts.items()}
     control = [(context, state) for context, state in states.items() if "disabled_contexts" in state]
     return [
@@ -424,7 +470,7 @@ def _check_marks(contexts: Contexts, states: Mapping[str, Mapping[str, Any]]) ->
 
 
 def _check_tokens(states: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
-    """The operator's tokens that have expired or will, because they are not renewed."""
+    """Return findings for the operator's tokens that have expired, or that will because they are not renewed."""
     control = [(context, state) for context, state in states.items() if "tokens" in state]
     return [
         finding
@@ -435,7 +481,7 @@ def _check_tokens(states: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
 
 
 def _check_former_members(contexts: Contexts, states: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
-    """Members of deleted Clusters in marked contexts. Empty if the credential may not read them."""
+    """Return the findings about former members in marked contexts, or none if they cannot be read."""
     marks: Mapping[str, Any] = next((state["marks"] for state in states.values() if "marks" in state), {})
     try:
         return check_former_members(contexts, marks)
@@ -444,7 +490,7 @@ def _check_former_members(contexts: Contexts, states: Mapping[str, Mapping[str, 
 
 
 def _find_problems(states: States, statuses: Sequence[DatabaseStatus], params: Mapping[str, Any]) -> list[str]:
-    """The problems of contexts that are not marked."""
+    """Return lines for unmarked contexts with an error, an operator that is not ready, and problems of members."""
     available = {context: state for context, state in states.items() if context not in statuses[0].marked}
     problems = [f"{context}: {state['error']}" for context, state in available.items() if state["error"]]
     problems += [
@@ -457,6 +503,10 @@ def _find_problems(states: States, statuses: Sequence[DatabaseStatus], params: M
 
 
 def _read_operator(client: Client, params: Mapping[str, Any], keys: Sequence[str]) -> dict[str, Any]:
+    """Return what the control plane knows about the operator, the marks, the tokens, backups and restores.
+
+    The key ``clusters`` has the Cluster of each database in ``keys``, or None if it does not exist.
+    """
     namespace = params["operator_namespace"]
     deployments = list_operator_deployments(client, namespace, params["operator_release"])
     marks = read_mark_state(client, namespace, deployments)
@@ -474,12 +524,15 @@ def _read_operator(client: Client, params: Mapping[str, Any], keys: Sequence[str
 
 
 def _list_keys(client: Client) -> list[str]:
-    """Of the databases whose components have the names of their engines."""
+    """Return ``namespace/name`` of each supported database whose component has the name of its engine."""
     return [each.key for each in list_databases(client).supported if each.component == get_engine(each.definition).name]
 
 
 def _read_tokens(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
-    """How long the operator's tokens are valid. Empty if the credential may not read them."""
+    """Return the lifetimes of the operator's ``tokens`` by context, and the ``seconds_since_renewal``.
+
+    The result is empty if the credential may not read them.
+    """
     try:
         secret = client.get(f"/api/v1/namespaces/{params['operator_namespace']}/secrets/{params['secret']}")
         return {
@@ -493,6 +546,7 @@ def _read_tokens(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Gives the StorageClasses of a data plane the names that databases use in all clusters."""
+"""Copy StorageClasses of a data plane to the names that databases use in all clusters."""
 
 from __future__ import annotations
 
@@ -64,25 +64,34 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 
 ARGUMENT_SPEC: dict[str, Any] = {**AUTH_OPTIONS, "classes": {"type": "dict", "required": True}}
 _PATH = collection_path("storage.k8s.io/v1", "StorageClass")
-# Other annotations configure some drivers.
+# Annotations with these prefixes belong to the original alone. The others are copied, because they configure some
+# drivers.
 _OF_THE_ORIGINAL = ("storageclass.", "kubectl.kubernetes.io/", "meta.helm.sh/", "argocd.argoproj.io/")
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ModuleError if an original is missing, or a class of that name is somebody else's."""
+    """Copy each StorageClass in the option ``classes`` to its new name in the task's cluster.
+
+    A copy that differs from its original is deleted and created again. Returns ``changed`` and ``objects``. Raises
+    ModuleError if an original is missing, or if a class with the name of a copy belongs to somebody else.
+    """
     client = module.client()
     pairs = [(str(name), str(original)) for name, original in module.params["classes"].items() if name != original]
     planned = [Change(client.get(f"{_PATH}/{name}"), _make_copy(client, name, original)) for name, original in pairs]
     require_own_objects(client.context, [each.observed for each in planned])
     changes = [each for each in planned if not each.observed or _reduce(each.observed) != _reduce(each.desired)]
     for change in () if module.check_mode else changes:
-        if change.observed:  # most fields cannot be changed
+        if change.observed:  # most fields of a StorageClass cannot be changed
             client.delete(object_path(change.desired), uid=change.observed["metadata"]["uid"])
         client.apply(object_path(change.desired), change.desired)
     return summarize_steps(changes)
 
 
 def _make_copy(client: Client, name: str, original: str) -> dict[str, Any]:
+    """Read the StorageClass ``original``, and return the body of its copy with this name and our labels.
+
+    Raises ModuleError if the original does not exist.
+    """
     body = client.get(f"{_PATH}/{original}")
     if body is None:
         raise ModuleError(
@@ -95,12 +104,14 @@ def _make_copy(client: Client, name: str, original: str) -> dict[str, Any]:
 
 
 def _reduce(body: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a StorageClass with only the annotations that a copy should have as its metadata."""
     annotations = body["metadata"].get("annotations") or {}
     kept = {key: value for key, value in annotations.items() if not key.startswith(_OF_THE_ORIGINAL)}
     return {**body, "metadata": {"annotations": kept}}
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

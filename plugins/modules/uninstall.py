@@ -1,6 +1,6 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Removes what site has created."""
+"""Remove what ``site`` has created in the clusters."""
 
 from __future__ import annotations
 
@@ -121,7 +121,12 @@ ARGUMENT_SPEC: dict[str, Any] = {
 
 
 def run(module: Module) -> dict[str, Any]:
-    """Raises ModuleError if it is refused, or if something in a cluster that responds cannot be deleted."""
+    """Delete the databases, and everything else up to the option ``level``, in all clusters that respond.
+
+    The file in the option ``record`` remembers what is left for a later run. Returns ``changed``, what was ``deleted``
+    by context, and as ``left`` the hosts that need another run. A cluster that does not respond only causes a warning.
+    Raises ModuleError if the request is refused, or if something cannot be deleted in a cluster that responds.
+    """
     params, path = module.params, Path(module.params["record"])
     if params["level"] == CILIUM:
         module.display(
@@ -153,7 +158,11 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _remove(module: Module, plan: Plan) -> dict[str, Exception]:
-    """One step after the other, in all clusters at once. Returns the error of each host that dropped out."""
+    """Carry out the levels of the plan one after the other, each in all clusters at once.
+
+    Returns the error of each host that failed. Such a host is left out of the later steps. An error while the databases
+    or the operator are removed from the control plane is raised instead.
+    """
     params, errors, control = module.params, dict[str, Exception](), plan.control
     levels = LEVELS[: LEVELS.index(params["level"]) + 1]
     data = {
@@ -190,7 +199,10 @@ def _remove(module: Module, plan: Plan) -> dict[str, Exception]:
 
 
 def _lock(module: Module, control: Remover | None) -> AbstractContextManager[None]:
-    """Against other runs, as long as there is a control plane to work on."""
+    """Return a context manager that holds the Lease against other runs.
+
+    It does nothing in check mode, without a control plane, or if the control plane has no record of contexts.
+    """
     namespace = module.params["operator_namespace"]
     if module.check_mode or control is None or read_record(control.client, namespace) is None:
         return nullcontext()
@@ -198,6 +210,7 @@ def _lock(module: Module, control: Remover | None) -> AbstractContextManager[Non
 
 
 def main() -> None:
+    """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
     run_module(ARGUMENT_SPEC, run)
 
 

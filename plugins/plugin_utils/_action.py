@@ -1,5 +1,7 @@
-"""Runs modules inside the ansible-playbook process instead of a new process for each task and host, and gives
-them what the inventory knows."""
+"""Run this collection's modules inside ansible-playbook, and give them what the inventory knows.
+
+That saves a new Python process for each task and host.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,8 @@ _IN_PROCESS = "kubeblocks_in_process"
 _GROUP_OF_SITE = "kubeblocks_available"  # site puts its hosts into it, after preflight
 _PR_SET_PDEATHSIG = 1
 _CONTEXTS = trust_as_template("hostvars | kubeblocks.multicluster.contexts(groups)")
-# Option → its variable. Never namespace and name: a task that restores or deletes must say which database it means.
+# These options get the value of their variable if a task does not set them. Never add namespace and name: a task that
+# restores or deletes must say which database it means.
 _SHARED_OPTIONS = {
     "operator_namespace": "kubeblocks_namespace",
     "operator_release": "kubeblocks_release",
@@ -39,12 +42,16 @@ _SHARED_OPTIONS = {
 
 
 class InProcess(ActionBase):  # type: ignore[misc]
-    """Subclasses set ``ARGUMENT_SPEC`` and ``RUN`` of their module. The module itself runs on other connections than
-    local."""
+    """Run a module of this collection as an action plugin, inside ansible-playbook if the task allows that.
+
+    A subclass sets ``ARGUMENT_SPEC`` and ``RUN`` to those of its module. The module runs in a process of its own if the
+    connection is not local, with ``become`` or ``async``, and if the variable ``kubeblocks_in_process`` is false.
+    """
 
     ARGUMENT_SPEC: ClassVar[dict[str, Any]]
     RUN: ClassVar[RunFunction]
-    # Only these get kubeblocks_accept. What a person accepts in an emergency counts for that run alone.
+    # Only the modules of site get the variable kubeblocks_accept as their option accept, because what a person accepts
+    # in an emergency counts for that run alone.
     IS_PART_OF_SITE: ClassVar[bool] = False
 
     _requires_connection = False
@@ -52,6 +59,12 @@ class InProcess(ActionBase):  # type: ignore[misc]
     _supports_async = True
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the module for one task and host, and return the result of the task.
+
+        If the module has the option ``contexts``, the options that the task does not set are first filled in from the
+        inventory. Inside ansible-playbook, the module displays its lines at once, and a task of ``site`` is repeated
+        after a timeout. The lines of a module in a process of its own are displayed when it has ended.
+        """
         result: dict[str, Any] = super().run(tmp, task_vars)
         if "contexts" in self.ARGUMENT_SPEC:
             self._task.args.update(self._read_inventory(task_vars or {}))
@@ -71,11 +84,12 @@ class InProcess(ActionBase):  # type: ignore[misc]
         return {**result, **execute(type(self).RUN, module)}
 
     def _read_inventory(self, task_vars: dict[str, Any]) -> dict[str, Any]:
-        """The options that the task does not set, and that the inventory has a value for."""
+        """Return the module's options that the task does not set, and for which the inventory has a value."""
         missing = self.ARGUMENT_SPEC.keys() - self._task.args.keys()
         variables = _SHARED_OPTIONS | ({"accept": "kubeblocks_accept"} if self.IS_PART_OF_SITE else {})
         values = {option: task_vars.get(name) for option, name in variables.items()}
-        # Both or neither: in the kubeconfig of this host, the task's own context could lead to another cluster.
+        # Context and kubeconfig come from the inventory together or not at all. In the kubeconfig of this host, a
+        # context that the task names could lead to another cluster.
         if "context" in missing and {"control_plane", "data_plane"} & {*task_vars["group_names"]}:
             values["context"] = (
                 self._templar.template(task_vars.get("kubeblocks_context")) or task_vars["inventory_hostname"]
@@ -90,14 +104,19 @@ class InProcess(ActionBase):  # type: ignore[misc]
         return {option: value for option, value in options.items() if value}
 
     def _belongs_here(self, task_vars: dict[str, Any]) -> bool:
-        """Whether the task runs on the controller, as the same user, and not async."""
+        """Return whether the module can run in this process: locally, as the same user, and not as an async task.
+
+        The variable ``kubeblocks_in_process`` can switch that off.
+        """
         enabled = self._templar.template(task_vars.get(_IN_PROCESS, True))
         local = self._connection.transport == "local" and not self._play_context.become
         return bool(local and enabled and not self._task.async_val)
 
 
 def _end_with_playbook() -> None:
-    """Let Linux end this worker if ansible-playbook is killed. Otherwise it would go on next to the run that continues
-    its work."""
+    """Let Linux kill this worker process if ansible-playbook is killed.
+
+    Otherwise the worker would go on next to the run that continues its work.
+    """
     with suppress(OSError, AttributeError):  # other systems do not have this
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
