@@ -1,4 +1,4 @@
-"""Fixtures that start labs, and the logs of failed tests."""
+"""Provide the fixture that starts labs, and save the logs of failed tests."""
 
 from __future__ import annotations
 
@@ -31,7 +31,11 @@ def _log(text: str) -> None:
 
 @pytest.fixture(scope="session")
 def start_lab() -> Iterator[StartLab]:
-    """Starts a new lab that runs until pytest ends. With KUBEBLOCKS_LAB_KEEP, an existing one is used and kept."""
+    """Provide a function that starts a new lab, which runs until pytest ends.
+
+    If the environment variable ``KUBEBLOCKS_LAB_KEEP`` is set, an existing lab is used, and the lab is not deleted at
+    the end.
+    """
     keep = bool(os.environ.get("KUBEBLOCKS_LAB_KEEP"))
     with ExitStack() as stack:
         yield lambda lab: stack.enter_context(running(lab, _log, keep=keep))
@@ -47,7 +51,11 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Keep the logs of a failed test: those of its lab, and those of the processes in its temporary folder."""
+    """Save the logs of a failed test: the logs of its lab, and those of the processes in its temporary folder.
+
+    The logs and the text of the failure go to a folder below ``reports/logs`` in the lab's cache. The report names that
+    folder.
+    """
     report = yield
     if report.failed:
         folder = cache_root() / "reports" / "logs" / re.sub(r"[^\w.]+", "-", item.nodeid)[:200]

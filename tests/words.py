@@ -1,6 +1,6 @@
-"""Lists words in code and documents that are not used in this project, with what to write instead.
+"""Find the words that this project does not use in code and documents, and say what to write instead.
 
-python tests/words.py
+Usage: python tests/words.py
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ NAMES = {
     "mesh_test": "mesh_connectivity",
     "supposed_dead": "assume_dead",
 }
-# File and word → why it is right there.
+# File and word → why the word is allowed in this file.
 EXCEPTIONS = {
     ("lab/cluster/supervisor.py", "silent"): "an option of supervisord",
     ("docs/how-to/schedule.md", "wanted"): "an option of systemd",
@@ -60,7 +60,11 @@ _ENDINGS = ("", "s", "d", "ed", "ing")
 
 
 def find_old_words() -> Iterator[str]:
-    """A line for each occurrence that is not in EXCEPTIONS."""
+    """Yield a line for each banned word or name in the files of the repository, except for ``EXCEPTIONS``.
+
+    A line has the form ``FILE:NUMBER: WORD: write REPLACEMENT``. Untracked files are searched too, unless git ignores
+    them.
+    """
     listing = subprocess.run(
         ["git", "ls-files", "--cached", "--others", "--exclude-standard"],
         cwd=ROOT,
@@ -86,6 +90,7 @@ def _split(line: str) -> list[str]:
 
 
 def main() -> int:
+    """Print the occurrences of banned words, and return the exit code: 1 if there are any, otherwise 0."""
     lines = list(find_old_words())
     sys.stdout.write("".join(f"{line}\n" for line in lines))
     return 1 if lines else 0

@@ -1,7 +1,11 @@
 import java.sql.*;
 import java.util.*;
 
-/** The same as impatient_clients.py, with JDBC and its timeouts of 2, 5 and 10 seconds. It needs no second attempt. */
+/**
+ * Write rows as impatient_clients.py does, but with JDBC and with timeouts of 2, 5 and 10 seconds.
+ *
+ * These clients need no second attempt.
+ */
 public class ImpatientClients {
     public static void main(String[] arguments) throws Exception {
         List<Thread> clients = new ArrayList<>();

@@ -1,1 +1,1 @@
-"""Code that tests of several folders share."""
+"""Hold the code that the tests of several folders share."""

@@ -1,4 +1,4 @@
-"""Fixtures of the tests with API servers, for tests/integration and for the story api."""
+"""Provide the fixtures of the tests that use API servers: tests/integration and the story ``api``."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ _RENDERED: dict[str, RenderedCharts] = {}
 
 @pytest.fixture(scope="session")
 def api_lab(start_lab: StartLab) -> Lab:
-    """Four clusters of API server, store and controllers. Any test can be the first, so the controllers are awaited."""
+    """Provide a lab of four clusters that only have an API server, its storage and the controllers.
+
+    Any test can be the first, so the fixture waits until the controllers have created the default ServiceAccounts.
+    """
     lab = start_lab(Lab("tapi", range=3, profile="api"))
     for node, namespace in product(lab.nodes, ("default", "kube-system")):
         await_default_account(make_client(lab, node.name), namespace)
@@ -34,14 +37,14 @@ def api_lab(start_lab: StartLab) -> Lab:
 
 @pytest.fixture(scope="module")
 def stocked_lab(api_lab: Lab, render_charts_once: None) -> Iterator[Lab]:
-    """A lab in which preflight has no findings."""
+    """Provide the lab of API servers with a StorageClass in each data plane, so that preflight has no findings."""
     with create_storage_classes(api_lab):
         yield api_lab
 
 
 @pytest.fixture(scope="session")
 def small_crds(tmp_path_factory: pytest.TempPathFactory) -> str:
-    """A file for kubeblocks_crds, for tests in which the schemas do not count."""
+    """Provide the path of a file with small CRDs for ``kubeblocks_crds``, for tests that need no real schemas."""
     path = tmp_path_factory.mktemp("crds") / "crds.yaml"
     path.write_text("\n---\n".join(map(json.dumps, SMALL_CRDS)))
     return str(path)
@@ -49,7 +52,10 @@ def small_crds(tmp_path_factory: pytest.TempPathFactory) -> str:
 
 @pytest.fixture(scope="module")
 def render_charts_once() -> Iterator[None]:
-    """Preflight starts helm four times, which costs more than all its checks. Equal input gives equal output."""
+    """Cache the charts that preflight renders with helm, during the tests of one module.
+
+    Preflight starts helm four times, which costs more than all its checks. Equal input gives equal output.
+    """
 
     def render(*arguments: Any) -> RenderedCharts:
         key = json.dumps(arguments)

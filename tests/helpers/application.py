@@ -1,6 +1,7 @@
-"""Runs in a Pod: inserts each row through a new connection, and prints those that were acknowledged.
+"""Insert rows like an application, each through a new connection, and print the acknowledged rows.
 
-It knows nothing but the files of its Secret. Arguments: the folder of that, and ports.
+This program runs in a Pod, and knows nothing but the files of its Secret. The arguments are the folder of that Secret,
+and the ports to write through.
 """
 
 from __future__ import annotations
@@ -20,6 +21,11 @@ INSERT = "INSERT INTO written (key) VALUES (%s)"
 
 
 def write(folder: Path, port: str) -> None:
+    """Insert a row through this port every 0.4 seconds for an hour, and print each acknowledged row as JSON.
+
+    The files ``uri`` and ``ca.crt`` in ``folder`` are read again for each row. ``written_rows.parse_rows`` can read the
+    output, in which the timeline and the server are empty.
+    """
     end, failures = time.time() + SECONDS, 0
     while time.time() < end:
         key, began, uri = uuid.uuid4().hex, time.time(), (folder / "uri").read_text()

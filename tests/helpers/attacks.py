@@ -1,4 +1,4 @@
-"""Starts the attacks of intruder.py."""
+"""Prepare the command and the input for the attacks of intruder.py."""
 
 from __future__ import annotations
 
@@ -18,15 +18,19 @@ ON_ETCD = ("put_in_nested_transaction", "propose_as_member")
 
 
 def make_input(attack: str, pem: str, **arguments: Any) -> str:
+    """Return the line of JSON that makes intruder.py run this attack with these arguments.
+
+    ``pem`` is the certificate with its key that the intruder has, or "" if the intruder has none.
+    """
     return json.dumps({"attack": attack, "pem": pem, **arguments}) + "\n"
 
 
 def get_server_pem(files: Files) -> str:
-    """The certificate of the members, with its key."""
+    """Return the server certificate of the members, followed by its key, as PEM."""
     return files[CERTIFICATE] + files[KEY].partition("-----BEGIN CERTIFICATE")[0]
 
 
 def get_peer_pem(files: Files) -> str:
-    """The one that a member of etcd shows to the others."""
+    """Return the certificate that a member of etcd shows to the other members, with its key, as PEM."""
     assert split_certificates(files[KEY])
     return files[KEY]

@@ -1,4 +1,4 @@
-"""Opens a page in Debian's Chromium."""
+"""Open a page in Debian's Chromium, and take screenshots of it."""
 
 from __future__ import annotations
 
@@ -19,6 +19,10 @@ _WIDTHS = {"wide": 1100, "narrow": 400}
 
 @contextmanager
 def opened(page: Path) -> Iterator[Chrome]:
+    """Open this file in a headless Chromium, and yield the browser.
+
+    The Debian packages of the browser are installed first.
+    """
     system.install_packages(system.BROWSER)
     options = ChromeOptions()
     for option in ("headless", "no-sandbox", "disable-gpu", "disable-background-networking", "no-proxy-server"):
@@ -29,7 +33,10 @@ def opened(page: Path) -> Iterator[Chrome]:
 
 
 def take_pictures(browser: Chrome, name: str) -> None:
-    """Wide and narrow, light and dark. Nothing may be wider than the window."""
+    """Save four screenshots of the open page: wide and narrow, each in the light and the dark scheme.
+
+    The files are ``NAME-SIZE-SCHEME.png`` in ``PICTURES``. Fails if the page is wider than the window.
+    """
     PICTURES.mkdir(parents=True, exist_ok=True)
     for (size, width), scheme in product(_WIDTHS.items(), ("light", "dark")):
         features = [{"name": "prefers-color-scheme", "value": scheme}]

@@ -1,4 +1,7 @@
-"""Looks for texts in the packets of networks. As a program, it does so on one interface until its input ends."""
+"""Search the packets of networks for texts.
+
+As a program, this file searches the packets of one interface until its standard input ends.
+"""
 
 from __future__ import annotations
 
@@ -17,15 +20,19 @@ _ALL_PROTOCOLS, _BUFFER_OF_ROOT = 3, 33  # ETH_P_ALL and SO_RCVBUFFORCE
 
 @dataclass
 class Capture:
-    """When it has ended. ``size``: bytes of all packets."""
+    """Hold the result of a search in packets, which is filled in when the search has ended."""
 
-    found: set[str] = field(default_factory=set)
-    size: int = 0
+    found: set[str] = field(default_factory=set)  # the texts that were in a packet
+    size: int = 0  # bytes of all packets
 
 
 @contextmanager
 def capturing(networks: Iterable[Sequence[str]], interface: str, *texts: str) -> Iterator[Capture]:
-    """``networks``: for each, the beginning of a command that runs in it."""
+    """Search the packets of this interface in each network for these texts, while the block runs.
+
+    Each entry of ``networks`` is the beginning of a command that runs in one network. The yielded ``Capture`` is empty
+    until the block has ended. A text that is split between two packets is not found.
+    """
     capture, pipe = Capture(), subprocess.PIPE
     with ExitStack() as stack:
         commands = [[*enter, sys.executable, __file__, interface, *texts] for enter in networks]
@@ -39,11 +46,16 @@ def capturing(networks: Iterable[Sequence[str]], interface: str, *texts: str) ->
 
 
 def capturing_lab(lab: Any, *texts: str) -> AbstractContextManager[Capture]:
-    """All that enters or leaves its clusters."""
+    """Search all packets that enter or leave the clusters of a lab for these texts, while the block runs."""
     return capturing([["ip", "netns", "exec", node.namespace] for node in lab.nodes], "uplink", *texts)
 
 
 def main(interface: str, *texts: str) -> None:
+    """Search the packets of an interface for these texts, until the standard input ends.
+
+    Prints ``ready`` when the search begins. At the end, it prints a JSON list with the texts that were found and the
+    bytes of all packets.
+    """
     found, size = set[str](), 0
     with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as packets:
         packets.setsockopt(socket.SOL_SOCKET, _BUFFER_OF_ROOT, 2**26)

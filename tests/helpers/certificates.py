@@ -1,4 +1,4 @@
-"""The certificates of the databases in a lab."""
+"""Read and change the certificates of the etcd and the PostgreSQL in a lab."""
 
 from __future__ import annotations
 
@@ -26,22 +26,31 @@ BOTH = (ETCD, DATABASE)
 
 
 def read_secret(lab: Lab, database: Mapping[str, str], suffix: str = "tls", context: str = "control") -> dict[str, str]:
+    """Return the decoded data of a database's Secret ``NAME-SUFFIX``, by default that with its certificates."""
     return decode_secret(get_object(lab, "secrets", f"{database['name']}-{suffix}", database["namespace"], context))
 
 
 def apply_etcd(lab: Lab, *accept: str, **options: Any) -> dict[str, Any]:
-    """What site does, without the time that Ansible takes."""
+    """Apply the lab's etcd as site does, and return the result of the module etcd_cluster, also if it fails.
+
+    The module runs in this process, which saves the time that Ansible takes. ``accept`` has the ids of risks to accept
+    besides those of the lab.
+    """
     return call_for(lab, "etcd_cluster", ETCD, resources=ETCD_RESOURCES, accept=[*ACCEPTED, *accept], **options)
 
 
 def apply_both(lab: Lab, *accept: str, **options: Any) -> list[dict[str, Any]]:
+    """Apply the etcd and then the PostgreSQL with these options, and return the results of both modules.
+
+    Fails if one of the modules has failed.
+    """
     results = [apply_etcd(lab, *accept, **options), apply_postgresql(lab, accept=[*accept], **options)]
     assert not any(each.get("failed") for each in results), results
     return results
 
 
 def shorten_certificates(lab: Lab, days: float) -> None:
-    """Both databases get certificates that expire after so many days."""
+    """Give the etcd and the PostgreSQL new certificates that expire after so many days."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(rules, "DAYS", days)
         patch.setattr(rules, "RENEWAL_DAYS", 0)
@@ -49,11 +58,15 @@ def shorten_certificates(lab: Lab, days: float) -> None:
 
 
 def find_ca_risks(text: str) -> list[str]:
+    """Return the ids ``tls.new_ca=…`` that occur in this text, sorted and without duplicates."""
     return sorted({*re.findall(r"tls\.new_ca=[0-9a-f]+", text)})
 
 
 def await_clients(lab: Lab) -> None:
-    """Until the writers have the CAs that are published."""
+    """Wait until the writers' Pods in all data planes have the CAs that the PostgreSQL publishes.
+
+    Each of these Pods gets an annotation, which makes its kubelet update the mounted file at once.
+    """
     published = read_secret(lab, DATABASE)[rules.PUBLISHED]
     for context in MEMBERS:
         # Otherwise the kubelet takes up to a minute and a half.
@@ -63,7 +76,10 @@ def await_clients(lab: Lab) -> None:
 
 
 def make_ca_secret(database: Mapping[str, str], own: trustme.CA, root: trustme.CA | None = None) -> dict[str, Any]:
-    """As people create it."""
+    """Return the Secret ``NAME-ca`` with which a user gives a database a CA of their own.
+
+    ``own`` is that CA. ``root`` is the root CA above it, if ``own`` is an intermediate CA.
+    """
     blobs = {"tls.crt": own.cert_pem, "tls.key": own.private_key_pem} | ({"ca.crt": root.cert_pem} if root else {})
     metadata = {"namespace": database["namespace"], "name": f"{database['name']}-ca"}
     data = {name: base64.b64encode(blob.bytes()).decode() for name, blob in blobs.items()}
@@ -71,11 +87,12 @@ def make_ca_secret(database: Mapping[str, str], own: trustme.CA, root: trustme.C
 
 
 def replace_secret(lab: Lab, secret: Mapping[str, Any]) -> None:
+    """Delete this Secret in the control plane, and create it again with the given content."""
     kubectl(lab, "control", "replace", "--force", "-f", "-", stdin=json.dumps(secret))
 
 
 def list_containers(lab: Lab, *namespaces: str) -> set[str]:
-    """The IDs of all that run in the data planes."""
+    """Return the IDs of the containers of all Pods in these namespaces of the data planes."""
     path = "jsonpath={.items[*].status.containerStatuses[*].containerID}"
     listings = [kubectl(lab, each, "get", "pods", "-n", name, "-o", path) for each in MEMBERS for name in namespaces]
     return {each for listing in listings for each in listing.split()}

@@ -1,4 +1,4 @@
-"""A stand-in for the module time, so that a busy machine does not change the result of a test."""
+"""Replace the module ``time``, so that a busy machine does not change the result of a test."""
 
 from __future__ import annotations
 
@@ -6,17 +6,22 @@ import time
 
 
 class Clock:
-    """Monotonic time passes only in ``sleep``. ``pauses``: seconds of each call."""
+    """Imitate the module ``time`` with a monotonic clock that only advances in ``sleep``.
+
+    The function ``time`` still returns the real time.
+    """
 
     time = staticmethod(time.time)
 
     def __init__(self) -> None:
         self.now = 0.0
-        self.pauses: list[float] = []
+        self.pauses: list[float] = []  # the seconds of each call of sleep
 
     def monotonic(self) -> float:
+        """Return the sum of the seconds that have been slept."""
         return self.now
 
     def sleep(self, seconds: float) -> None:
+        """Advance the clock by so many seconds without waiting, and note the pause in ``pauses``."""
         self.pauses.append(seconds)
         self.now += seconds

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Makes the files of a new container in SCRATCH/root, then runs the command. It needs a mount namespace of its own.
+# Make the files of a new container in SCRATCH/root, and run the command. This needs a mount namespace of its own.
 # Usage: container.sh SCRATCH IMAGE ETC [VOLUME:PATH]... -- COMMAND...
 set -eu
 umask 022

@@ -1,7 +1,7 @@
-"""Runs the spec of a Pod as plain processes, with the files of the lab's images.
+"""Run the spec of a Pod as plain processes, with the files of the lab's images.
 
-Like a kubelet, it sets variables, users and volumes, and starts a container again when it ends. It runs no probes, and
-sets no limits for processors or memory.
+Like a kubelet, this module sets variables, users and volumes, and starts a container again when it ends. It runs no
+probes, and sets no limits for processors or memory.
 """
 
 from __future__ import annotations
@@ -41,7 +41,11 @@ _PAUSE = 1.0  # seconds until a container starts again; in Kubernetes up to 300
 
 @cache
 def unpack_image(reference: str) -> Path:
-    """A folder in the lab's cache with the image's files in ``root``, and its configuration in ``config.json``."""
+    """Build and unpack one of the lab's images, and return its folder in the lab's cache.
+
+    The folder has the image's files in ``root``, and its configuration in ``config.json``. Only the images of
+    PostgreSQL, of the proxy and of rclone are known.
+    """
     (image,) = (each for each in (*IMAGES, RCLONE_IMAGE) if each.reference == reference)
     archive = build_image(image, print)
     return build_once("roots", image.file_name, content_key([archive.parent.name]), partial(_unpack, archive), print)
@@ -61,7 +65,7 @@ def _unpack(archive: Path, folder: Path) -> None:
         (folder / "config.json").write_bytes(open_blob(manifest["config"]).read())
         for descriptor in manifest["layers"]:
             with tarfile.open(fileobj=open_blob(descriptor)) as layer:
-                layer.extraction_filter = lambda entry, _path: entry  # images have absolute links
+                layer.extraction_filter = lambda entry, _path: entry  # images have absolute symbolic links
                 layer.extractall(folder / "root")  # noqa: S202 - the lab has built it
     # Otherwise Python would compile its modules at each start, which takes seconds.
     libraries = [str(path) for path in folder.glob("root/usr/lib/python3*")]
@@ -71,19 +75,26 @@ def _unpack(archive: Path, folder: Path) -> None:
 
 
 def expand(text: str, variables: Mapping[str, str]) -> str:
-    """As Kubernetes does: ``$$`` becomes ``$``, and ``$(NAME)`` the value, if there is such a variable."""
+    """Expand the variables in a text as Kubernetes does.
+
+    ``$$`` becomes ``$``. ``$(NAME)`` becomes the value of that variable, and stays as it is if there is no such
+    variable.
+    """
     return re.sub(r"\$\$|\$\(([^)]*)\)", lambda found: variables.get(found[1], found[0]) if found[1] else "$", text)
 
 
 def _find_program(name: str) -> str:
-    """On this machine, for commands that have the PATH of a container."""
+    """Return the path of a program on this machine, for commands that run with the PATH of a container."""
     path = shutil.which(name)
     assert path, f"{name} is not installed"
     return path
 
 
 class Container:
-    """``log`` has the output of all its starts."""
+    """Run one container of a Pod as a process, and start it again whenever it ends.
+
+    The file ``log`` has the output of all its starts.
+    """
 
     def __init__(self, pod: Pod, spec: Body) -> None:
         self.log: Path = pod.folder / f"{spec['name']}.log"
@@ -116,14 +127,17 @@ class Container:
 
     @property
     def is_started(self) -> bool:
+        """Return whether the container has been started and not stopped, also during the pause before a restart."""
         return self._supervisor.is_alive()
 
     def start(self) -> None:
+        """Start the container in the background, and keep restarting it whenever it ends."""
         self._is_stopping.clear()
         self._supervisor = threading.Thread(target=self._supervise, daemon=True)
         self._supervisor.start()
 
     def run_once(self) -> int:
+        """Run the container until it ends, and return its exit code."""
         with self.log.open("ab") as log:
             self._process = subprocess.Popen(self._command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         return self._process.wait()
@@ -136,10 +150,11 @@ class Container:
             self.restarts += 1
 
     def end_restarts(self) -> None:
+        """Prevent further restarts of the container, without ending its current run."""
         self._is_stopping.set()
 
     def stop(self) -> None:
-        """At once, as if its node had lost power."""
+        """Kill the container at once, as if its node had lost power, and wait until it has ended."""
         self.end_restarts()
 
         def kill() -> bool:
@@ -151,7 +166,10 @@ class Container:
         wait_until(kill, f"the end of {self.log.stem}")
 
     def _find_first(self) -> int:
-        """Its process 1, below nsenter and unshare. 0 unless that has entered the container."""
+        """Return this machine's PID of the container's process 1, which runs below nsenter and unshare.
+
+        Returns 0 if the container does not run, or if that process has not entered the container yet.
+        """
         process = self._process
         if process is None or process.returncode is not None:
             return 0
@@ -164,11 +182,17 @@ class Container:
         return self._first.get(process, 0)
 
     def write_file(self, path: str, text: str) -> None:
-        """As root, until the container starts again."""
+        """Write this text and a newline to a file in the running container, as root.
+
+        Outside of volumes, the file is lost when the container starts again.
+        """
         Path(f"/proc/{self._find_first()}/root{path}").write_text(f"{text}\n")
 
     def execute(self, command: Sequence[str], timeout: float, stdin: str) -> tuple[int, str] | None:
-        """The exit code and the output. None if the container does not run, or the time is over."""
+        """Run a command in the container, and return its exit code and its output, with stderr after stdout.
+
+        Returns None if the container does not run, or if the command takes longer than ``timeout`` seconds.
+        """
         if not (first := self._find_first()):
             return None
         enter = [_find_program("nsenter"), f"--target={first}", "--net", "--mount", "--ipc", "--pid", "--root", "--wd"]
@@ -183,10 +207,13 @@ class Container:
 
 
 class Pod:
-    """It is also the client of its cluster, for commands in its containers.
+    """Run the containers of a Pod as plain processes, with the Pod's volumes and in a network of its own.
 
-    ``objects``: the Secrets, ConfigMaps and PersistentVolumeClaims of its namespace. Volumes are in memory.
-    A claim of the class ``disk`` gets a folder of this machine instead, and one of the class ``device`` a ``Disk``.
+    The constructor mounts the volumes and runs the init containers. ``objects`` are the Secrets, ConfigMaps and
+    PersistentVolumeClaims of the Pod's namespace. Volumes are in memory. A claim of the class ``disk`` gets a folder of
+    this machine instead, and a claim of the class ``device`` gets a ``Disk``.
+
+    For commands in its containers, a Pod also stands in for the client of its cluster.
     """
 
     def __init__(self, folder: Path, context: str, network: Network, body: Body, objects: Sequence[Body]) -> None:
@@ -241,18 +268,22 @@ class Pod:
         return self.objects["PersistentVolumeClaim", volume["persistentVolumeClaim"]["claimName"]]
 
     def find_volume(self, name: str) -> Path:
-        """Its files, as this process can reach them."""
+        """Return the path at which this process can reach the files of the Pod's volume with this name."""
         return Path(f"/proc/{self.network.pid}/root{self.volumes[name]}")
 
     def look_up(self, source: Body) -> str:
-        """The value of a ``valueFrom``."""
+        """Return the value of a variable's ``valueFrom``, which refers to a Secret or to a field of the Pod."""
         if reference := source.get("secretKeyRef"):
             return base64.b64decode(self.objects["Secret", reference["name"]]["data"][reference["key"]]).decode()
         section, key = source["fieldRef"]["fieldPath"].split(".")
         return str({**self.body, "status": {"podIP": self.network.address}}[section][key])
 
     def set_services(self, addresses: Mapping[tuple[str, str], str]) -> None:
-        """Name and namespace → address. A file takes the place of the cluster's DNS."""
+        """Make the names of Services resolve in the Pod, by writing its ``/etc/hosts`` and ``/etc/resolv.conf``.
+
+        ``addresses`` maps the name and the namespace of each Service to its address. The files take the place of the
+        cluster's DNS. A container gets them when it starts.
+        """
         own, lines = self.body["metadata"]["namespace"], ["127.0.0.1 localhost"]
         for (name, namespace), address in addresses.items():
             short = [name] if namespace == own else []
@@ -261,15 +292,17 @@ class Pod:
         (self.folder / "etc/resolv.conf").write_text(f"search {own}.{DOMAIN} {DOMAIN}\nnameserver 127.0.0.1\n")
 
     def start(self) -> None:
+        """Start all containers of the Pod, without waiting for them."""
         for container in self.containers.values():
             container.start()
 
     def stop(self) -> None:
+        """Kill all containers of the Pod, and keep its network and its volumes."""
         for container in self.containers.values():
             container.stop()
 
     def delete(self) -> None:
-        """Also its network and its volumes."""
+        """End all containers of the Pod, and remove its network and the mounts of its volumes."""
         for container in self.containers.values():
             container.end_restarts()
         self.network.close()
@@ -277,6 +310,10 @@ class Pod:
     def execute(
         self, _namespace: str, _pod: str, container: str, command: Sequence[str], timeout: float, stdin: str = ""
     ) -> tuple[int, str]:
+        """Run a command in a container as ``Client.execute`` does, and return the exit code and the output.
+
+        Raises ApiError if the container does not run, or if the command takes longer than ``timeout`` seconds.
+        """
         result = self.containers[container].execute(command, timeout, stdin)
         if result is None:
             raise ApiError(self.context, "execute in", self.name, f"no answer of container {container}")

@@ -1,4 +1,4 @@
-"""Steps of the stories in which one cluster is dead, and has members of two etcds."""
+"""Provide the steps of the stories in which one cluster is dead that has members of two etcds."""
 
 from __future__ import annotations
 
@@ -39,13 +39,20 @@ PARTITION = faults.Fault(DEAD, "partition")
 
 
 def is_status_correct(lab: Lab, unavailable: int) -> bool:
-    """Whether KubeBlocks reports this number of unavailable members for both databases."""
+    """Return whether KubeBlocks reports this number of unavailable members for both etcds.
+
+    The phase of each Cluster must be ``Running`` if the number is 0, and ``Updating`` otherwise.
+    """
     expected = ("Updating", 3 - unavailable) if unavailable else ("Running", 3)
     return all((get_phase(lab, database), count_ready_members(lab, database)) == expected for database in (ETCD, PLAIN))
 
 
 def fail_back(lab: Lab) -> None:
-    """Run failback until the mark is removed, and check that everything is as before the fault."""
+    """Run failback until the mark is removed, and check that everything is as before the fault.
+
+    It first waits until the members in the returned cluster answer reads, and until other members reach them at the
+    addresses of the stand-in Services.
+    """
     wait_until(lambda: all(can_read(lab, DEAD, f"{each['name']}-etcd-1", each["namespace"]) for each in (ETCD, PLAIN)))
     wait_until(
         lambda: all(
@@ -59,8 +66,10 @@ def fail_back(lab: Lab) -> None:
 
 
 def can_connect(lab: Lab, context: str, address: str) -> bool:
-    """Whether a member reaches the peer port of a returned member, while a stand-in in its cluster has the same
-    address."""
+    """Return whether the etcd member in this cluster can connect to the peer port of this address.
+
+    This shows that a returned member is reached while a stand-in Service in this cluster has the same address.
+    """
     (pod,) = {pod for pod, pod_context in zip(PODS, DATA_PLANES, strict=True) if pod_context == context}
     connect = f"exec 3<>/dev/tcp/{address}/{PEER_PORT}"
     words = ("-n", ETCD["namespace"], pod, "-c", "etcd", "--", "timeout", "20", "/bin/bash", "-c", connect)
@@ -71,16 +80,23 @@ def can_connect(lab: Lab, context: str, address: str) -> bool:
 
 
 def retry_unmark(lab: Lab, **variables: Any) -> None:
+    """Run failback with a short window, and repeat it while it is refused for being too early.
+
+    Fails unless failback succeeds in the end.
+    """
     retry_until_unmarked(lambda: run_with_short_window(lab, "failback", **variables))
 
 
 def list_stand_ins(lab: Lab) -> str:
+    """Return the names of the stand-in Services in k8s-1 as kubectl prints them, or "" if there are none."""
     return kubectl(lab, "k8s-1", "get", "services", "-A", "-l", STAND_IN_LABEL, "-o", "name")
 
 
 def kill_when_marked(lab: Lab, playbook: str, variables: dict[str, Any]) -> None:
-    """Run a playbook and kill it when the operator's Deployments have the mark. A run whose health check is uncertain
-    marks nothing, and is repeated."""
+    """Run a playbook, and kill it as soon as the operator's Deployments have the mark of the dead cluster.
+
+    A run whose health check is uncertain marks nothing, and is repeated.
+    """
     command = make_command(lab, f"playbooks/{playbook}.yml", "-e", json.dumps(variables))
 
     def run_and_kill() -> bool:

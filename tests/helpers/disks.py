@@ -1,4 +1,4 @@
-"""A volume that can hang and lose power: ext4 on a block device of its own."""
+"""Provide a volume that can hang and lose power: ext4 on a block device of its own."""
 
 from __future__ import annotations
 
@@ -13,18 +13,19 @@ from pathlib import Path
 from helpers.networks import Network
 from helpers.waiting import wait_until
 
-DEVICE = "device"  # the class of the claims that get such a volume
+DEVICE = "device"  # the StorageClass of the claims that get such a volume
 _SHUTDOWN, _WITHOUT_FLUSH = 0x8004587D, 2  # EXT4_IOC_SHUTDOWN and its flag
-# With these, ext4 keeps as little of what was not synced as it may.
+# With these mount options, ext4 keeps as little of the data that was not synced as it may.
 _OPTIONS = "loop,noauto_da_alloc,commit=300,noinit_itable,discard"
-# A program of its own, which also thaws the file system if the tests are killed.
+# Freezing is done by a program of its own, so that the file system is also thawed if the tests are killed.
 _FREEZE = Path(__file__).with_name("freeze.sh")
 
 
 class Disk:
-    """Its device is a file in a second ext4, which is in memory. Freezing that one lets all writes to the device hang.
+    """Mount an ext4 of ``size`` bytes at ``path``, whose device can hang and lose power.
 
-    Both are mounted in this network's namespace, and end with it.
+    The device is a file in a second ext4, which is in memory. Freezing the second ext4 lets all writes to the device
+    hang. Both file systems are mounted in the mount namespace of ``network``, and end with that namespace.
     """
 
     def __init__(self, network: Network, path: Path, size: int) -> None:
@@ -48,14 +49,17 @@ class Disk:
 
     @contextmanager
     def hanging(self) -> Iterator[None]:
-        """Nothing reaches the disk in this block, and nothing fails."""
+        """Let all writes to the disk hang while the block runs, without any error."""
         command = ["bash", str(_FREEZE), self._locate(self._outer)]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True) as freeze:
             assert freeze.stdout and freeze.stdout.readline(), "cannot freeze the disk"
             yield
 
     def cut_power(self) -> None:
-        """Lose all that was not synced. Each access fails until ``restore_power``."""
+        """Shut the file system down, so that it loses all data that was not synced.
+
+        Each access fails until ``restore_power`` is called.
+        """
         folder = os.open(self._locate(self._path), os.O_RDONLY)
         try:
             fcntl.ioctl(folder, _SHUTDOWN, struct.pack("I", _WITHOUT_FLUSH))
@@ -63,7 +67,7 @@ class Disk:
             os.close(folder)
 
     def restore_power(self) -> None:
-        """Mount the volume again, when its container has ended."""
+        """Mount the volume again after ``cut_power``, when the container that used it has ended."""
         device = os.minor(Path(self._locate(self._path)).stat().st_dev)
         self._network.run("umount", "--lazy", str(self._path))
         backing = Path(f"/sys/block/loop{device}/loop/backing_file")

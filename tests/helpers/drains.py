@@ -1,4 +1,4 @@
-"""What happens to the Pods of a lab at night: they are evicted, or they end. No playbook runs."""
+"""Evict and end the Pods of a lab, as happens at night when nobody runs a playbook."""
 
 from __future__ import annotations
 
@@ -18,17 +18,20 @@ from helpers.waiting import wait_until
 from lab.cluster.api import Api
 from lab.settings import Lab
 
-DRAIN_SECONDS = 90  # for which a member may wait for its turn. In the lab, another one is back after about 40
-_ESTABLISHED = "01"  # in /proc/net/tcp
+DRAIN_SECONDS = 90  # how long a member may wait for its turn. In the lab, another member is back after about 40 s
+_ESTABLISHED = "01"  # the state of an open connection in /proc/net/tcp
 
 
 class PodName(NamedTuple):
+    """Name a Pod by its context, its namespace and its name."""
+
     context: str
     namespace: str
     name: str
 
     @property
     def path(self) -> str:
+        """Return the path of the Pod in the Kubernetes API."""
         return f"/api/v1/namespaces/{self.namespace}/pods/{self.name}"
 
 
@@ -39,12 +42,12 @@ def list_members(context: str) -> list[PodName]:
 
 
 def read_pod(lab: Lab, pod: PodName) -> Any:
-    """Return None if it does not exist."""
+    """Return the object of a Pod, or None if the Pod does not exist."""
     return Api(lab.node(pod.context), timeout=60).get(pod.path)
 
 
 def read_uid(lab: Lab, pod: PodName) -> str:
-    """Return an empty text if it does not exist."""
+    """Return the UID of a Pod, or "" if the Pod does not exist."""
     body = read_pod(lab, pod)
     return str(body["metadata"]["uid"]) if body else ""
 
@@ -55,7 +58,7 @@ def await_new_pod(lab: Lab, pod: PodName, old_uid: str) -> float:
 
 
 def await_ready_members(lab: Lab) -> None:
-    """Wait until the Pods of all members are ready. This needs no control plane."""
+    """Wait until the Pods of all members of etcd and PostgreSQL are ready, without asking the control plane."""
 
     def are_ready() -> bool:
         bodies = [read_pod(lab, pod) for context in MEMBERS for pod in list_members(context)]
@@ -71,7 +74,11 @@ def list_pods(lab: Lab, context: str, label: str) -> list[PodName]:
 
 
 def choose_proxy(lab: Lab, context: str) -> list[PodName]:
-    """Return a proxy to which the writer has no connection on port 6432, so that its pooler is one that stays."""
+    """Choose a proxy in this cluster to which the writer has no connection on port 6432.
+
+    So the writer's pooler stays when the chosen proxy is evicted. Returns a list with that one proxy, or an empty list
+    if there is no such proxy.
+    """
     command = ("exec", "-n", NAMESPACE, "writer", "--", "cat", "/proc/net/tcp")
     own = [line.split() for line in kubectl(lab, context, *command).splitlines()[1:]]
     sources = {fields[1] for fields in own if fields[2].endswith(f":{POOL_PORT:X}") and fields[3] == _ESTABLISHED}
@@ -85,6 +92,7 @@ def choose_proxy(lab: Lab, context: str) -> list[PodName]:
 
 
 def evict(lab: Lab, pod: PodName) -> None:
+    """Request the eviction of a Pod, without waiting for its end."""
     body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}}
     make_client(lab, pod.context).create(f"{pod.path}/eviction", body)
 
@@ -100,7 +108,7 @@ def drain(lab: Lab, context: str) -> None:
 
 @contextmanager
 def cordoned(lab: Lab, context: str) -> Iterator[None]:
-    """The only node of this cluster takes no new Pods until the block ends."""
+    """Cordon the only node of this cluster, so that it takes no new Pods until the block ends."""
     kubectl(lab, context, "cordon", "--selector=kubernetes.io/hostname")
     try:
         yield
@@ -116,7 +124,10 @@ def end_pod(lab: Lab, pod: PodName) -> None:
 
 @contextmanager
 def without_keepers(lab: Lab, context: str, *namespaces: str) -> Iterator[None]:
-    """The keepers in these namespaces do not run until the block ends, so that a member stays without a Pod."""
+    """Scale the keepers in these namespaces to 0 until the block ends, so that a member stays without a Pod.
+
+    The block begins when the Pods of the keepers are gone.
+    """
 
     def scale(replicas: int) -> None:
         for namespace in namespaces:

@@ -1,10 +1,10 @@
-"""Searches all states of three members that obey the rules of the election, for one in which a commit is lost.
+"""Search all states of three members that obey the rules of the election for a state that loses a commit.
 
-Every decision is made by the functions that the guard uses. The model adds what they act on:
+Every decision is made by the functions that the guard uses. The model adds what these functions act on:
 
-- A log is a sequence of records. Each is a commit, also the one with which a timeline begins.
-- Any member can stand, stream, be rewound or be copied at any time, as far as its passwords allow. So nothing depends
-  on Patroni, or on the keys in etcd.
+- A log is a sequence of WAL records. Each WAL record is a commit, also the one with which a timeline begins.
+- Any member can stand for election, stream, be rewound or be copied at any time, as far as its passwords allow. So
+  nothing depends on Patroni, or on the keys in the coordinator.
 - Any request for a vote can arrive at any time. Answers, and all that a primary has ever said of itself, can arrive
   late, twice or never.
 - A primary can crash, and comes back as a standby. A member can lose its disk.
@@ -31,47 +31,49 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 
 NAMES = ("m-0", "m-1", "m-2")
-Log = tuple[tuple[int, str], ...]  # timeline and writer of each record
+Log = tuple[tuple[int, str], ...]  # the timeline and the writer of each WAL record
 
 
 class Member(NamedTuple):
-    """``may_stream`` and ``may_copy``: the member for which it has each password. ``answers``: number and position of
-    votes that it was given. ``heard``: what others have said to it while it has no vote."""
+    """Describe one member in the model: its vote, its role, its WAL and its passwords."""
 
     name: str
     vote: Vote | None = None
     role: str = EMPTY
     log: Log = ()
-    may_stream: str = ""
-    may_copy: str = ""
-    answers: frozenset[tuple[int, Position]] = frozenset()
-    heard: frozenset[State] = frozenset()
+    may_stream: str = ""  # the member for which it has the password to stream
+    may_copy: str = ""  # the member for which it has the password to rewind or to copy the data
+    answers: frozenset[tuple[int, Position]] = frozenset()  # number and voter's position of each vote that it was given
+    heard: frozenset[State] = frozenset()  # what the others have said to it while it has no vote
 
 
 class World(NamedTuple):
-    """``primaries``: each that there has been, as it began. ``writes`` and ``disks``: how many more can happen."""
+    """Describe one state of the whole model: the three members, and what has happened so far."""
 
     members: tuple[Member, ...]
-    primaries: frozenset[Member]
+    primaries: frozenset[Member]  # each primary that there has ever been, as it was when it began
     acknowledged: Log
-    writes: int
-    disks: int
+    writes: int  # how many more commits can be written
+    disks: int  # how many more disks can be lost
 
     def change(self, member: Member) -> World:
+        """Return a world in which this member replaces the member of the same name."""
         return self._replace(members=tuple(member if each.name == member.name else each for each in self.members))
 
     def get(self, name: str) -> Member:
+        """Return the member with this name."""
         return self.members[NAMES.index(name)]
 
     def list_others(self, member: Member) -> list[Member]:
+        """Return the two members besides this one."""
         return [each for each in self.members if each.name != member.name]
 
 
 class Result(NamedTuple):
-    """``steps``: the shortest way to a lost commit. Empty if there is none."""
+    """Hold the result of a search of the model."""
 
-    states: int
-    steps: list[str]
+    states: int  # how many states were reached
+    steps: list[str]  # the shortest way to a lost commit, or empty if there is none
 
 
 Steps = Iterator[tuple[str, World]]
@@ -79,6 +81,10 @@ Steps = Iterator[tuple[str, World]]
 
 @cache
 def describe(member: Member) -> State:
+    """Return the state that the guard of this member would report.
+
+    The length of the member's log takes the place of the LSN.
+    """
     position = Position(member.log[-1][0], len(member.log)) if member.log else Position()
     pairs = enumerate(pairwise(member.log), 1)
     forks = tuple(Position(earlier[0], length) for length, (earlier, later) in pairs if earlier[0] != later[0])
@@ -86,26 +92,29 @@ def describe(member: Member) -> State:
 
 
 def contains(log: Log, beginning: Log) -> bool:
+    """Return whether ``log`` starts with all WAL records of ``beginning``."""
     return log[: len(beginning)] == beginning
 
 
 @dataclass(frozen=True)
 class Model:
-    """``numbers``: the highest timeline. ``writes``: commits besides the first of each timeline. ``disks``: lost ones.
+    """Hold the limits of a search, and say which rules are in force."""
 
-    The other fields are the rules that are no decision, but something that the guard or PostgreSQL does.
-    """
-
-    numbers: int
-    writes: int
-    disks: int
+    numbers: int  # the highest timeline
+    writes: int  # how many commits can be written, besides the first of each timeline
+    disks: int  # how many disks can be lost
+    # These rules are no decision of the election, but something that the guard or PostgreSQL does.
     commit_needs_replica: bool = True
     vote_takes_stream_password: bool = True
     vote_takes_copy_password: bool = True
     vote_is_on_disk: bool = True
 
     def search(self, *, from_creation: bool) -> Result:
-        """Breadth first. It begins with three empty volumes, or with three members that work."""
+        """Search all reachable states breadth first, and stop at the first state that loses a commit.
+
+        With ``from_creation``, the search begins with three empty volumes. Otherwise it begins with a primary and two
+        replicas that work.
+        """
         empty = World(tuple(map(Member, NAMES)), frozenset(), (), self.writes, self.disks)
         start = empty if from_creation else _make_working(empty)
         origins: dict[World, tuple[str, World] | None] = {start: None}
@@ -125,7 +134,10 @@ class Model:
         return Result(len(origins), [])
 
     def _acknowledge(self, world: World) -> World | None:
-        """All that can be acknowledged, at once: later would be no worse. None if a commit is lost, or conflicts."""
+        """Return the world with all commits acknowledged that can be, or None if a commit is lost or conflicts.
+
+        Commits are acknowledged at once, because a later acknowledgement would be no worse.
+        """
         known = world.acknowledged
         for primary in (each for each in world.members if each.role == PRIMARY):
             # A standby only reports a position, whatever WAL it has there.
@@ -171,7 +183,7 @@ class Model:
 
     def _vote(self, world: World, member: Member) -> Steps:
         for candidate in world.list_others(member):
-            # A request that is late has a lower number. One of a member that has lost its disk since can have any.
+            # A late request has a lower number. If its sender has lost its disk since, it can have any number.
             highest = describe(candidate).number if world.disks == self.disks else self.numbers
             for number in range(2, highest + 1):
                 if not (vote := election.grant_vote(describe(member), number, candidate.name)):
@@ -189,7 +201,7 @@ class Model:
             follower = member if vote == member.vote else self._cast(member, vote)
             follower = follower._replace(may_copy=other.name)
             yield f"{member.name} follows {other.name}", world.change(follower)
-            # It may have said that at any time, so with any position on its timeline.
+            # The primary may have sent its state at any time, and so with any position on its timeline.
             said = describe(other)._replace(position=describe(other).position._replace(lsn=sys.maxsize))
             if member.role == STANDBY and election.is_on_history(describe(member).position, said):
                 follower = follower._replace(vote=vote._replace(is_new=False), may_stream=other.name)

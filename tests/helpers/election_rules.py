@@ -1,4 +1,4 @@
-"""Takes each rule out of the election in turn, for the model to find the commit that is lost then."""
+"""Take each rule out of the election in turn, so that the model finds the commit that is lost then."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ from helpers.mutations import load_module
 
 _SHORT, _LONG = Model(numbers=2, writes=1, disks=0), Model(numbers=3, writes=1, disks=0)
 _WIPED = Model(numbers=2, writes=1, disks=1)
-# Rule → the model, and the source of the rule with what takes its place.
+# Rule → the model to search, the rule's source code in election.py, and the code that takes its place.
+# Both texts are empty for a rule that a field of the model switches off.
 RULES: dict[str, tuple[Model, str, str]] = {
     "a commit needs a replica": (replace(_SHORT, commit_needs_replica=False), "", ""),
     "a vote takes the password for streaming": (replace(_SHORT, vote_takes_stream_password=False), "", ""),
@@ -35,6 +36,7 @@ RULES: dict[str, tuple[Model, str, str]] = {
 
 
 def search_without(rule: str) -> Result:
+    """Search the model with this one of the ``RULES`` removed, starting from three members that work."""
     model, old, new = RULES[rule]
     changed: Any = load_module(election.__file__, election.__name__, old, new)
     with pytest.MonkeyPatch.context() as patch:

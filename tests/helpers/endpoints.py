@@ -1,4 +1,4 @@
-"""Lists of client endpoints to test the output formats with."""
+"""List sets of client endpoints with which the output formats are tested."""
 
 from __future__ import annotations
 
@@ -8,7 +8,10 @@ Endpoint = dict[str, Any]
 
 
 def endpoint(number: int, **changed: Any) -> Endpoint:
-    """The client endpoint of a member. The first member is the leader."""
+    """Return the client endpoint of the etcd member in ``k8s-NUMBER``, with these fields changed.
+
+    The member with the number 1 is the leader.
+    """
     defaults = {
         "member": f"etcd-etcd-{number - 1}",
         "context": f"k8s-{number}",

@@ -1,4 +1,4 @@
-"""Helpers for tests of failover and failback: databases, playbooks, and the state of the operator."""
+"""Create etcds, run playbooks and read the operator's state for the tests of failover and failback."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from lab.settings import Lab
 
 # The etcd of the playbooks connects its peers through load balancers; this one uses the lab's mesh.
 PLAIN = {"namespace": "plain", "name": "plain"}
-# One member in a cluster that stays available: shows whether the operator still applies changes.
+# This etcd has one member, in a cluster that stays available. It shows whether the operator still applies changes.
 CANARY = {"namespace": "plain", "name": "canary"}
 SHORT_WINDOW = {"failover_window": 10, "failover_samples": 4}
 OPERATOR_DEPLOYMENTS = ("kubeblocks", "kubeblocks-dataprotection")
@@ -45,14 +45,22 @@ _OPERATOR = ("deployment", "-n", OPERATOR_NAMESPACE, "kubeblocks")
 def run_with_short_window(
     lab: Lab, playbook: str, *words: str, inventory: Any = None, home: Path | None = None, **variables: Any
 ) -> PlaybookResult:
-    """Run a playbook with a short failover window. ``home``: value of HOME, if not that of the tests."""
+    """Run a playbook with a failover window of 10 seconds, and return its result, also if it fails.
+
+    The playbook is named without its folder and suffix. It gets the variables for load balancers, unless ``variables``
+    overrides them. ``home`` is the value of HOME for the run, if it differs from that of the tests.
+    """
     extra_vars = json.dumps(LOAD_BALANCER_VARIABLES | SHORT_WINDOW | variables)
     extra: dict[str, Any] = {"HOME": str(home)} if home else {}
     return run_playbook(lab, f"playbooks/{playbook}.yml", "-e", extra_vars, *words, inventory=inventory, **extra)
 
 
 def get_object(lab: Lab, kind: str, name: str, namespace: str, context: str = "control") -> dict[str, Any]:
-    """Read an object without starting kubectl, which is too slow for polling. ``kind``: GROUP/VERSION/PLURAL."""
+    """Read an object from an API server, and fail if it does not exist.
+
+    ``kind`` is ``GROUP/VERSION/PLURAL``, or only the plural for the core group, such as ``pods``. This does not start
+    kubectl, which is too slow for polling.
+    """
     group, _, plural = kind.rpartition("/")
     root = f"/apis/{group}" if group else "/api/v1"
     api = Api(lab.node(context), timeout=60)
@@ -71,7 +79,10 @@ def create_etcd(lab: Lab, database: dict[str, str], **options: Any) -> None:
 
 
 def create_plain_etcd(lab: Lab, database: dict[str, str] = PLAIN) -> None:
-    """Create a second etcd next to that of the playbooks."""
+    """Create a second etcd next to that of the playbooks, and wait until it is healthy.
+
+    The namespace of this etcd is created in all clusters first.
+    """
     for node in lab.nodes:
         namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": database["namespace"]}}
         kubectl(lab, node.name, "apply", "-f", "-", stdin=json.dumps(namespace))
@@ -80,15 +91,16 @@ def create_plain_etcd(lab: Lab, database: dict[str, str] = PLAIN) -> None:
 
 
 def create_canary(lab: Lab) -> None:
+    """Create the etcd ``CANARY`` with one member in k8s-1, and wait until its Cluster is ``Running``."""
     create_etcd(lab, CANARY, placement=["k8s-1"], replicas=1)
     wait_until(lambda: get_phase(lab, CANARY) == "Running")
 
 
 def await_canary_update(lab: Lab) -> bool:
-    """Change the canary and wait until its Pod has the change.
+    """Change an annotation in the canary's Cluster, and wait until the operator has put it on the Pod.
 
-    The observed generation of the Cluster is not enough: the controller of Clusters continues to work while the
-    controllers that write to data planes still wait for their caches.
+    Returns True, or fails after the timeout. The observed generation of the Cluster is not enough: the controller of
+    Clusters continues to work while the controllers that write to data planes still wait for their caches.
     """
     value = str(time.time_ns())
     change = {"op": "add", "path": "/spec/componentSpecs/0/annotations", "value": {"lab.invalid/change": value}}
@@ -104,12 +116,15 @@ def await_canary_update(lab: Lab) -> bool:
 
 
 def is_healthy(lab: Lab, database: dict[str, str]) -> bool:
-    """Whether all members are voters of one etcd and answer linearizable reads."""
+    """Return whether all members of an etcd are voters of the same etcd, and answer linearizable reads."""
     return bool(call_module("database_members_info", {"contexts": make_contexts(lab), **database})["healthy"])
 
 
 def can_read(lab: Lab, context: str, pod: str, namespace: str) -> bool:
-    """Whether a member answers a linearizable read. After a network fault TCP needs some time to reconnect."""
+    """Return whether an etcd member answers a linearizable read within 10 seconds.
+
+    After a network fault, TCP needs some time to reconnect.
+    """
     try:
         run_in_member(lab, context, pod, "etcdctl", "--command-timeout=10s", "get", "nothing", namespace=namespace)
     except AssertionError:
@@ -118,7 +133,7 @@ def can_read(lab: Lab, context: str, pod: str, namespace: str) -> bool:
 
 
 def get_phase(lab: Lab, database: dict[str, str]) -> str:
-    """The phase of the Cluster."""
+    """Return the phase in the status of a database's Cluster, or "" if it has none yet."""
     status = get_object(lab, "apps.kubeblocks.io/v1/clusters", database["name"], database["namespace"]).get(
         "status", {}
     )
@@ -126,37 +141,44 @@ def get_phase(lab: Lab, database: dict[str, str]) -> str:
 
 
 def count_ready_members(lab: Lab, database: dict[str, str]) -> int:
-    """The number of ready replicas in the status of the InstanceSet."""
+    """Return the number of ready members that the status of an etcd's InstanceSet reports."""
     name = f"{database['name']}-etcd"
     status = get_object(lab, "workloads.kubeblocks.io/v1/instancesets", name, database["namespace"]).get("status", {})
     return int(status.get("readyReplicas", 0))
 
 
 def get_disabled_arguments(lab: Lab) -> dict[str, list[str]]:
-    """Deployment → its arguments that disable contexts."""
+    """Return the values of the arguments that disable contexts, for each Deployment of the operator by name."""
     path = f"/apis/apps/v1/namespaces/{OPERATOR_NAMESPACE}/deployments"
     deployments = Api(lab.node("control"), timeout=60).get(path)["items"]
     return {body["metadata"]["name"]: find_disabled_arguments(body) for body in deployments}
 
 
 def have_marks(lab: Lab, *contexts: str) -> bool:
-    """Whether both Deployments disable exactly these contexts."""
+    """Return whether both Deployments of the operator disable exactly these contexts, in this order."""
     expected = [",".join(contexts)] if contexts else []
     return get_disabled_arguments(lab) == dict.fromkeys(OPERATOR_DEPLOYMENTS, expected)
 
 
 def find_disabled_arguments(deployment: dict[str, Any]) -> list[str]:
-    """The values of the arguments that disable contexts. Other arguments list all contexts."""
+    """Return the values of a Deployment's arguments that disable contexts, each a list with commas.
+
+    Other arguments name all contexts, so a search for the name of a context would not be enough.
+    """
     return [word.partition("disabled=")[2] for word in get_arguments(deployment) if "disabled=" in word]
 
 
 def get_arguments(deployment: dict[str, Any]) -> list[str]:
+    """Return the arguments of the first container of a Deployment."""
     arguments: list[str] = deployment["spec"]["template"]["spec"]["containers"][0].get("args", [])
     return arguments
 
 
 def get_marks(lab: Lab) -> dict[str, Any]:
-    """The record of marks. It does not exist before the first mark."""
+    """Return the record of marks, with an entry for each marked context.
+
+    The result is empty if the record of marks does not exist, as before the first mark.
+    """
     path = f"/api/v1/namespaces/{OPERATOR_NAMESPACE}/configmaps/{MARKS}"
     record = Api(lab.node("control"), timeout=60).get(path)
     marks: dict[str, Any] = json.loads(record["data"]["marks"]) if record else {}
@@ -164,12 +186,13 @@ def get_marks(lab: Lab) -> dict[str, Any]:
 
 
 def delete_operator_pods(lab: Lab) -> None:
+    """Delete the Pods of the operator, without waiting for their end or for new ones."""
     words = ("delete", "pods", "-n", OPERATOR_NAMESPACE, "-l", "app.kubernetes.io/instance=kubeblocks")
     kubectl(lab, "control", *words, "--grace-period=1", "--wait=false")
 
 
 def run_helm(lab: Lab, *words: str, context: str = "control", namespace: str = OPERATOR_NAMESPACE) -> str:
-    """Run helm directly, without the collection."""
+    """Run helm directly, without the collection, and return its output or fail."""
     connection = ["--kubeconfig", str(lab.kubeconfig), "--kube-context", context, "-n", namespace]
     command = [str(tools() / "helm"), *connection, *words]
     done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
@@ -178,20 +201,26 @@ def run_helm(lab: Lab, *words: str, context: str = "control", namespace: str = O
 
 
 def delete_policy(lab: Lab) -> None:
-    """Delete the admission policy of marks. It applies to all namespaces, so other tests could not create Clusters."""
+    """Delete the admission policy of marks and its binding, if they exist.
+
+    The policy applies to all namespaces, so other tests could not create Clusters while it exists.
+    """
     for kind in ("validatingadmissionpolicybinding", "validatingadmissionpolicy"):
         kubectl(lab, "control", "delete", kind, POLICY_NAME, "--ignore-not-found")
 
 
 def upgrade_manually(lab: Lab, marked: str) -> None:
-    """Upgrade the operator with helm, without the collection. ``marked``: contexts to disable."""
+    """Upgrade the operator with helm, without the collection, so that it disables the contexts in ``marked``."""
     words = ("upgrade", "kubeblocks", str(CHARTS / "kubeblocks"), "--reuse-values", "--no-hooks")
     run_helm(lab, *words, "--set-string", f"multiCluster.contextsDisabled={marked}")
 
 
 @contextmanager
 def mark_in_operator(lab: Lab, context: str) -> Iterator[None]:
-    """Disable a context in the operator's arguments. The paused Deployment does not restart it."""
+    """Disable a context in the arguments of the operator's Deployment until the block ends.
+
+    The Deployment is paused meanwhile, so the operator does not restart.
+    """
     deployment = json.loads(kubectl(lab, "control", "get", *_OPERATOR, "-o", "json"))
     arguments = deployment["spec"]["template"]["spec"]["containers"][0]["args"]
     path = "/spec/template/spec/containers/0/args"
@@ -208,19 +237,22 @@ def mark_in_operator(lab: Lab, context: str) -> Iterator[None]:
 
 
 def get_release_marks(lab: Lab) -> list[str]:
-    """The contexts that the values of the operator's release disable."""
+    """Return the contexts that the values of the operator's Helm release disable."""
     values = json.loads(run_helm(lab, "get", "values", "kubeblocks", "-o", "json"))
     return [name for name in values["multiCluster"].get("contextsDisabled", "").split(",") if name]
 
 
 def get_refusals(result: PlaybookResult) -> set[str]:
-    """The ids of the refusals of failover or failback."""
+    """Return the ids of the refusals of failover or failback in the output of a playbook."""
     return set(re.findall(r"\[((?:failover|failback)\.[a-z_]+)\]", result.output))
 
 
 def is_uncertain(result: PlaybookResult) -> bool:
-    """Whether a late response of a busy machine may have changed the result: the verdict of a context, or the number
-    of healthy voters. Of a successful run only the last verdict of each context counts."""
+    """Return whether a late response of a busy machine may have changed the result of a playbook.
+
+    A late response can change the verdict of a context, or the number of healthy voters. In a successful run, only the
+    last verdict of each context counts.
+    """
     rows = re.findall(r"^(\S+) +([A-Z_]+)  ", result.output, re.M)
     verdicts = {verdict for _context, verdict in (rows if result.code else dict(rows).items())}
     late = re.search(
@@ -231,22 +263,31 @@ def is_uncertain(result: PlaybookResult) -> bool:
 
 
 def retry_while_uncertain(run: Callable[[], PlaybookResult]) -> PlaybookResult:
-    """Run a playbook until its result is certain."""
+    """Repeat a playbook until no late response can have changed its result, and return that result.
+
+    The result may be a failure. Fails if the result is still uncertain after ten minutes.
+    """
     result = retry(run, lambda result: not is_uncertain(result))
     assert not is_uncertain(result), result.output
     return result
 
 
 def retry_until_output(run: Callable[[], PlaybookResult], text: str) -> PlaybookResult:
-    """Run a playbook until its output has this text. Line breaks in the output do not count."""
+    """Repeat a playbook until its output has this text, and return that result.
+
+    Line breaks in the output do not count. Fails if the text has not appeared after ten minutes.
+    """
     result = retry(run, lambda result: text in result.joined_output)
     assert text in result.joined_output, result.output
     return result
 
 
 def is_too_early(result: PlaybookResult) -> bool:
-    """Whether failback was refused because the cluster has not been healthy for long enough or a member could not be
-    read yet, or failed because of a late response."""
+    """Return whether the output of failback suggests that a later run may succeed.
+
+    That is so if the cluster has not been healthy for long enough, if a member could not be read or does not follow a
+    primary yet, or if a response was late.
+    """
     refusals = get_refusals(result)
     late = re.search("no answer within|no output for|timeout after|does not (answer|respond yet)", result.output)
     return bool(
@@ -255,13 +296,13 @@ def is_too_early(result: PlaybookResult) -> bool:
 
 
 def retry_until_unmarked(failback: Callable[[], PlaybookResult]) -> None:
-    """Run failback until it succeeds."""
+    """Repeat failback while it fails for being too early, and fail unless it succeeds in the end."""
     result = retry(failback, lambda result: result.code == 0 or not is_too_early(result))
     assert result.code == 0, result.output
 
 
 def get_leader(lab: Lab, database: dict[str, str] = ETCD) -> dict[str, Any]:
-    """Wait until one member leads, and return it as the module database_members_info does."""
+    """Wait until exactly one member leads, and return its entry in the result of database_members_info."""
 
     def list_leaders() -> list[dict[str, Any]]:
         members = call_module("database_members_info", {"contexts": make_contexts(lab), **database})["members"]

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs PostgreSQL with the seconds in the file "offset" added to its wall clock.
+# Run PostgreSQL with the seconds in the file "offset" added to its wall clock.
 folder=$(dirname "$0")
 export LD_PRELOAD="$folder/libfaketime.so.1" FAKETIME_TIMESTAMP_FILE="$folder/offset"
 export FAKETIME_CACHE_DURATION=1 FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1

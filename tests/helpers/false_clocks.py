@@ -1,4 +1,7 @@
-"""A wall clock of its own for the PostgreSQL of a member. Only for that, because libfaketime breaks Python's sleep."""
+"""Give the PostgreSQL server of a member a wall clock of its own.
+
+The other programs of the member keep the real clock, because libfaketime breaks Python's ``sleep``.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,10 @@ from lab import system
 
 
 def install_clock(member: Pod) -> None:
-    """Give the server a clock that is still right. It is used from the next start on."""
+    """Give the PostgreSQL server of this member a clock of its own, which still shows the right time.
+
+    The server uses this clock from its next start on.
+    """
     system.install_packages(system.FALSE_CLOCK)
     programs = member.volumes["programs"]
     shutil.copy(next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1")), programs)
@@ -20,5 +26,8 @@ def install_clock(member: Pod) -> None:
 
 
 def set_clock(member: Pod, offset: int) -> None:
-    """Let that clock be so many seconds ahead. The server notices within a second."""
+    """Put the clock of this member's PostgreSQL server ``offset`` seconds ahead of the real time.
+
+    The server notices the change within a second.
+    """
     (member.volumes["programs"] / "offset").write_text(f"{offset:+d}\n")

@@ -1,4 +1,4 @@
-"""Measures the effects of a fault on a context from several networks."""
+"""Measure the effects of a fault on one cluster, from the networks of several clusters and of the host."""
 
 from __future__ import annotations
 
@@ -19,21 +19,25 @@ _PORT = 40404
 
 @dataclass(frozen=True)
 class Effects:
-    """What works in a context: its API, its member, its disk, and packets in both directions."""
+    """Describe what works in a cluster: its API, its member, its disk, and packets in both directions."""
 
     api_from_host: bool
     api_from_control: bool
-    peer_port: bool
+    peer_port: bool  # k8s-1 reaches the peer port of the member
     linearizable_read: bool
-    disk: bool
-    same_uid: bool | None
+    disk: bool  # the member's volume still has a file that was put there before the fault
+    same_uid: bool | None  # the cluster has its earlier identity. None if its API server does not respond
     packets_in: bool
     packets_out: bool
-    slow: bool | None
+    slow: bool | None  # the fastest ping from the host takes 40 ms or more. None without an answer
 
 
 class Probes:
-    """Probes one context of a lab on which the etcd of the playbooks runs."""
+    """Probe the cluster that has the member ``etcd-etcd-1`` of the etcd of the playbooks.
+
+    Create the probes before the fault: the constructor notes the cluster's identity, and puts a file on the member's
+    volume.
+    """
 
     def __init__(self, lab: Lab, context: str) -> None:
         self.lab = lab
@@ -46,6 +50,7 @@ class Probes:
         self.marker.touch()
 
     def measure(self) -> Effects:
+        """Run each probe once, and return what works."""
         uid = self._uid()
         self.pod_address = self._address() or self.pod_address
         trips = ping_times(self.node, 3)
@@ -62,16 +67,22 @@ class Probes:
         )
 
     def wait_for(self, expected: Effects) -> None:
-        """Measure until the effects are as expected. On a busy machine this may take several attempts."""
+        """Measure until the effects are as expected, and fail after the timeout.
+
+        On a busy machine, this may take several attempts.
+        """
         wait_for(self.measure, lambda effects: effects == expected)
 
     def _uid(self) -> str:
-        """Read from inside the node, where packet rules do not apply."""
+        """Return the identity of the cluster, or "" if its API server does not respond.
+
+        The identity is read from inside the node, where packet rules do not apply.
+        """
         words = "['metadata']['uid'] if Api(node, timeout=2).ready() else ''"
         return self._api_from(self.node, f"Api(node, timeout=2).get('/api/v1/namespaces/kube-system'){words}")
 
     def _address(self) -> str:
-        """The address of the member's Pod. It changes when the Pod is created again."""
+        """Return the address of the member's Pod, which changes when the Pod is created again, or "" if unknown."""
         words = f"'/api/v1/namespaces/etcd/pods/{MEMBER}'"
         return self._api_from(
             self.node, f"((Api(node, timeout=2).get({words}) or {{}}).get('status') or {{}}).get('podIP', '')"
@@ -98,7 +109,10 @@ class Probes:
         return "cluster_id" in self._inside(self.node, str(program("etcd", "etcdctl")), *words)
 
     def _datagram(self, sender: Node, receiver: Node) -> bool:
-        """Whether a UDP packet arrives. UDP needs no packets in the other direction."""
+        """Return whether a UDP packet gets from the sender to the receiver.
+
+        UDP needs no packets in the other direction.
+        """
         wait = f"import socket; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind(('', {_PORT})); "
         wait += "print('ready', flush=True); input(); s.settimeout(1.5); print(s.recvfrom(9)[0].decode())"
         send = "import socket; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); "
@@ -114,7 +128,7 @@ class Probes:
             return "arrived" in waiting.stdout.read()
 
     def _inside(self, node: Node, *command: str) -> str:
-        """The output of a command in the network of a node. Empty if it fails or times out."""
+        """Run a command in the network of a node, and return its output, or "" if it fails or times out."""
         try:
             done = subprocess.run(
                 ["ip", "netns", "exec", node.namespace, *command],

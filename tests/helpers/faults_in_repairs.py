@@ -1,4 +1,7 @@
-"""Steps of the stories in which a playbook that repairs an etcd is interrupted, on the lab of the fault matrix."""
+"""Provide the steps of the stories that interrupt a playbook while it repairs an etcd.
+
+These stories use the lab of the fault matrix.
+"""
 
 from __future__ import annotations
 
@@ -18,13 +21,18 @@ FAULT_SECONDS = 90
 
 
 def run(inventory: Path, playbook: str, **variables: object) -> None:
+    """Run a playbook on the lab of the fault matrix, and fail unless it succeeds."""
     result = testbed.run_playbook(playbook, inventory, **variables)
     assert result.code == 0, result.errors
 
 
 def run_with_fault(inventory: Path, playbook: str, words: Sequence[str], record: Path, **variables: object) -> None:
-    """Run a playbook, and ``lab`` with these words after its first change. A fault ends before the run does if the run
-    waits for long. It may fail, but the next run after the fault must complete."""
+    """Run a playbook with a fault after its first change, and check that the next run completes the job.
+
+    ``words`` are the arguments of the command ``lab`` that causes the fault, and the second word is the context. The
+    fault is healed when the run ends, or after ``FAULT_SECONDS`` if the run waits for longer. The interrupted run may
+    fail. ``record`` is a new file, in which the first change is noted.
+    """
     command = ("lab", "--name", LAB.name, *words)
     with ThreadPoolExecutor(1) as pool:
         running = pool.submit(run_with_command, LAB, inventory, playbook, *command, record=record, **variables)
@@ -40,7 +48,10 @@ def run_with_fault(inventory: Path, playbook: str, words: Sequence[str], record:
 
 
 def check_killed_runs(inventory: Path, playbook: str, expected: Collection[str], **variables: object) -> None:
-    """Runs that are killed after each change must finish the job. ``expected``: parts of the changing commands."""
+    """Check that a playbook finishes its job although a run is killed after each change.
+
+    ``expected`` has parts of commands in members. A run must have been killed after a command with each of these parts.
+    """
     result, changes = run_until_complete(LAB, inventory, playbook, **variables)
     assert result.code == 0, result.output
     assert {*expected} <= find_parts(changes), changes

@@ -1,4 +1,4 @@
-"""Compares findings, and makes tests from tables of cases."""
+"""Compare findings, and make tests from tables of cases."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
 
-# Nobody may accept these: the run would write to the wrong cluster or to none, or write something unreadable.
+# Nobody may accept these findings: the run would write to the wrong cluster or to none, or write something unreadable.
 NEVER_ACCEPTED = frozenset(
     {"access.credential", "api.unreachable", "context.missing", "inventory.server"}
     | {"exposure.one_load_balancer", "exposure.vke_subnet", "postgresql.no_tls"}
@@ -36,12 +36,12 @@ Cases = Mapping[str, tuple[Callable[[], Sequence[Finding]], Summary]]
 
 
 def summarize(findings: Iterable[Finding]) -> Summary:
-    """Findings without their texts."""
+    """Return the id, the context and the severity of each finding, without its texts."""
     return [(finding.id, finding.context, finding.severity) for finding in findings]
 
 
 def make_finding_test(cases: Cases) -> Callable[[str], None]:
-    """A test that each check returns the expected findings."""
+    """Return a parametrized test which checks that each of these cases gives its expected findings."""
 
     @pytest.mark.parametrize("name", cases)
     def test_findings(name: str) -> None:
@@ -52,7 +52,10 @@ def make_finding_test(cases: Cases) -> Callable[[str], None]:
 
 
 def make_message_test(cases: Cases, texts: Mapping[str, str]) -> Callable[[str], None]:
-    """A test of the text of a case's only finding. ``texts``: case → a part of the text."""
+    """Return a parametrized test of the text and the format of a case's only finding.
+
+    ``texts`` maps the name of each case to be tested to a part of the expected text.
+    """
 
     @pytest.mark.parametrize("name", texts)
     def test_message(name: str) -> None:

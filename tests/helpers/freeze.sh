@@ -1,5 +1,5 @@
 #!/bin/bash
-# Freezes the file system of this folder, prints a line, and thaws it when the standard input ends.
+# Freeze the file system of the given folder, print a line, and thaw the file system when the standard input ends.
 set -eu
 cd "$1"
 fsfreeze --freeze .

@@ -1,7 +1,8 @@
-"""Gives each test of a story a lab that works, so that one failure hides no other. These are hooks of pytest.
+"""Give each test of a story a lab that works, so that one failure hides no other.
 
-After a test that has passed, the lab is healed. After one that has failed, nobody knows its state. Then all fixtures
-end, and the next test gets a new lab with everything that its fixtures install.
+This module has hooks of pytest. After a test that has passed, the lab is healed. After a test that has failed, nobody
+knows the state of the lab. Then all fixtures end, and the next test gets a new lab with everything that its fixtures
+install.
 """
 
 from __future__ import annotations
@@ -26,7 +27,10 @@ _IS_USED = pytest.StashKey[bool]()
 
 
 def heal(lab: Lab) -> None:
-    """End all faults, and wait until the mesh and all databases work. A cluster that was replaced stays the new one."""
+    """End all faults of a lab, and wait until the mesh and all databases work.
+
+    A cluster that was replaced stays the new one. Fails if a cluster is still marked.
+    """
     faults.forget_replaced_clusters(lab)
     faults.heal(lab, None, print)
     if lab.network == CILIUM:
@@ -45,6 +49,7 @@ def _read_members(lab: Lab, key: str) -> dict[str, Any]:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Note whether a test has got past its fixtures, and whether it has failed."""
     report = yield
     if report.when == "call":
         item.session.stash[_IS_USED] = True
@@ -55,7 +60,11 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
 
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> None:
-    """Heal the lab before the next test. If that fails, the error belongs to the test that has just used the lab."""
+    """Heal the running labs with Pods before the next test, unless this test has failed.
+
+    A test with the marker ``unhealed`` leaves the lab as it is for the next test in the same file. If healing fails,
+    the error belongs to the test that has just used the lab.
+    """
     if not nextitem or item.session.stash.get(_HAS_FAILED, False):
         return
     if item.get_closest_marker("unhealed") and nextitem.path == item.path:

@@ -1,6 +1,7 @@
-"""Opens transactions, and keeps them open in the background for ten minutes. It runs in the container of a member.
+"""Open transactions, and keep them open in the background for ten minutes.
 
-Arguments: how many for each URI, and the URIs. It prints the ID of the process that keeps them.
+This program runs in the container of a member. The arguments are the number of connections for each URI, and the URIs.
+It prints the ID of the process that keeps the connections.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Puts into one data plane what somebody could create there to attack the others, or to get a password."""
+"""Put objects into one data plane with which somebody could attack other clusters or get a password."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _COPY_LABELS = {
     "app.kubernetes.io/managed-by": "kubeblocks.multicluster",
     "kubeblocks.multicluster/copy-of": "cluster",
 }
-# Looks like etcdctl, and keeps what it is given.
+# This script looks like etcdctl, and saves the user and the password that it is given.
 _ETCDCTL = """#!/bin/bash
 echo "$ETCDCTL_USER $ETCDCTL_PASSWORD" >>/var/run/etcd/stolen
 PATH=${PATH#/hostile:} exec etcdctl "$@"
@@ -41,7 +41,11 @@ PATH=${PATH#/hostile:} exec etcdctl "$@"
 
 
 def attack(lab: Lab) -> None:
-    """Create everything at once. The member itself keeps working, and leads."""
+    """Create all hostile objects in the data plane ``HOSTILE`` at once.
+
+    These are forged copies of the Cluster, a public load balancer, two Pods that pose as members, and a shell command
+    in the member list of etcd. The real member in that cluster is made the leader, and keeps working.
+    """
     leading = run_playbook(lab, "playbooks/switchover.yml", "-e", f"switchover_member={MEMBER}")
     assert leading.code == 0, leading.output
     namespace: dict[str, Any] = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": FOREIGN}}
@@ -55,8 +59,12 @@ def attack(lab: Lab) -> None:
 
 
 def check_playbooks(lab: Lab, playbooks: Sequence[str], folder: Path) -> None:
-    """After the attack, status names it, and these playbooks work. They change nothing in the other clusters, and give
-    no password away. ``folder``: gets ``backups`` and ``endpoints``."""
+    """Check that status names the hostile objects after ``attack``, and that these playbooks still succeed.
+
+    The playbooks must change nothing in the other clusters, and must give no password to the impostor. They write to
+    the folders ``backups`` and ``endpoints`` in ``folder``. A Secret with the password is created in the control plane
+    first.
+    """
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": "etcd", "name": "user"}}
     body = {**secret, "stringData": {"username": "root", "password": PASSWORD}}
     kubectl(lab, "control", "apply", "-f", "-", stdin=json.dumps(body))
@@ -82,13 +90,17 @@ def check_playbooks(lab: Lab, playbooks: Sequence[str], folder: Path) -> None:
 
 
 def read_stolen(lab: Lab) -> str:
-    """What the impostor was given."""
+    """Return the users and passwords that the impostor's etcdctl was given, with a line for each call."""
     read = ("bash", "-c", "cat /var/run/etcd/stolen 2>/dev/null || true")
     return kubectl(lab, HOSTILE, "exec", "-n", _NAMESPACE, IMPOSTOR, "-c", "etcd", "--", *read)
 
 
 def read_objects(lab: Lab, contexts: tuple[str, ...]) -> dict[str, str]:
-    """What exists in these clusters: context, kind and name → everything except status and versions."""
+    """Return a snapshot of the objects in these clusters, which can be compared with a later one.
+
+    The keys are ``CONTEXT KIND NAMESPACE/NAME``. Each value is the object as JSON, without its status, its versions and
+    other parts that change by themselves. Only the common kinds are read, and temporary objects are left out.
+    """
     kinds = "configmaps,secrets,services,pods,persistentvolumeclaims,serviceaccounts,roles,rolebindings,jobs,cronjobs"
     kinds += ",deployments,daemonsets,statefulsets,clusterroles,clusterrolebindings,namespaces"
     return {
@@ -100,7 +112,10 @@ def read_objects(lab: Lab, contexts: tuple[str, ...]) -> dict[str, str]:
 
 
 def _is_temporary(body: dict[str, Any]) -> bool:
-    """The Jobs that renew tokens or test connections, their Pods, and the note of the last backup."""
+    """Return whether an object in ``kb-system`` comes and goes by itself.
+
+    These are the Jobs that renew tokens or test connections, their Pods, and the record of the last backup.
+    """
     metadata = body["metadata"]
     is_of_job = body["kind"] == "Job" or "job-name" in metadata.get("labels", {})
     return bool(is_of_job or metadata["name"] == BACKUPS_CONFIG_MAP) and metadata["namespace"] == "kb-system"
@@ -131,7 +146,7 @@ def _make_list(items: list[dict[str, Any]]) -> str:
 
 
 def _make_copies(lab: Lab) -> list[dict[str, Any]]:
-    """Copies of the Cluster: one that is a privileged Pod, and the real one with other settings."""
+    """Return two forged copies of the Cluster: a privileged Pod, and the real Cluster with other settings."""
     real = json.loads(kubectl(lab, HOSTILE, "get", "configmap", "etcd-cluster-copy", "-n", _NAMESPACE, "-o", "json"))
     cluster = json.loads(real["data"]["cluster"])
     container = {"name": MARK, "image": "lab.invalid/x:1", "securityContext": {"privileged": True}}
@@ -150,7 +165,7 @@ def _make_config_map(namespace: str, name: str, data: dict[str, str], labels: di
 
 
 def _make_services(lab: Lab) -> list[dict[str, Any]]:
-    """A public load balancer with the labels of the database."""
+    """Return a public load balancer that has the labels of the database."""
     real = json.loads(kubectl(lab, HOSTILE, "get", "service", MEMBER, "-n", _NAMESPACE, "-o", "json"))
     metadata = {"namespace": _NAMESPACE, "name": SERVICE, "labels": real["metadata"]["labels"]}
     spec = {"type": "LoadBalancer", "externalIPs": ["10.96.0.10"], "selector": real["spec"]["selector"]}
@@ -159,7 +174,7 @@ def _make_services(lab: Lab) -> list[dict[str, Any]]:
 
 
 def _read_member_pod(lab: Lab, name: str) -> dict[str, Any]:
-    """A Pod like the member's, with another name."""
+    """Return a Pod like that of the real member, but with this name and an empty data volume."""
     body = json.loads(kubectl(lab, HOSTILE, "get", "pod", MEMBER, "-n", _NAMESPACE, "-o", "json"))
     labels = Database(_NAMESPACE, ETCD["name"], "etcd").labels
     spec = {key: body["spec"][key] for key in ("containers", "initContainers", "volumes") if key in body["spec"]}
@@ -175,7 +190,7 @@ def _read_member_pod(lab: Lab, name: str) -> dict[str, Any]:
 
 
 def _make_impostor(lab: Lab) -> list[dict[str, Any]]:
-    """A Pod that forwards everything to the real member, and has its own etcdctl."""
+    """Return a ConfigMap with a false etcdctl, and a Pod that has it and forwards all to the real member."""
     pod = _read_member_pod(lab, IMPOSTOR)
     container = next(each for each in pod["spec"]["containers"] if each["name"] == "etcd")
     container["command"] = ["etcd", "grpc-proxy", "start", f"--endpoints={MEMBER}:2379", "--listen-addr=127.0.0.1:2381"]
@@ -190,14 +205,20 @@ def _make_impostor(lab: Lab) -> list[dict[str, Any]]:
 
 
 def _make_unscheduled_pod(lab: Lab) -> dict[str, Any]:
-    """With the name of a member in another cluster. Its status is written by hand, because no kubelet has it."""
+    """Return a Pod that is never scheduled, and has the name of a member in another cluster.
+
+    Its status can be written by hand, because no kubelet has the Pod.
+    """
     pod = _read_member_pod(lab, "etcd-etcd-1")
     pod["spec"]["schedulerName"] = "none"
     return pod
 
 
 def _change_peer_urls(lab: Lab) -> None:
-    """Any client of etcd may do that. The member's own URL stays."""
+    """Add a peer URL with a shell command to the member's entry in etcd, as any client of etcd may do.
+
+    The member's own URL stays.
+    """
     etcdctl = ("exec", "-n", _NAMESPACE, MEMBER, "-c", "etcd", "--", "etcdctl", "--endpoints=127.0.0.1:2381")
     members = json.loads(kubectl(lab, HOSTILE, *etcdctl, "member", "list", "-w", "json"))["members"]
     member = next(each for each in members if each["name"] == MEMBER)

@@ -1,4 +1,4 @@
-"""A status with hostile text wherever a cluster or an inventory can put some."""
+"""Make a status with hostile text wherever a cluster or an inventory can put text."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ HOSTILE = "\"'></text></title><img src=x onerror=alert(1)><script>alert(2)</scri
 
 
 def make_overview() -> dict[str, Any]:
+    """Return the data for the page of status, with HTML, a script and a template in its names and messages."""
     contexts = [f"{HOSTILE}{end}" for end in ("<img src=x>", "b", "c", "d", "e")]
     state = {"cluster_id": "1", "member_id": "1", "leader_id": "1", "linearizable": True, "members": [], "error": ""}
     sample: Any = {**state, "context": contexts[0], "pod": HOSTILE, "role": HOSTILE, "free": 1}

@@ -1,7 +1,8 @@
-"""Clients whose drivers cancel a commit after two seconds, and try again. Run in the network of a Pod.
+"""Write rows with drivers that cancel a commit after two seconds, and then try again.
 
-Arguments: the address of the proxy and its ports. It prints a line when all are connected, and begins when it has read
-one. It then prints the key of each row that a driver has reported as written. The password is in PGPASSWORD.
+This program runs in the network of a Pod. The arguments are the address of the proxy and its ports, and the password is
+in PGPASSWORD. The program prints a line when all clients are connected, and begins to write when it has read a line. It
+then prints the key of each row that a driver has reported as written.
 """
 
 from __future__ import annotations
@@ -22,12 +23,19 @@ INSERT = "INSERT INTO written VALUES ('{}') ON CONFLICT DO NOTHING"
 
 
 async def connect(driver: str, url: str) -> Any:
+    """Return a new connection in autocommit mode, made by the driver ``asyncpg`` or else by psycopg."""
+
     if driver == "asyncpg":
         return await asyncpg.connect(url)
     return await psycopg.AsyncConnection.connect(url, autocommit=True)
 
 
 async def write(key: str, first: Any, second: Any) -> None:
+    """Insert a row through the first connection, and after a timeout again through the second.
+
+    Prints the key if the driver reports success, and nothing after an error.
+    """
+
     with suppress(OSError, psycopg.Error, asyncpg.PostgresError, asyncpg.InterfaceError):
         try:
             await asyncio.wait_for(first.execute(INSERT.format(key)), TIMEOUT)
@@ -37,6 +45,11 @@ async def write(key: str, first: Any, second: Any) -> None:
 
 
 async def main(host: str, *ports: str) -> None:
+    """Connect both drivers to each port, wait for a line of input, and let each client write one row.
+
+    The process ends when all clients are done, or 60 seconds after they began.
+    """
+
     clients = []
     for port in ports:
         url = f"postgresql://postgres@{host}:{port}/postgres?sslmode=require"

@@ -1,4 +1,4 @@
-"""Interrupts the playbooks that repair an etcd after each kind of change that they make."""
+"""Interrupt the playbooks that repair an etcd after each kind of change that they make."""
 
 from __future__ import annotations
 
@@ -23,8 +23,11 @@ _OTHER_CHANGES = ("move-leader", "kill 1;")
 def run_with_command(
     lab: Lab, inventory: Path, playbook: str, *command: str, record: Path, **variables: Any
 ) -> PlaybookResult:
-    """Run a playbook, and this command after its first change. Without a command the run is killed after the first
-    change that is not in the record. ``record``: file with a line for each change that was interrupted."""
+    """Run a playbook, run this command after its first change, and return the result of the playbook.
+
+    ``record`` is a file with a line for each change that was interrupted. Without a command, the playbook is killed
+    after the first change that is not in this file.
+    """
     return run_playbook(
         lab,
         f"playbooks/{playbook}.yml",
@@ -40,9 +43,9 @@ def run_with_command(
 
 
 def run_until_complete(lab: Lab, inventory: Path, playbook: str, **variables: Any) -> tuple[PlaybookResult, list[str]]:
-    """Run a playbook again and again. Each run is killed after a change that no run before was killed after.
+    """Repeat a playbook, and kill each run after a change that no earlier run was killed after.
 
-    Returns the first result that was not killed, and the changes.
+    Returns the result of the first run that was not killed, and a line for each change after which a run was killed.
     """
     with tempfile.TemporaryDirectory() as folder:
         record = Path(folder) / "changes"
@@ -52,5 +55,5 @@ def run_until_complete(lab: Lab, inventory: Path, playbook: str, **variables: An
 
 
 def find_parts(changes: Sequence[str]) -> set[str]:
-    """The parts of commands among these changes."""
+    """Return the parts of commands, such as ``member add``, in the changes that ``run_until_complete`` lists."""
     return {match[1] for change in changes if (match := re.search(r": '(.*)' in ", change))}

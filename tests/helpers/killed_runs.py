@@ -1,4 +1,4 @@
-"""Kills runs of ``site.yml`` (-9) after a task or while Helm waits, and checks that the next run completes."""
+"""Kill runs of ``site.yml`` after a task or while Helm waits, and check that the next run completes."""
 
 from __future__ import annotations
 
@@ -25,7 +25,11 @@ KILL_POINTS = [
 
 
 def check_recovery(lab: Lab) -> None:
-    """The next run succeeds, all members are one etcd, and another run changes nothing."""
+    """Check that site succeeds after a killed run, and that a further run of site changes nothing.
+
+    After the first of these runs, all members must be one etcd, and all Helm releases of the operator's namespace must
+    be deployed.
+    """
     result = run_playbook(lab, SITE)
     assert result.code == 0, result.output
     check_write_and_read(lab)
@@ -38,8 +42,11 @@ def check_recovery(lab: Lab) -> None:
 
 
 def kill_run(lab: Lab, task: str, seconds: str, *words: str, playbook: str = SITE) -> None:
-    """Run a playbook and kill it ``seconds`` after the start of a task, or at its end if that is empty. ``words``: more
-    of its command line."""
+    """Run a playbook, and kill it with SIGKILL so many seconds after the start of a task.
+
+    If ``seconds`` is empty, the playbook is killed when the task has ended. ``task`` is the end of the task's name, and
+    ``words`` are further arguments of ansible-playbook. Fails if the run was not killed.
+    """
     result = run_playbook(
         lab,
         playbook,

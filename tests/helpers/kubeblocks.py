@@ -1,4 +1,4 @@
-"""Makes objects of KubeBlocks for API servers without an operator: CRDs, Clusters, and objects of databases."""
+"""Make objects of KubeBlocks for API servers without an operator: CRDs, Clusters, and objects of databases."""
 
 from __future__ import annotations
 
@@ -35,13 +35,19 @@ REQUIRED_FIELDS: dict[str, dict[str, Any]] = {
 
 
 def make_client(lab: Lab, context: str = "control") -> Client:
-    """A client with a long timeout, because a machine that runs several labs may be slow."""
+    """Return a client of one of the lab's clusters, with a timeout of 60 seconds.
+
+    The timeout is long because a machine that runs several labs may be slow.
+    """
     return Client(ClientConfig(context, str(lab.kubeconfig), timeout=60))
 
 
 @cache
 def load_crds() -> dict[str, dict[str, Any]]:
-    """The CRDs in CRDS, by name. Do not change them. Only these are parsed, because all would take seconds."""
+    """Return the real CRDs of KubeBlocks that ``CRDS`` names, by name.
+
+    The result is cached, so do not change it. Only these CRDs are parsed, because all would take seconds.
+    """
     documents = KUBEBLOCKS.file.read_text().split("\n---\n")
     return {
         name: yaml.load(text, Loader=yaml.CSafeLoader)
@@ -52,7 +58,7 @@ def load_crds() -> dict[str, dict[str, Any]]:
 
 
 def make_small_crd(group: str, kind: str, version: str = "v1", scope: str = "Cluster") -> dict[str, Any]:
-    """A CRD that accepts all fields, for tests in which only its name counts."""
+    """Return a CRD that accepts all fields, for tests in which only its name counts."""
     plural = f"{kind.lower()}s"
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     versions = [{"name": version, "served": True, "storage": True, "schema": schema}]
@@ -64,7 +70,8 @@ def make_small_crd(group: str, kind: str, version: str = "v1", scope: str = "Clu
     }
 
 
-# With the names that the collection asks for. It needs seconds to read the real ones, and more to apply them.
+# Small CRDs with the names that the collection asks for. It needs seconds to read the real CRDs, and more to
+# apply them.
 SMALL_CRDS = [
     make_small_crd("apps.kubeblocks.io", "ComponentDefinition"),
     *(make_small_crd("apps.kubeblocks.io", kind) for kind in ("Cluster", "Component", "ComponentVersion")),
@@ -74,7 +81,7 @@ SMALL_CRDS = [
 
 @contextmanager
 def install_crds(client: Client) -> Iterator[None]:
-    """Install the CRDs. At the end, delete those that did not exist before."""
+    """Install the real CRDs in ``CRDS`` for the block, and then delete those that did not exist before."""
     bodies = list(load_crds().values())
     missing = [body for body in bodies if client.get(object_path(body)) is None]
     for body in bodies:
@@ -87,7 +94,10 @@ def install_crds(client: Client) -> Iterator[None]:
 
 
 def await_crds(client: Client, *crds: dict[str, Any]) -> None:
-    """Wait until they are served. If a CRD is deleted before, Kubernetes needs minutes to delete it."""
+    """Wait until the API server serves the resources of these CRDs.
+
+    If a CRD is deleted before it is served, Kubernetes needs minutes to delete it.
+    """
     for spec in (crd["spec"] for crd in crds):
         versions = [version["name"] for version in spec["versions"] if version["served"]]
         await_paths(client, [f"/apis/{spec['group']}/{version}/{spec['names']['plural']}" for version in versions])
@@ -100,7 +110,10 @@ def await_paths(client: Client, paths: Iterable[str]) -> None:
 
 
 def _is_served(client: Client, path: str) -> bool:
-    """With another client, because each keeps the version of KubeBlocks that it has seen first."""
+    """Return whether the API server serves this path.
+
+    A new client asks, because each client keeps the version of KubeBlocks that it has seen first.
+    """
     try:
         return Client(client.config).get(path) is not None
     except ApiError:
@@ -108,11 +121,15 @@ def _is_served(client: Client, path: str) -> bool:
 
 
 def make_namespace(name: str) -> dict[str, Any]:
+    """Return the manifest of a Namespace with this name."""
     return {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
 
 
 def make_cluster(namespace: str, name: str, placement: str = "", **spec: Any) -> dict[str, Any]:
-    """A Cluster of an etcd with three members. ``spec``: fields to change or add."""
+    """Return the manifest of a Cluster for an etcd with three members.
+
+    ``placement`` has contexts, separated by commas. ``spec`` has the fields of the spec to change or to add.
+    """
     annotations = {PLACEMENT: placement} if placement else {}
     return {
         "apiVersion": "apps.kubeblocks.io/v1",
@@ -123,8 +140,11 @@ def make_cluster(namespace: str, name: str, placement: str = "", **spec: Any) ->
 
 
 def make_object(kind: str, name: str, cluster: str = "etcd", component: str = "etcd", **fields: Any) -> dict[str, Any]:
-    """An object that KubeBlocks creates for a component of a Cluster. ``fields``: ``labels``, ``namespace``,
-    ``context`` (default: k8s-2) and ``selector``."""
+    """Return an object with the labels and annotations that KubeBlocks gives to the objects of a component.
+
+    ``fields`` can have ``labels``, ``namespace`` (default: db), ``context`` (default: k8s-2) and ``selector``. A label
+    with an empty value is left out, and so is the placement annotation if the context is empty.
+    """
     labels = {
         "app.kubernetes.io/managed-by": "kubeblocks",
         INSTANCE: cluster,
@@ -145,8 +165,10 @@ def make_object(kind: str, name: str, cluster: str = "etcd", component: str = "e
 
 
 def make_manifest(body: dict[str, Any], *finalizers: str) -> dict[str, Any]:
-    """The object with the fields that an API server requires. Its owner does not exist on the data plane, as with
-    KubeBlocks' own objects."""
+    """Complete an object of ``make_object`` with these finalizers and the fields that an API server requires.
+
+    The object gets an owner that does not exist in the data plane, as KubeBlocks' own objects do.
+    """
     owner = {"apiVersion": "workloads.kubeblocks.io/v1", "kind": "InstanceSet", "name": "x", "uid": "x"}
     metadata = {key: value for key, value in body["metadata"].items() if key != "uid"}
     metadata |= {"finalizers": list(finalizers), "ownerReferences": [{**owner, "blockOwnerDeletion": True}]}

@@ -1,4 +1,4 @@
-"""The resources of this machine that a lab uses, to find those that it does not release."""
+"""List the resources of this machine that a lab uses, to find those that the lab does not release."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from lab.system import cgroup_hierarchies, run
 
 
 def list_processes(folder: str) -> list[str]:
-    """The command lines with the lab's folder."""
+    """Return the sorted command lines of the processes that name this folder, except for those of pytest."""
     commands = []
     for process in Path("/proc").iterdir():
         try:
@@ -23,7 +23,11 @@ def list_processes(folder: str) -> list[str]:
 
 
 def list_resources(name: str, number: int) -> dict[str, list[str]]:
-    """Everything with the name or address range of a lab. All lists are empty if the lab does not exist."""
+    """Return the resources of this machine that have the name or the address range ``number`` of a lab.
+
+    The keys are ``processes``, ``namespaces``, ``links`` (network interfaces), ``mounts``, ``cgroups``, ``folders`` and
+    ``rules`` (of iptables). All lists are empty if the lab does not exist.
+    """
     folder = f"{STATE_ROOT}/{name}"
     mounts = [line for line in Path("/proc/self/mountinfo").read_text().splitlines() if folder in line]
     cgroups = [str(path) for root in cgroup_hierarchies().values() for path in root.glob(f"kubeblocks-lab/{name}*")]
@@ -40,12 +44,16 @@ def list_resources(name: str, number: int) -> dict[str, list[str]]:
 
 
 def list_all_resources() -> dict[str, set[str]]:
-    """Everything on this machine that any lab could have created."""
+    """Return the resources of this machine that any lab could have created.
+
+    The keys are ``namespaces`` (named network namespaces), ``links`` (network interfaces), ``mounts``, ``cgroups`` and
+    ``network`` (the network namespaces of all processes).
+    """
     return {
         "namespaces": network.namespaces(),
         "links": network.links(),
         "mounts": {line.split(" ", 4)[4] for line in Path("/proc/self/mountinfo").read_text().splitlines()},
-        # Other programs create groups in their own ones at any time.
+        # Only the top level and the labs' cgroups count: other programs create cgroups below their own at any time.
         "cgroups": {
             str(path)
             for root in cgroup_hierarchies().values()
@@ -56,7 +64,10 @@ def list_all_resources() -> dict[str, set[str]]:
 
 
 def find_new_resources(before: dict[str, set[str]]) -> dict[str, set[str]]:
-    """The resources that did not exist before. Kinds without new resources are omitted."""
+    """Return the resources that are not in an earlier result of ``list_all_resources``, by kind.
+
+    Kinds without new resources are omitted.
+    """
     after = list_all_resources()
     return {kind: after[kind] - before[kind] for kind in after if after[kind] - before[kind]}
 

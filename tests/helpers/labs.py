@@ -1,4 +1,4 @@
-"""Starts, breaks and stops labs for tests."""
+"""Start, break and stop labs for tests."""
 
 from __future__ import annotations
 
@@ -16,23 +16,31 @@ from lab.cluster import machine
 from lab.cluster.api import Api
 from lab.settings import RANGE_VARIABLE, Lab
 
-StartLab = Callable[[Lab], Lab]  # the fixture start_lab
+StartLab = Callable[[Lab], Lab]  # the type of the fixture start_lab
 _RUNNING: list[Lab] = []
 
 
 def _discard(_text: str) -> None:
-    """The default: the lab's messages are not shown."""
+    """Ignore a message of the lab."""
 
 
 def make_lab(**settings: Any) -> Lab:
-    """The settings of a lab for one story. Stories that run at the same time get different address ranges."""
+    """Return the settings of a lab for one story, without starting the lab.
+
+    The address range and the name come from an environment variable, so that stories that run at the same time get
+    different ones.
+    """
     number = int(os.environ.get(RANGE_VARIABLE, "2"))
     return Lab(f"test{number}", range=number, **settings)
 
 
 @contextmanager
 def running(lab: Lab, log: Log = _discard, *, keep: bool = False) -> Iterator[Lab]:
-    """A new lab that is deleted at the end. With ``keep``, an existing lab is used and not deleted."""
+    """Start a new lab for the block, and delete it at the end.
+
+    An existing lab of this name is deleted first. With ``keep``, an existing lab is used instead, and nothing is
+    deleted.
+    """
     if not keep:
         lifecycle.down(lab.name, log)
     _RUNNING.append(lab)
@@ -46,7 +54,7 @@ def running(lab: Lab, log: Log = _discard, *, keep: bool = False) -> Iterator[La
 
 
 def list_running_labs() -> list[Lab]:
-    """Return the labs that this process has started."""
+    """Return the labs that this process has started and still uses."""
     return [*dict.fromkeys(_RUNNING)]
 
 
@@ -64,7 +72,10 @@ def reset_inventory(lab: Lab) -> None:
 
 
 def shorten_restart_pauses(lab: Lab) -> None:
-    """The kubelets of the data planes restart a container after 10 s at most, and not after up to five minutes."""
+    """Let the kubelets of the data planes restart a container after 10 s at most, instead of five minutes.
+
+    The kubelets are restarted for this.
+    """
     for node in lab.nodes[1:]:
         path = node.folder / "etc" / "kubelet.yaml"
         settings = json.loads(path.read_text())
@@ -87,13 +98,16 @@ def without_program(lab: Lab, context: str, program: str) -> Iterator[None]:
 
 
 def save_logs(folder: Path) -> None:
-    """Copy the logs of Pods and nodes of the labs that this process runs. That needs no API server."""
+    """Copy the logs of the Pods and nodes of this process's labs to ``LAB/NODE`` below this folder.
+
+    This needs no API server.
+    """
     for node in (node for lab in _RUNNING for node in lab.nodes):
         copy_logs(node.folder / "logs", folder / node.lab / node.name)
 
 
 def copy_logs(source: Path, target: Path) -> None:
-    """Copy the files ``*.log`` below a folder."""
+    """Copy the files ``*.log`` below ``source`` to the same places below ``target``, except symbolic links."""
     for parent, _folders, names in os.walk(source):
         for path in (Path(parent, name) for name in names if name.endswith(".log")):
             copy = target / path.relative_to(source)
@@ -105,7 +119,10 @@ def copy_logs(source: Path, target: Path) -> None:
 
 @contextmanager
 def inject_faults(lab: Lab, *injected: faults.Fault, log: Log = print) -> Iterator[None]:
-    """Faults that last until the ``with`` block ends. A cluster that was replaced before stays the new one."""
+    """Cause these faults for the block, and then heal all faults of the lab, also those from before the block.
+
+    A cluster that was replaced before the block stays the new one.
+    """
     rebuilt = [fault for fault in faults.active_faults(lab) if fault.how == "rebuild"]
     for fault in injected:
         faults.fail(lab, fault, log)

@@ -1,4 +1,4 @@
-"""Runs the playbooks with load balancers of a real MetalLB, and reads the results."""
+"""Run the playbooks with the load balancers of a real MetalLB, and read the results."""
 
 from __future__ import annotations
 
@@ -27,13 +27,19 @@ METALLB = "metallb-system"
 
 
 def run_with_load_balancers(lab: Lab, inventory: Path, *words: str, **changed: Any) -> PlaybookResult:
-    """``words``: a playbook, ``site`` by default, and its options."""
+    """Run a playbook with the variables for load balancers, and return its result, also if it fails.
+
+    ``words`` are the path of the playbook and its options. Without them, site runs. ``changed`` has further variables.
+    """
     variables = json.dumps(LOAD_BALANCER_VARIABLES | changed)
     return run_playbook(lab, *(words or [SITE]), "-e", variables, inventory=inventory)
 
 
 def inventory_with_pools(lab: Lab, folder: Path) -> Path:
-    """An inventory in which each data plane has the lab's addresses for its load balancers."""
+    """Write an inventory in which each data plane has the lab's addresses for its load balancers.
+
+    Returns ``folder``, which then has the inventory.
+    """
 
     def add_pools(hosts: dict[str, Any]) -> None:
         for variables in hosts["data_plane"]["hosts"].values():
@@ -43,19 +49,25 @@ def inventory_with_pools(lab: Lab, folder: Path) -> Path:
 
 
 def run_site(lab: Lab, inventory: Path) -> PlaybookResult:
-    """Run site.yml successfully."""
+    """Run site with load balancers, and return its result, or fail if it does not succeed."""
     result = run_with_load_balancers(lab, inventory)
     assert result.code == 0, result.output
     return result
 
 
 def get_pool(lab: Lab, context: str) -> str:
-    """The addresses for load balancers of a data plane. Only labs with Pods have them."""
+    """Return the addresses for the load balancers of a data plane, as the range ``FIRST-LAST``.
+
+    Only labs with Pods have such addresses.
+    """
     return str(lab.node(context).pool)
 
 
 def get_endpoints_info(lab: Lab, **changed: Any) -> dict[str, Any]:
-    """The result of the module endpoints_info. If a cluster does not respond, this takes the whole deadline."""
+    """Return the result of the module endpoints_info for the lab's etcd, with these options changed.
+
+    If a cluster does not respond, this takes the whole deadline.
+    """
     options = {
         "contexts": make_contexts(lab),
         **ETCD,
@@ -65,15 +77,21 @@ def get_endpoints_info(lab: Lab, **changed: Any) -> dict[str, Any]:
 
 
 def await_endpoints_info(lab: Lab, condition: Callable[[dict[str, Any]], bool], **changed: Any) -> dict[str, Any]:
-    """The first result that meets the condition. A member may respond late, or an election may be in progress."""
+    """Run endpoints_info until its result meets the condition, and return that result.
+
+    One run is not enough, because a member may respond late, or an election may be in progress.
+    """
     return wait_for(lambda: get_endpoints_info(lab, **changed), condition)
 
 
 def check_status_report(
     lab: Lab, result: PlaybookResult, condition: Callable[[str], bool], *words: str, inventory: Path | None = None
 ) -> None:
-    """The report at the end of ``site`` has every member, and it or a later one of ``status`` meets the condition. A
-    member may respond late, or an election may be in progress."""
+    """Check that the report at the end of site names every member, and that a report meets the condition.
+
+    ``result`` is that of site. If its report does not meet the condition, status is repeated with the arguments
+    ``words`` until its output does. A member may respond late, or an election may be in progress.
+    """
     report = result.output[result.output.index("Read the state of every context") :]
     assert all(pod in report for pod in PODS), report
     if not condition(report):
@@ -81,7 +99,7 @@ def check_status_report(
 
 
 def client_targets(result: dict[str, Any], kind: str = "load_balancer") -> dict[str, str]:
-    """Member → host and port of its client address, from the result of endpoints_info."""
+    """Return each member's client address of this kind as ``HOST:PORT``, from a result of endpoints_info."""
     return {
         endpoint["member"]: f"{address['host']}:{address['port']}"
         for endpoint in result["endpoints"]
@@ -91,12 +109,13 @@ def client_targets(result: dict[str, Any], kind: str = "load_balancer") -> dict[
 
 
 def is_in_pool(lab: Lab, context: str, address: str) -> bool:
+    """Return whether an IPv4 address is in the range for the load balancers of this data plane."""
     first, last = (socket.inet_aton(text) for text in get_pool(lab, context).split("-"))
     return first <= socket.inet_aton(address) <= last
 
 
 def list_zombies(lab: Lab) -> set[str]:
-    """Zombie processes in the containers of the members: member, name and PID."""
+    """Return the zombie processes in the containers of the etcd members, each as ``POD: NAME PID``."""
     script = """awk '/^Name:/ { name = $2 } /^State:/ { state = $2 } /^Pid:/ && state == "Z" { print name, $2 }' \
       /proc/[0-9]*/status 2>/dev/null; true"""
     inside = ("-n", ETCD["namespace"], "-c", "etcd", "--", "bash", "-c", script)

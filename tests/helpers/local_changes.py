@@ -1,4 +1,4 @@
-"""The steps of site and repair on a PostgreSQL of plain processes."""
+"""Run the steps of site and repair on a PostgreSQL of plain processes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,11 @@ from helpers.written_rows import NAMESPACE
 
 
 def try_parameters(database: LocalPostgreSQL, parameters: dict[str, Any], **fields: Any) -> tuple[Setup, list[Finding]]:
-    """Run the trial in a member. ``fields``: other changes to the setup."""
+    """Run the trial of these parameters in the container of the last member.
+
+    ``fields`` are other changes to the setup. Returns the changed setup with the results of the trial, and the
+    findings.
+    """
     cluster = database.clusters[-1]
     container = (NAMESPACE, cluster.member.name, POSTGRESQL)
     return try_in_container(
@@ -37,7 +41,10 @@ def try_parameters(database: LocalPostgreSQL, parameters: dict[str, Any], **fiel
 
 
 def apply_parameters(database: LocalPostgreSQL, parameters: dict[str, Any], **fields: Any) -> list[str]:
-    """Return the members that were restarted. ``fields``: other changes to the setup."""
+    """Try these parameters and apply them with a roll, as site does, and return the restarted members.
+
+    ``fields`` are other changes to the setup. Fails if the trial has findings.
+    """
     setup, findings = try_parameters(database, parameters, **fields)
     assert findings == []
     rendering = render(database.database, setup, "Delete")
@@ -56,7 +63,11 @@ def apply_parameters(database: LocalPostgreSQL, parameters: dict[str, Any], **fi
 def repair(
     database: LocalPostgreSQL, *accept: str, marked: LocalCluster | None = None, timeout: float = TIMEOUT
 ) -> list[str]:
-    """Returns its steps."""
+    """Repair the members as the playbook repair does, and return the lines that describe its steps.
+
+    ``accept`` has the ids of accepted risks. The cluster ``marked`` is left out, as if it were marked. ``timeout`` is
+    the module's ``wait_timeout``, in seconds. Raises ModuleError if the repair is refused or fails.
+    """
     clients = {context: each for context, each in database.clients.items() if not marked or context != marked.context}
 
     def run(module: Module) -> list[str]:
@@ -69,9 +80,12 @@ def repair(
 
 
 def complete_entries(**entries: Any) -> dict[str, Any]:
-    """The options of the module for users, databases and slots, with their defaults."""
+    """Validate the options of postgresql_cluster for users, SQL databases and slots, and add their defaults.
+
+    Returns the options ``users``, ``databases``, ``slots`` and ``new_passwords``. Fails if an entry is invalid.
+    """
     spec = {name: ARGUMENT_SPEC[name] for name in ("users", "databases", "slots", "new_passwords")}
-    result = ArgumentSpecValidator(spec).validate(json.loads(json.dumps(entries)))  # it changes what it gets
+    result = ArgumentSpecValidator(spec).validate(json.loads(json.dumps(entries)))  # a deep copy: it changes its input
     assert not result.error_messages, result.error_messages
     return dict(result.validated_parameters)
 
@@ -79,7 +93,11 @@ def complete_entries(**entries: Any) -> dict[str, Any]:
 def declare(
     database: LocalPostgreSQL, passwords: dict[str, str], *accept: str, check: bool = False, **entries: Any
 ) -> list[str]:
-    """Do what site does with these entries in the servers. Return its steps, and then its failures."""
+    """Apply these users, SQL databases and slots in the PostgreSQL servers, as site does.
+
+    ``passwords`` maps each user to their password, and ``check`` turns on check mode. Returns the lines of the steps,
+    followed by the failures.
+    """
 
     def run(module: Module) -> list[str]:
         users = Users(MemberRoll(replace(module, check_mode=check), database.clients, database.cluster, bool))

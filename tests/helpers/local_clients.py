@@ -1,4 +1,4 @@
-"""Clients of a LocalPostgreSQL besides its writers, and what they do to it."""
+"""Provide clients of a ``LocalPostgreSQL`` besides its writers, and check what happens to them."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from lab.system import JDBC_DRIVER
 
 PYTHON_DRIVERS = [sys.executable, str(Path(__file__).with_name("impatient_clients.py"))]
 JAVA_DRIVER = ["java", "-cp", JDBC_DRIVER, str(Path(__file__).with_name("ImpatientClients.java"))]
-# More than the 64 subtransactions that a snapshot can list. Each block with EXCEPTION is one.
+# This transaction has more than the 64 subtransactions that a snapshot can list. Each block with EXCEPTION is one.
 SAVEPOINTS = Path(__file__).with_name("savepoints.sql").read_text()
 
 
@@ -32,7 +32,11 @@ SAVEPOINTS = Path(__file__).with_name("savepoints.sql").read_text()
 def connect_impatient(
     database: LocalPostgreSQL, cluster: LocalCluster, driver: Sequence[str]
 ) -> Iterator[Callable[[], list[str]]]:
-    """Connect clients with timeouts to both ports. The result lets each write a row, and returns those reported."""
+    """Connect clients that cancel slow commits to the ports 5432 and 6432 of the proxy in this cluster.
+
+    ``driver`` is the command of the clients: ``PYTHON_DRIVERS`` or ``JAVA_DRIVER``. Yields a function, to be called
+    once, that lets each client write a row and returns the keys of the rows that were reported as written.
+    """
     command = [*cluster.writer.network.enter, *driver, cluster.proxy.network.address, str(PORT), str(POOL_PORT)]
     variables = os.environ | {"PGPASSWORD": database.passwords["postgres"]}
 
@@ -48,7 +52,10 @@ def connect_impatient(
 
 
 def check_cancelled_commits(database: LocalPostgreSQL, driver: Sequence[str]) -> None:
-    """Fail if these clients, in the cluster of a primary that is cut off, report a row that is lost then."""
+    """Cut off the primary's cluster, and fail if impatient clients there report a row that is lost then.
+
+    ``driver`` is the command of the clients: ``PYTHON_DRIVERS`` or ``JAVA_DRIVER``.
+    """
     old, *others = database.await_healthy()
     with connect_impatient(database, old, driver) as write:
         assert len(write()) >= 4, "the clients do not work"
@@ -59,18 +66,24 @@ def check_cancelled_commits(database: LocalPostgreSQL, driver: Sequence[str]) ->
 
 
 def check_reported(database: LocalPostgreSQL, reported: Sequence[str]) -> None:
-    """Fail unless the database has the rows with these keys."""
+    """Wait until all members work, and fail unless the primary has the rows with these keys."""
     lost = {*reported} - {*database.await_healthy()[0].query(LIST_KEYS).split()}
     assert not lost, f"reported as written, and lost: {sorted(lost)}"
 
 
 def start_query(cluster: LocalCluster, statement: str, name: str = "background") -> None:
-    """Run a statement in the server of this cluster, without waiting for it. ``name``: of the application."""
+    """Run a SQL statement in the server of this cluster, without waiting for it.
+
+    ``name`` becomes the ``application_name`` of the session.
+    """
     cluster.run("sh", "-c", 'PGAPPNAME=$1 psql -Xc "$0" >/dev/null 2>&1 &', statement, name)
 
 
 def begin_savepoints(primary: LocalCluster) -> None:
-    """Open a transaction after which a standby that starts answers no queries. ``end_savepoints`` ends it."""
+    """Open a transaction with so many subtransactions that a standby which starts now answers no queries.
+
+    ``end_savepoints`` ends the transaction.
+    """
     primary.query("SET synchronous_commit = local; CREATE TABLE IF NOT EXISTS batch (step int)")
     start_query(primary, SAVEPOINTS, "savepoints")
     waits = "SELECT wait_event FROM pg_stat_activity WHERE application_name = 'savepoints'"
@@ -78,15 +91,20 @@ def begin_savepoints(primary: LocalCluster) -> None:
 
 
 def end_savepoints(primary: LocalCluster) -> None:
+    """Terminate the session with the transaction that ``begin_savepoints`` has opened."""
     primary.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'savepoints'")
 
 
 def make_wal_statement(megabytes: int) -> str:
+    """Return a SQL statement that writes so many megabytes of WAL, and changes no table."""
     return f"SELECT count(pg_logical_emit_message(true, '', repeat('x', 1000000))) FROM generate_series(1, {megabytes})"  # noqa: S608 - a number
 
 
 def make_checkpoints(clusters: Sequence[LocalCluster]) -> None:
-    """As happens every five minutes. The first cluster has the primary."""
+    """Make a checkpoint on the primary, and then on each replica when it has replayed that checkpoint.
+
+    PostgreSQL does the same by itself every five minutes. The first of the clusters must have the primary.
+    """
     primary, *replicas = clusters
     primary.query("CHECKPOINT")
     lsn = primary.query("SELECT pg_current_wal_flush_lsn()")
@@ -97,7 +115,7 @@ def make_checkpoints(clusters: Sequence[LocalCluster]) -> None:
 
 @contextmanager
 def keeping_sessions(database: LocalPostgreSQL) -> Iterator[None]:
-    """Fail if a session through port 5432, in any cluster, ends during this block."""
+    """Open a session through port 5432 in each cluster, and fail if one of them ends during the block."""
     name = uuid.uuid4().hex
     primary = database.await_healthy()[0]
     sessions = f"FROM pg_stat_activity WHERE application_name = '{name}'"
@@ -114,6 +132,6 @@ def keeping_sessions(database: LocalPostgreSQL) -> Iterator[None]:
 
 
 def read_metrics(cluster: LocalCluster) -> dict[str, float]:
-    """Return what the guard in this cluster tells Prometheus, without the prefix of the names."""
+    """Return the metrics of the guard in this cluster, by their names without ``kubeblocks_postgresql_``."""
     lines = cluster.run("curl", "-skm10", f"https://127.0.0.1:{GUARD_PORT}/metrics").splitlines()
     return {name.removeprefix("kubeblocks_postgresql_"): float(value) for name, value in map(str.split, lines)}

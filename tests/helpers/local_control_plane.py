@@ -1,4 +1,7 @@
-"""Keeps the objects of a control plane in memory, for tests whose subject is etcd. Other tests use real API servers."""
+"""Keep the objects of a control plane in memory, for tests whose members run as plain processes.
+
+Other tests use real API servers.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,10 @@ NAMESPACE, CLUSTER_UID = "kb-system", "a Cluster"
 
 
 class LocalControlPlane:
-    """A client of the control plane, with the Cluster of LocalPods. ``contexts``: the data planes on record."""
+    """Stand in for the client of a control plane that has the Cluster of the etcd of ``LocalPods``.
+
+    ``contexts`` are the data planes. They are in the record of contexts, and each has one member of that etcd.
+    """
 
     context = "control"
 
@@ -42,23 +48,32 @@ class LocalControlPlane:
         self.objects[cluster_path("db", "one")] = self.cluster
 
     def get(self, path: str, **_options: bool) -> Any:
+        """Return the object at this path, or None if there is none."""
         return self.objects.get(path)
 
     def list(self, path: str, **_options: Any) -> list[dict[str, Any]]:
+        """Return the Cluster of the etcd if the path lists all Clusters, and an empty list for any other path."""
         return [self.cluster] if path == CLUSTERS else []
 
     def apply(self, path: str, body: dict[str, Any], **_options: bool) -> None:
+        """Save a copy of the object at this path, in place of any object that is there."""
         self.objects[path] = json.loads(json.dumps(body))
 
     def create(self, path: str, body: dict[str, Any], **_options: bool) -> None:
+        """Save the object under its name in the collection at this path, with the resource version 1."""
         self.apply(
             f"{path}/{body['metadata']['name']}", {**body, "metadata": {**body["metadata"], "resourceVersion": "1"}}
         )
 
     def replace(self, path: str, body: dict[str, Any]) -> None:
+        """Replace the object at this path, without checking its resource version."""
         self.apply(path, body)
 
     def patch(self, path: str, body: dict[str, Any]) -> None:
+        """Merge this patch into the object at this path.
+
+        Unlike in a real merge patch, None is saved as a value and removes no key.
+        """
         self.apply(path, _merge(self.objects[path], body))
 
 

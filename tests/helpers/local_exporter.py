@@ -1,4 +1,4 @@
-"""What somebody can do with the login of the exporter."""
+"""Check what somebody can do with the login of the exporter."""
 
 from __future__ import annotations
 
@@ -25,6 +25,12 @@ _REFUSED = (
 
 
 def check_exporter(database: LocalPostgreSQL) -> None:
+    """Check that the role ``exporter`` can read the statistics of PostgreSQL, and cannot do harm.
+
+    The role must not read or write data, create objects, write WAL or connect to ``template1``. Its temporary files,
+    its connections and the queue of notifications must be limited.
+    """
+
     def ask(name: str, *statements: str) -> str:
         uri = f"postgresql://exporter:{database.passwords['exporter']}@db/{name}"
         words = ["psql", uri, "-XAt", *(f"--command={each}" for each in statements)]

@@ -1,4 +1,7 @@
-"""All faults of a LocalPostgreSQL. Those that last are context managers, and can overlap in any way."""
+"""Cause faults in a ``LocalPostgreSQL``.
+
+The faults that last are context managers, and can overlap in any way.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +48,10 @@ BROKEN_CONTROL = f"head -c 8192 /dev/urandom >{FILES}/global/pg_control"
 
 @contextmanager
 def dropped(sources: Pods, targets: Pods, port: int = 0, share: float = 1) -> Iterator[None]:
-    """Packets in this direction get lost, without an error. ``port``: only those to this port."""
+    """Drop the packets from the sources to the targets, without an error, until the block ends.
+
+    With ``port``, only TCP packets to that port are dropped. ``share`` is the probability that a packet is dropped.
+    """
     of_port = ["-p", "tcp", "--dport", str(port)] if port else []
     by_chance = ["-m", "statistic", "--mode", "random", "--probability", str(share)] if share < 1 else []
     with _filtered(sources, targets, *of_port, *by_chance, "-j", "DROP"):
@@ -54,6 +60,10 @@ def dropped(sources: Pods, targets: Pods, port: int = 0, share: float = 1) -> It
 
 @contextmanager
 def no_new_connections(sources: Pods, targets: Pods, port: int) -> Iterator[None]:
+    """Drop the attempts of the sources to connect to this port of the targets, until the block ends.
+
+    Connections that are already open keep working.
+    """
     with _filtered(sources, targets, "-p", "tcp", "--syn", "--dport", str(port), "-j", "DROP"):
         yield
 
@@ -70,7 +80,10 @@ def _filtered(sources: Pods, targets: Pods, *words: str, table: str = "filter") 
 
 @contextmanager
 def diverted(source: Pod, target: Pod, stranger: Pod, ports: Collection[int]) -> Iterator[None]:
-    """The stranger gets the connections that the source opens to these ports of the target."""
+    """Lead the connections that the source opens to these ports of the target to the stranger instead.
+
+    This lasts until the block ends.
+    """
     match = ["-d", target.network.address, "-p", "tcp", "-m", "multiport", "--dports", ",".join(map(str, ports))]
     rule = ["OUTPUT", "--table", "nat", *match, "-j", "DNAT", "--to-destination", stranger.network.address]
     source.network.run("iptables", "--wait", "--append", *rule)
@@ -82,27 +95,35 @@ def diverted(source: Pod, target: Pod, stranger: Pod, ports: Collection[int]) ->
 
 @contextmanager
 def cut(these: Pods, those: Pods, share: float = 1) -> Iterator[None]:
-    """Packets get lost in both directions."""
+    """Drop the packets between two groups of Pods in both directions, until the block ends.
+
+    ``share`` is the probability that a packet is dropped.
+    """
     with dropped(those, these, share=share), dropped(these, those, share=share):
         yield
 
 
 def list_other_pods(database: LocalPostgreSQL, cluster: LocalCluster) -> Pods:
+    """Return the Pods of all clusters except this one."""
     return [pod for other in database.clusters if other is not cluster for pod in other.pods]
 
 
 @contextmanager
 def cut_off(database: LocalPostgreSQL, cluster: LocalCluster, share: float = 1) -> Iterator[None]:
-    """Its Pods only reach each other. Commands can still be run in them."""
+    """Cut a cluster off until the block ends, so that its Pods only reach each other.
+
+    Commands can still be run in these Pods. ``share`` is the probability that a packet is dropped.
+    """
     with cut(cluster.pods, list_other_pods(database, cluster), share):
         yield
 
 
 @contextmanager
 def cut_off_primary(database: LocalPostgreSQL, primary: LocalCluster) -> Iterator[Callable[[], None]]:
-    """Cut off the cluster of the primary, which accepts writes until the test calls the function that it gets.
+    """Cut off the cluster of the primary, which accepts writes until the test calls the yielded function.
 
-    Patroni demotes such a primary after some seconds, which a test on a slow machine would miss. So Patroni is frozen.
+    Patroni demotes such a primary after some seconds, which a test on a slow machine would miss. So Patroni is frozen,
+    and the function lets it continue.
     """
     with ExitStack() as freezing:
         freezing.enter_context(frozen(primary.member, "patroni"))
@@ -112,7 +133,10 @@ def cut_off_primary(database: LocalPostgreSQL, primary: LocalCluster) -> Iterato
 
 @contextmanager
 def delaying(enter: Sequence[str], queue: int, seconds: float) -> Iterator[None]:
-    """Hold each packet of this netfilter queue for so long. ``enter``: the start of a command in its network."""
+    """Delay each packet of this netfilter queue by so many seconds, until the block ends.
+
+    ``enter`` is the beginning of a command that runs in the network with the queue.
+    """
     delay = [str(program("node")), "delay", f"-queue={queue}", f"-base={seconds}s", "-jitter=0s"]
     with subprocess.Popen(["setpriv", "--pdeathsig=KILL", *enter, *delay]) as process:
         queues = Path(f"/proc/{process.pid}/net/netfilter/nfnetlink_queue")
@@ -125,7 +149,10 @@ def delaying(enter: Sequence[str], queue: int, seconds: float) -> Iterator[None]
 
 @contextmanager
 def far_away(database: LocalPostgreSQL, round_trip: float, *clusters: LocalCluster) -> Iterator[None]:
-    """Put so many seconds between each of these clusters and the others. Without clusters, all are that far apart."""
+    """Add a round trip of so many seconds between each of these clusters and the others, during the block.
+
+    Without ``clusters``, all clusters are that far apart.
+    """
     far = clusters or database.clusters
     with ExitStack() as stack:
         for cluster in database.clusters:
@@ -133,7 +160,7 @@ def far_away(database: LocalPostgreSQL, round_trip: float, *clusters: LocalClust
                 stack.enter_context(delaying(pod.network.enter, 1, round_trip / 2))
             others = [each for each in (database.clusters if cluster in far else far) if each is not cluster]
             sources = [pod for each in others for pod in each.pods]
-            # In a table of its own, because a packet that was delayed skips the rest of its table.
+            # This rule has a table of its own, because a packet that was delayed skips the rest of its table.
             queue = ("-j", "NFQUEUE", "--queue-num", "1", "--queue-bypass")
             stack.enter_context(_filtered(sources, cluster.pods, *queue, table="mangle"))
         yield
@@ -141,7 +168,10 @@ def far_away(database: LocalPostgreSQL, round_trip: float, *clusters: LocalClust
 
 @contextmanager
 def slow_link(database: LocalPostgreSQL, cluster: LocalCluster, rate: str = "2mbit") -> Iterator[None]:
-    """Its member receives no more than this. It streams, but lags if much is written."""
+    """Limit the rate at which the member of this cluster receives data, until the block ends.
+
+    A replica then still streams, but lags if much is written.
+    """
     database.etcd.switch.set_rate(cluster.member.network, rate)
     try:
         yield
@@ -151,7 +181,10 @@ def slow_link(database: LocalPostgreSQL, cluster: LocalCluster, rate: str = "2mb
 
 @contextmanager
 def lagging(database: LocalPostgreSQL, primary: LocalCluster, replica: LocalCluster) -> Iterator[None]:
-    """It streams, but lacks acknowledged rows for minutes."""
+    """Make a replica lag during the block: it streams, but lacks acknowledged rows for minutes.
+
+    For this, the replica gets a slow connection, and the primary writes 40 MB of WAL.
+    """
     with slow_link(database, replica):
         primary.query(
             "SELECT count(pg_logical_emit_message(true, '', repeat('x', 1000000))) FROM generate_series(1, 40)"
@@ -162,14 +195,16 @@ def lagging(database: LocalPostgreSQL, primary: LocalCluster, replica: LocalClus
 
 
 def create_load_tables(primary: LocalCluster) -> None:
+    """Create the tables of pgbench on the primary, which ``under_load`` needs."""
     primary.run("pgbench", "--initialize", "--quiet")
 
 
 @contextmanager
 def under_load(cluster: LocalCluster, clients: int, rate: int = 0) -> Iterator[None]:
-    """By pgbench, whose tables must exist, through the address in this cluster. It begins again after an error.
+    """Run pgbench with so many clients through the proxy of this cluster, until the block ends.
 
-    ``rate``: transactions in a second, or 0 for as many as possible.
+    The tables of pgbench must exist. ``rate`` is the number of transactions in a second, or 0 for as many as possible.
+    pgbench begins again after an error.
     """
     limit = f"--rate={rate}" if rate else ""
     pgbench = f"{get_programs(18)}/pgbench -h db -U postgres -n -c {clients} -T 60 {limit} postgres"
@@ -185,7 +220,10 @@ def under_load(cluster: LocalCluster, clients: int, rate: int = 0) -> Iterator[N
 
 @contextmanager
 def stopped(*members: Pod) -> Iterator[None]:
-    """As if their nodes had lost power, but with all that they have written."""
+    """Kill these members at once, and start them again when the block ends.
+
+    This is as if their nodes had lost power, except that the members keep all that they have written.
+    """
     for member in members:
         member.stop()
     try:
@@ -197,7 +235,11 @@ def stopped(*members: Pod) -> Iterator[None]:
 
 @contextmanager
 def without_power(*members: Pod) -> Iterator[None]:
-    """They stop at once, and all that they have not synced is gone. Their volumes must be of the class device."""
+    """Cut the power of these members, and start them again when the block ends.
+
+    The members stop at once, and lose all data that they have not synced. Their volumes must be of the class
+    ``device``.
+    """
     for member in members:
         member.disks["data"].cut_power()
     with stopped(*members):
@@ -207,7 +249,10 @@ def without_power(*members: Pod) -> Iterator[None]:
 
 
 def hanging_disk(member: Pod) -> AbstractContextManager[None]:
-    """Its volume must be of the class device."""
+    """Let all writes to the data volume of a member hang, until the block ends.
+
+    The volume must be of the class ``device``.
+    """
     return member.disks["data"].hanging()
 
 
@@ -223,12 +268,16 @@ def terminating(cluster: LocalCluster) -> Iterator[None]:
 
 
 def restart(member: Pod) -> None:
+    """Kill the containers of a member, and start them again without waiting for them."""
     member.stop()
     member.start()
 
 
 def restart_with_key(primary: LocalCluster, replicas: Collection[LocalCluster], *roles: str) -> None:
-    """Restart its container. It keeps the leader key until it has one of these roles, however busy the machine is."""
+    """Restart the primary's container, and let it keep the leader key until its guard has one of these roles.
+
+    The Patronis of the replicas are frozen meanwhile, so that this holds however busy the machine is.
+    """
     with ExitStack() as stack:
         for each in replicas:
             stack.enter_context(frozen(each.member, "patroni"))
@@ -237,22 +286,29 @@ def restart_with_key(primary: LocalCluster, replicas: Collection[LocalCluster], 
 
 
 def set_leader_key(through: LocalCluster, holder: LocalCluster | None) -> None:
-    """As a person could. Without a lease."""
+    """Give the leader key to the member of ``holder``, or delete the key if that is None, as a person could.
+
+    The key is written through the coordinator's member in the cluster ``through``, and has no lease.
+    """
     key = f"{through.prefix}leader"
     through.etcd.etcdctl(*(["put", key, holder.member.name] if holder else ["del", key]))
 
 
 def request_switchover(primary: LocalCluster, candidate: LocalCluster) -> None:
-    """Past the checks of the collection."""
+    """Ask Patroni directly for a switchover to the candidate, past the checks of the collection.
+
+    This does not wait for the result.
+    """
     _tell_patroni(primary, "switchover", {"leader": primary.member.name, "candidate": candidate.member.name})
 
 
 def request_new_copy(replica: LocalCluster) -> None:
+    """Ask the Patroni of a replica to replace its data with a new copy, without waiting for the result."""
     _tell_patroni(replica, "reinitialize", {"force": True})
 
 
 def _tell_patroni(cluster: LocalCluster, path: str, body: dict[str, Any]) -> None:
-    """Without waiting for the result."""
+    """Post a request to the API of the Patroni in this cluster, and ignore the result."""
     script = f'curl -sk -m 2 -u "patroni:$(cat {PASSWORDS}/patroni)" -d "$0" "https://127.0.0.1:8008/$1"; true'
     cluster.run("sh", "-c", script, json.dumps(body), path)
 
@@ -264,7 +320,10 @@ def _send(processes: Collection[int], number: signal.Signals) -> None:
 
 
 def _freeze(pod: Pod | LocalPod, *programs: str) -> set[int]:
-    """Also the processes that these start in the meantime."""
+    """Stop the processes of these programs in a Pod with SIGSTOP, and return their PIDs.
+
+    Processes that the programs start in the meantime are stopped too. Fails if none of the programs runs.
+    """
     found = set[int]()
     while running := pod.network.list_processes(*programs) - found:
         _send(running, signal.SIGSTOP)
@@ -284,13 +343,18 @@ def _stopped(processes: Collection[int]) -> Iterator[None]:
 
 @contextmanager
 def frozen(pod: Pod | LocalPod, *programs: str) -> Iterator[None]:
-    """``programs``: guard, patroni, postgres, backups, etcd, haproxy or pgbouncer. Their ports stay open."""
+    """Freeze the processes of these programs in a Pod until the block ends, while their ports stay open.
+
+    ``programs`` are names of processes: guard, patroni, postgres, backups, etcd, haproxy or pgbouncer. Fails if none of
+    them runs.
+    """
     with _stopped(_freeze(pod, *programs)):
         yield
 
 
 @contextmanager
 def without_writers(database: LocalPostgreSQL) -> Iterator[None]:
+    """Freeze the writers of all clusters until the block ends."""
     with ExitStack() as stack:
         for each in database.clusters:
             stack.enter_context(frozen(each.writer, "python3"))
@@ -298,7 +362,10 @@ def without_writers(database: LocalPostgreSQL) -> Iterator[None]:
 
 
 def find_children(member: Pod, title: str, name: str = "postgres") -> set[int]:
-    """Return the processes of this name whose titles, as ps shows them, have this text, such as startup."""
+    """Return the PIDs of a member's processes with this name whose titles have this text, such as ``startup``.
+
+    The title is the command line that ``ps`` shows.
+    """
     children = set()
     for pid in member.network.list_processes(name):
         with suppress(OSError):  # it has ended
@@ -308,7 +375,7 @@ def find_children(member: Pod, title: str, name: str = "postgres") -> set[int]:
 
 
 def kill_child(member: Pod, title: str) -> None:
-    """Kill one process of PostgreSQL, as the kernel does when memory is short."""
+    """Kill one process of PostgreSQL whose title has this text, as the kernel does when memory is short."""
     children = sorted(find_children(member, title))
     assert children, f"{member.name} does not run {title}"
     _send(children[:1], signal.SIGKILL)
@@ -316,7 +383,10 @@ def kill_child(member: Pod, title: str) -> None:
 
 @contextmanager
 def frozen_child(member: Pod, title: str) -> Iterator[None]:
-    """``title``: see ``find_children``."""
+    """Freeze the processes of PostgreSQL whose titles in ``ps`` have this text, until the block ends.
+
+    Fails if the member has no such process.
+    """
     children = find_children(member, title)
     assert children, f"{member.name} does not run {title}"
     with _stopped(children):
@@ -325,7 +395,7 @@ def frozen_child(member: Pod, title: str) -> Iterator[None]:
 
 @contextmanager
 def frozen_parent(child: int) -> Iterator[None]:
-    """Freeze the process that has started this one, so that it does not see the result."""
+    """Freeze the parent of the process with this PID during the block, so that it does not see the result."""
     (parent,) = re.findall(r"(?m)^PPid:\s+(\d+)", Path(f"/proc/{child}/status").read_text())
     with _stopped([int(parent)]):
         yield
@@ -333,7 +403,10 @@ def frozen_parent(child: int) -> Iterator[None]:
 
 @contextmanager
 def slow_replay(*members: Pod) -> Iterator[None]:
-    """They replay for a hundredth of the time, also after a restart. So megabytes take as long as gigabytes."""
+    """Let these members replay WAL for only a hundredth of the time, until the block ends.
+
+    So megabytes of WAL take as long as gigabytes. This also holds after a restart of a server.
+    """
     is_over = threading.Event()
 
     def throttle() -> None:
@@ -358,13 +431,17 @@ def slow_replay(*members: Pod) -> Iterator[None]:
 
 
 def kill(pod: Pod | LocalPod, *programs: str) -> None:
-    """All their processes. The container of a member starts again without its Patroni, others without their program."""
+    """Kill all processes of these programs in a Pod with SIGKILL.
+
+    The container of a member starts again if its Patroni is killed. Other containers start again if their own program
+    is killed.
+    """
     _send(_freeze(pod, *programs), signal.SIGKILL)
 
 
 @contextmanager
 def full_disk(member: Pod, room: int = 0) -> Iterator[None]:
-    """``room``: bytes that stay free."""
+    """Fill the data volume of a member until the block ends, so that only ``room`` bytes stay free."""
     volume = member.find_volume("data")
     with (volume / "filler").open("wb", buffering=0) as filler:
         try:
@@ -380,7 +457,7 @@ def full_disk(member: Pod, room: int = 0) -> Iterator[None]:
 
 
 def empty_volume(member: Pod) -> None:
-    """Of a member that is stopped."""
+    """Delete everything on the data volume of a member, which must be stopped."""
     for path in member.find_volume("data").iterdir():
         if path.is_dir():
             shutil.rmtree(path)
@@ -389,13 +466,16 @@ def empty_volume(member: Pod) -> None:
 
 
 def wipe_disk(member: Pod) -> None:
-    """It starts again with an empty volume."""
+    """Kill a member, and start it again with an empty volume."""
     with stopped(member):
         empty_volume(member)
 
 
 def replace_etcd(etcd: LocalPods) -> None:
-    """It is deleted and created again: empty, and with another token, but at the same addresses."""
+    """Replace an etcd as if it were deleted and created again, and wait until the new etcd answers reads.
+
+    The new etcd is empty and has another cluster token, but it has the same addresses.
+    """
     for pod in etcd.pods:
         pod.template.write_text(re.sub(r'("initial-cluster-token": ")', r"\1next-", pod.template.read_text()))
     restarts = {pod: pod.restarts for pod in etcd.pods}
@@ -427,12 +507,16 @@ def _make_backup_module(database: LocalPostgreSQL) -> Iterator[Module]:
 
 
 def back_up_etcd(database: LocalPostgreSQL) -> None:
+    """Back up the coordinator with the module database_backup, to ``backups`` in the database's folder."""
     with _make_backup_module(database) as module:
         database_backup.run(module)
 
 
 def restore_etcd(database: LocalPostgreSQL) -> None:
-    """From the last backup, as the collection does it."""
+    """Restore the coordinator from its latest backup, as the collection does.
+
+    If the restore stops and asks for another run, it is continued once.
+    """
     control: Any = database.control
     etcd, prefixes = database.etcd, [database.setup.prefix]
     with _make_backup_module(database) as module:
@@ -446,6 +530,10 @@ def restore_etcd(database: LocalPostgreSQL) -> None:
 
 
 def break_data(database: LocalPostgreSQL, broken: LocalCluster, damage: str) -> None:
+    """Stop the PostgreSQL of a member, damage its data with a shell command, and restart its container.
+
+    The file ``STOP`` stays, so the server does not start before that file is removed or the Pod is replaced.
+    """
     hold(database.clients[broken.context], database.database.namespace, broken.member.name)
     broken.await_role("stopped")
     wait_until(lambda: not broken.member.network.list_processes("postgres"), "the end of PostgreSQL")

@@ -1,7 +1,7 @@
-"""Runs the members of an etcd as in Pods of several clusters: each has a network of its own, a disk, and a container
-that starts the addon's script again when it ends.
+"""Run the members of an etcd as if they were Pods in several clusters.
 
-Clients are replaced by objects that run commands in these networks. Everything else is real.
+Each member has a network of its own, a disk, and a container that starts the addon's script again when it ends. The
+Kubernetes clients are replaced by objects that run commands in these networks. Everything else is real.
 """
 
 from __future__ import annotations
@@ -50,11 +50,14 @@ _REPORT_SECONDS = 1.0  # until the status of a Pod shows that a container has en
 
 
 class KilledRun(BaseException):
-    """Ends a run like a signal, without any handling."""
+    """Signal that a run was killed, and end it without any error handling, as a signal would."""
 
 
 def kill_after_each(pods: Sequence[LocalPod], changes: Sequence[str]) -> list[str]:
-    """Raise KilledRun after the first command with each of these parts. Returns the parts, as soon as they occur."""
+    """Make these Pods raise KilledRun after the first successful command that has each of these parts.
+
+    Returns a list that is empty at first, and gets each part of ``changes`` when it has killed a run.
+    """
     killed = list[str]()
 
     def kill(command: str) -> None:
@@ -70,7 +73,10 @@ def kill_after_each(pods: Sequence[LocalPod], changes: Sequence[str]) -> list[st
 
 @contextmanager
 def killed_after(owner: Any, name: str) -> Iterator[None]:
-    """The run ends when this function of the collection has ended."""
+    """Kill the run in the block as soon as the function ``name`` of ``owner`` has returned.
+
+    The KilledRun is caught at the end of the block. Fails if the block ends without it.
+    """
     function = getattr(owner, name)
 
     def kill(*arguments: Any) -> None:
@@ -83,58 +89,70 @@ def killed_after(owner: Any, name: str) -> Iterator[None]:
 
 
 def get_uid(context: str) -> str:
+    """Return the identity that the simulated cluster with this context has."""
     return f"uid of {context}"
 
 
 class LocalPod:
-    """One member. It is also the client of its cluster, which has no other Pods."""
+    """Run one member of an etcd as a process, and stand in for the client of its cluster.
+
+    That cluster has no other Pods. ``module`` is the lab's Go module that etcd is built from, which decides its
+    version.
+    """
 
     def __init__(self, folder: Path, name: str, context: str, network: Network, module: str) -> None:
         self.folder, self.name, self.context, self.module = folder, name, context, module
         self.network, self.address, self.enter = network, network.address, network.enter
-        self.next_module = module  # with which its container starts after the Pod was deleted
+        self.next_module = module  # the version with which the container starts after the Pod was deleted
         self.environment: dict[str, str] = {}
         self.settings: dict[str, str] = {}  # more variables of the addon's script
-        self.own_port = 0  # for etcdctl, unless that is the usual one
+        self.own_port = 0  # the local port without TLS for etcdctl, or 0 if etcdctl uses its default port
         self.pause = _PAUSE
-        # Gets each command that succeeded.
+        # execute calls this function with each command that has succeeded.
         self.on_command: Callable[[str], None] = lambda _command: None
         self.container: subprocess.Popen[bytes] | None = None
         self.ended_at = -_REPORT_SECONDS
         self.is_stopping = threading.Event()
         self.starts_now = threading.Event()
         self.pods_created, self.restarts = 1, 0
-        self.has_pod = True  # its volume always exists
+        self.has_pod = True  # whether the client lists the Pod. It always lists the claim of the volume
         self.keeper: dict[str, str] = {}  # the data of its keeper's ConfigMap
         self.clock_offset = 0.0
         self.supervisor = threading.Thread(target=self._supervise, daemon=True)
 
     @property
     def data(self) -> Path:
+        """Return the data directory of the member."""
         return self.folder / "default.etcd"
 
     @property
     def is_running(self) -> bool:
-        """Whether its container runs."""
+        """Return whether the container of the member runs."""
         return self.container is not None and self.container.poll() is None
 
     @property
     def template(self) -> Path:
-        """Where the ConfigMap is mounted."""
+        """Return the file that takes the place of the mounted ConfigMap with the configuration of etcd."""
         return self.folder / "template.conf"
 
     @property
     def tls(self) -> Path:
-        """Where the Secret is mounted."""
+        """Return the folder that takes the place of the mounted Secret with the certificates."""
         return self.folder / "tls"
 
     def set_certificates(self, files: Files) -> None:
+        """Write these certificates to the member's folder for TLS, and turn TLS on if it has not started yet."""
         self.tls.mkdir(exist_ok=True)
         for name, key in {TRUSTED: SIGNERS, CERTIFICATE: CERTIFICATE, KEY: KEY}.items():
             (self.tls / name).write_text(files[key])
         self.settings["TLS_ENABLED"], self.own_port = "true", LOCAL_CLIENT_PORT
 
     def start(self, peers: str, replicas: int, configuration: str) -> None:
+        """Write the configuration and the addon's scripts with local paths, and start the member's container.
+
+        ``peers`` has ``NAME:ADDRESS`` of all members, separated by commas, and ``replicas`` is their number. The
+        container starts again whenever it ends. This does not wait for etcd.
+        """
         configuration = configuration.replace(TLS_FOLDER, str(self.tls))
         self.template.write_text(configuration.replace("{{ .DATA_DIR }}", str(self.data)))
         replaced = {"/scripts/": f"{self.folder}/", "/etc/etcd/etcd.conf": str(self.template)}
@@ -159,7 +177,7 @@ class LocalPod:
         return f"{program(self.module, 'etcd').parent}:{os.environ['PATH']}"
 
     def _supervise(self) -> None:
-        # It ends with this thread, also if the tests are killed.
+        # The container ends with this thread, also if the tests are killed.
         container = ["setpriv", "--pdeathsig=KILL", "unshare", "--pid", "--mount-proc", "--fork", "--kill-child"]
         command = [*self.enter, *container, "bash", str(self.folder / "start.sh")]
         while not self.is_stopping.is_set():
@@ -173,9 +191,10 @@ class LocalPod:
             self.starts_now.clear()
 
     def stop(self) -> None:
+        """Kill the container of the member, and do not start it again."""
         self.is_stopping.set()
         self.starts_now.set()
-        while self.supervisor.is_alive():  # it may just be starting another container
+        while self.supervisor.is_alive():  # the supervisor may just be starting another container
             if self.container:
                 self.container.kill()
             self.supervisor.join(1)
@@ -187,11 +206,16 @@ class LocalPod:
         shutil.rmtree(self.folder / "lost")
 
     def restart(self) -> None:
+        """Kill the container of the member, which starts again after ``pause`` seconds."""
         assert self.container
         self.container.kill()
 
     def make_etcdctl(self, *words: str) -> list[str]:
-        """It asks this member, unless the words have other endpoints."""
+        """Return a command that runs etcdctl with these words against this member.
+
+        If the words have ``--endpoints``, etcdctl asks those endpoints instead, with the member's certificates if it
+        has any.
+        """
         if not self.own_port:
             return ["etcdctl", *words]
         if any(word.startswith("--endpoints") for word in words):
@@ -200,27 +224,35 @@ class LocalPod:
         return ["etcdctl", f"--endpoints=127.0.0.1:{self.own_port}", *words]
 
     def etcdctl(self, *words: str) -> str:
+        """Run etcdctl in the member's network, and return its output, or fail if etcdctl fails."""
         done = self._run(self.make_etcdctl(*make_time_limits(20), *words))
         assert done.returncode == 0, done.stderr
         return done.stdout
 
     def try_etcdctl(self, *words: str) -> str:
-        """The output with errors. For conditions to wait for, because any command can fail during an election."""
+        """Run etcdctl in the member's network, and return its output with its errors, also if it fails.
+
+        Use this in conditions to wait for, because any command can fail during an election.
+        """
         done = self._run(self.make_etcdctl(*make_time_limits(5), *words))
         return done.stdout + done.stderr
 
     @contextmanager
     def waiting_client(self) -> Iterator[None]:
-        """A client that waits for an answer. Without a quorum, etcd 3.5 does not end before this client does."""
+        """Keep a client waiting for the member's answer to a read, until the block ends.
+
+        Without a quorum, etcd 3.5 does not end before this client does.
+        """
         command = [*self.enter, *self.make_etcdctl("--command-timeout=1h", "get", "x")]
         with subprocess.Popen(command, env=self.environment, stderr=subprocess.DEVNULL) as client:
-            time.sleep(1)  # until it has asked
+            time.sleep(1)  # until the client has sent its request
             try:
                 yield
             finally:
                 client.kill()
 
     def is_leader(self) -> bool:
+        """Return whether the member says that it is the leader, or fail if it does not respond."""
         fields = self.etcdctl("endpoint", "status", "-w", "fields").splitlines()
         values = dict(line.split(" : ") for line in fields if " : " in line)
         return values['"MemberID"'] == values['"Leader"']
@@ -236,9 +268,14 @@ class LocalPod:
             input=stdin,
         )
 
-    # What the collection uses of a client
+    # The following methods are those of a Kubernetes client that the collection uses.
 
     def list(self, path: str, **_selectors: str) -> list[dict[str, Any]]:
+        """Return the member's claim if the path lists PersistentVolumeClaims, and otherwise the member's Pod.
+
+        The list of Pods is empty unless ``has_pod`` is true. As with a kubelet, the status shows the end of the
+        container only after a second.
+        """
         if path.endswith("/persistentvolumeclaims"):
             return [{"metadata": {"name": f"data-{self.name}"}}]
         if not self.has_pod:
@@ -255,7 +292,11 @@ class LocalPod:
         return [{"metadata": metadata, "spec": spec, "status": {"containerStatuses": statuses}}]
 
     def get(self, path: str, **_options: bool) -> dict[str, Any] | None:
-        """The Pod, or the namespace that identifies the cluster."""
+        """Return the object at this path, or None if the simulated cluster has no such object.
+
+        The cluster has the member's Pod, the ConfigMaps of etcd and of its keeper, and the namespace ``kube-system``,
+        which identifies the cluster.
+        """
         if path.endswith("/namespaces/kube-system"):
             return {"metadata": {"uid": get_uid(self.context)}}
         if path.endswith("/configmaps/one-etcd-config"):
@@ -265,7 +306,10 @@ class LocalPod:
         return next((pod for pod in self.list("") if path.endswith(f"/pods/{pod['metadata']['name']}")), None)
 
     def delete(self, _path: str, *, uid: str) -> None:
-        """Start the container at once, as the operator does in a new Pod."""
+        """Simulate the deletion of the Pod: kill the container and start it at once, as in the operator's new Pod.
+
+        The Pod gets a new UID and the version ``next_module``. Fails if ``uid`` is not that of the current Pod.
+        """
         assert uid == str(self.pods_created)
         self.module = self.next_module
         self.environment["PATH"] = self._search_path
@@ -274,19 +318,28 @@ class LocalPod:
         self.starts_now.set()
 
     def patch(self, path: str, body: dict[str, Any]) -> None:
-        """Change the pauses of the keeper, or the configuration of the next start."""
+        """Change the pauses in the keeper's ConfigMap, or else the configuration for the next start of etcd."""
         if path.endswith("/configmaps/one-etcd-keeper"):
             self.keeper = {key: value for key, value in (self.keeper | body["data"]).items() if value}
         else:
             self.template.write_text(body["data"]["etcd.conf"])
 
     def get_text(self, path: str) -> str:
+        """Return the log of the container, or of its previous run if the path has ``previous=true``.
+
+        The result is "" if there is no such log.
+        """
         log = self.folder / ("previous.log" if "previous=true" in path else "current.log")
         return log.read_text(errors="replace") if log.exists() else ""
 
     def execute(
         self, _namespace: str, _pod: str, container: str, command: Sequence[str], timeout: float, stdin: str = ""
     ) -> tuple[int, str]:
+        """Run a command as if in a container of the Pod, and return its exit code and its output.
+
+        Paths of the container in the command are replaced by local ones. Raises ApiError after ``timeout`` seconds, or
+        if the command is for the container ``etcd`` and that does not run.
+        """
         try:
             done = self._run(self._enter_container(container, command), stdin, timeout)
         except subprocess.TimeoutExpired as problem:
@@ -305,6 +358,10 @@ class LocalPod:
         _timeout: float,
         stdin: bytes | None = None,
     ) -> ProcessStream:
+        """Start a command as if in a container of the Pod, and return the stream of its output.
+
+        Raises ApiError if the command is for the container ``etcd`` and that does not run.
+        """
         return ProcessStream([*self.enter, *self._enter_container(container, command)], self.environment, stdin)
 
     def _enter_container(self, container: str, command: Sequence[str]) -> Sequence[str]:
@@ -313,13 +370,17 @@ class LocalPod:
         if container != "etcd":
             return words
         first = next(iter(list_children(self.container.pid)), 0) if self.container else 0
-        if not first:  # it restarts
+        if not first:  # the container is restarting
             raise ApiError(self.context, "execute in", self.name, 'container not found ("etcd")')
         return [*(f"--{kind}=/proc/{first}/ns/{file}" for kind, file in _NAMESPACES), "--", *words]
 
 
 class LocalPods:
-    """An etcd with a member in each of several clusters, and this collection's own configuration."""
+    """Run an etcd with this collection's own configuration, and with a member in each of several clusters.
+
+    The etcd is named ``db/one``. ``module`` decides its version. ``settings`` override entries of its configuration,
+    and have underscores in place of hyphens.
+    """
 
     def __init__(
         self, folder: Path, members: int, module: str = "etcd", *, has_tls: bool = True, **settings: str
@@ -345,27 +406,33 @@ class LocalPods:
 
     @property
     def clients(self) -> dict[str, Any]:
+        """Return the members by context, as stand-ins for the clients of their clusters."""
         return {pod.context: pod for pod in self.pods}
 
     def start(self) -> None:
+        """Start all members, and wait until each serves requests."""
         peers = ",".join(f"{pod.name}:{pod.address}" for pod in self.pods)
         for pod in self.pods:
             pod.start(peers, len(self.pods), self.configuration)
         self.await_members()
 
     def await_members(self) -> None:
-        """Wait until each member serves requests. After a cut, TCP can pause for as long as the cut has lasted."""
+        """Wait until each member answers a linearizable read.
+
+        After a cut, TCP can pause for as long as the cut has lasted.
+        """
         wait_until(lambda: all(self.can_read(pod) for pod in self.pods), "all members of etcd serve requests")
 
     def set_connected(self, pod: LocalPod, *, is_connected: bool) -> None:
-        """Connect a member to the others, or disconnect it. It runs on."""
+        """Connect a member to the network of the others, or disconnect it, while it keeps running."""
         self.switch.set_connected(pod.network, is_connected=is_connected)
 
     def can_read(self, pod: LocalPod) -> bool:
-        """Whether a linearizable read through a member succeeds."""
+        """Return whether a linearizable read through this member succeeds within two seconds."""
         return pod.execute("", "", "kbagent", pod.make_etcdctl("--command-timeout=2s", "get", "x"), 60)[0] == 0
 
     def stop(self) -> None:
+        """Kill all members, and remove all networks of the switch."""
         for pod in self.pods:
             pod.stop()
         self.switch.close()
@@ -373,6 +440,10 @@ class LocalPods:
 
 @contextmanager
 def run_etcd(folder: Path, members: int, module: str = "etcd", **settings: str) -> Iterator[LocalPods]:
+    """Run an etcd with TLS and so many members during the block, which begins when all serve requests.
+
+    ``module`` and ``settings`` are as for ``LocalPods``.
+    """
     etcd = LocalPods(folder, members, module, has_tls=True, **settings)
     try:
         etcd.start()

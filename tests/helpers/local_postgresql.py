@@ -1,6 +1,7 @@
-"""A PostgreSQL in three clusters, as plain processes. Each cluster has a member, an etcd member, a proxy and a writer.
+"""Run a PostgreSQL in three simulated clusters, as plain processes.
 
-The Pods are made of the objects that the collection creates. Each has a network of its own.
+Each cluster has a member, a member of the coordinator, a proxy and a writer. The Pods are made from the objects that
+the collection creates. Each Pod has a network of its own.
 """
 
 from __future__ import annotations
@@ -96,18 +97,23 @@ _DEFAULTS = Path(__file__).parents[2] / "roles/postgresql/defaults/main.yml"
 
 @cache
 def install_programs(*, with_backups: bool = False) -> None:
+    """Install or build the programs that a local PostgreSQL needs, once in each process.
+
+    With ``with_backups``, rclone is installed too. A lock file keeps the workers of pytest from doing this at the same
+    time.
+    """
     cache_root().mkdir(parents=True, exist_ok=True)
     with (cache_root() / ".local-postgresql.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # apt fails if another one runs
         postgresql.install(print)
-        for name in ("etcd", "node"):  # the second delays packets
+        for name in ("etcd", "node"):  # the program node delays packets
             programs.build(programs.ALL[name], print)
         if with_backups:
             postgresql.RCLONE.install(print)
 
 
 def make_member(definition: Body, cluster: Body, name: str) -> tuple[Body, list[Body]]:
-    """A Pod and its claims, as KubeBlocks makes them."""
+    """Return the Pod of a member and its claims, as KubeBlocks makes them from a definition and a Cluster."""
     runtime, (component,) = definition["spec"]["runtime"], cluster["spec"]["componentSpecs"]
     volumes, claims = [*runtime["volumes"]], list[Body]()
     for template in component["volumeClaimTemplates"]:
@@ -120,26 +126,38 @@ def make_member(definition: Body, cluster: Body, name: str) -> tuple[Body, list[
 
 @dataclass(frozen=True)
 class LocalCluster:
-    """The Pods of one Kubernetes cluster. ``prefix``: of the keys of the database in etcd."""
+    """Hold the Pods of one simulated Kubernetes cluster, and stand in for the client of that cluster.
+
+    The collection can call ``execute``, ``get``, ``list``, ``apply``, ``patch`` and ``delete``. The other methods are
+    for tests.
+    """
 
     context: str
     member: Pod
     etcd: LocalPod
     proxy: Pod
     writer: Pod
-    prefix: str
-    deleted: set[str] = field(default_factory=set, compare=False)  # the UIDs of Pods
+    prefix: str  # the prefix of the database's keys in the coordinator
+    deleted: set[str] = field(default_factory=set, compare=False)  # the UIDs of the Pods that count as being deleted
 
     @property
     def pods(self) -> builtins.list[Pod | LocalPod]:
+        """Return the four Pods of the cluster: the member, the coordinator's member, the proxy and the writer."""
         return [self.member, self.etcd, self.proxy, self.writer]
 
     def execute(self, *arguments: Any) -> tuple[int, str]:
-        """With ``get``, it is a client of its cluster for the collection."""
+        """Run a command in the member's Pod as ``Client.execute`` does, and return the exit code and the output.
+
+        Raises ApiError if the container does not run, or does not answer in time.
+        """
         return self.member.execute(*arguments)
 
     def get(self, path: str, **options: bool) -> Any:
-        """Each start of the member's container counts as another Pod."""
+        """Return the member's Pod, its claim or the Secret with the passwords, depending on the path.
+
+        Other paths are passed on to the coordinator's member. Each time that the member's container has ended and
+        started again by itself, it counts as another Pod, with a new UID.
+        """
         if path.endswith(f"/persistentvolumeclaims/data-{self.member.name}"):
             return {"metadata": {}, "spec": {}}
         if path.endswith("/secrets/db-passwords"):
@@ -157,12 +175,18 @@ class LocalCluster:
         return {**self.member.body, "metadata": metadata, "status": status}
 
     def list(self, _path: str, labels: str) -> Sequence[Any]:
-        """Return its member if these are the labels of members. Its proxy is not listed."""
+        """Return the member's Pod if the selector is that of the members, and otherwise an empty list.
+
+        The proxy is never listed.
+        """
         is_member = "app.kubernetes.io/instance=db" in labels
         return [self.get(f"/pods/{self.member.name}")] if is_member else []
 
     def apply(self, path: str, secret: Body) -> None:
-        """Write the Secret with the passwords. The files of its member change at once, unless that is being deleted."""
+        """Write the Secret with the passwords, and update the member's mounted files at once.
+
+        The files stay as they are if the member's Pod is being deleted.
+        """
         assert path.endswith("/secrets/db-passwords")
         self.member.objects["Secret", "db-passwords"] = secret
         if self.get(f"/pods/{self.member.name}")["metadata"]["deletionTimestamp"]:
@@ -175,59 +199,76 @@ class LocalCluster:
             (folder / "new").rename(folder / name)
 
     def patch(self, path: str, body: Body) -> None:
-        """Take an annotation for the Pod of its member, which only serves to wake a kubelet."""
+        """Accept and ignore an annotation for the member's Pod, which only serves to wake a kubelet."""
         assert path.endswith(f"/pods/{self.member.name}")
         assert body["metadata"].keys() == {"annotations"}
 
     def delete(self, path: str, uid: str) -> None:
-        """The Pod of its member. Only its container starts again, unless a test has stopped that."""
+        """Simulate the deletion of the member's Pod by ending its container, which then starts again.
+
+        The files ``STOP`` and ``DISMISSED`` are removed, because a new Pod would not have them. Nothing happens if a
+        test has stopped the container. Fails if ``uid`` is not that of the current Pod.
+        """
         assert self.get(path)["metadata"]["uid"] == uid
         if self.member.containers[POSTGRESQL].is_started:
             self.deleted.add(uid)
             self.run("sh", "-c", f"rm -f {STOP} {DISMISSED}; kill 1")
 
     def run(self, *command: str) -> str:
-        """In the container of its member."""
+        """Run a command in the member's container, and return its output, or fail if the command fails."""
         code, output = self.member.execute(NAMESPACE, self.member.name, POSTGRESQL, command, TIMEOUT)
         assert code == 0, output
         return output.strip()
 
     def query(self, statement: str) -> str:
+        """Run SQL with psql in this cluster's member, and return the rows as unaligned text without headers."""
         return self.run("psql", "-XAtc", statement)
 
     def read_guard(self) -> State | None:
-        """None if it does not respond."""
+        """Return the state that the member's guard reports, or None if it does not respond within five seconds."""
         answer = self.member.containers[POSTGRESQL].execute([*make_guard_request("GET", "state"), "-m5"], TIMEOUT, "")
         return parse_state(json.loads(answer[1])) if answer and not answer[0] else None
 
     def is_serving(self) -> bool:
-        """Ask its guard whether it streams, or runs as a primary that is not read-only."""
+        """Ask the guard whether its member streams, or runs as a primary that is not read-only.
+
+        Returns False if the guard does not respond.
+        """
         state = self.read_guard()
         return state is not None and state.is_serving
 
     def is_primary(self) -> bool:
-        """Ask its guard whether it runs as a primary that is not read-only."""
+        """Ask the guard whether its member runs as a primary that is not read-only.
+
+        Returns False if the guard does not respond.
+        """
         state = self.read_guard()
         return state is not None and state.is_serving and state.role == PRIMARY
 
     def read_leader_key(self) -> str:
-        """Or an error, if its etcd member does not answer."""
+        """Return the name of the member that has the leader key, or "" if no member has it.
+
+        The result is an error message of etcdctl if the coordinator's member in this cluster does not answer.
+        """
         return self.etcd.try_etcdctl("get", f"{self.prefix}leader", "--print-value-only").strip()
 
     def await_role(self, *roles: str) -> State:
+        """Wait until the member's guard reports one of these roles, and return its state."""
         state = wait_for(self.read_guard, lambda state: state and state.role in roles)
         assert state
         return state
 
     def await_replay(self, lsn: str) -> None:
+        """Wait until the member has replayed the WAL up to this LSN, or is a primary."""
         has_replayed = f"SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '{lsn}'"
         wait_until(lambda: self.query(has_replayed) == "t", "the replay")
 
     def list_wal(self, pattern: str) -> builtins.list[Path]:
+        """Return the sorted paths in the member's ``pg_wal`` that match a glob pattern."""
         return sorted(self.member.find_volume("data").glob(f"pgroot/files/pg_wal/{pattern}"))
 
     def read_log(self) -> str:
-        """Of the guard, Patroni and PostgreSQL."""
+        """Return all that the guard, Patroni and PostgreSQL of the member have logged, also before restarts."""
         return self.member.containers[POSTGRESQL].log.read_text(errors="replace")
 
     def watch_log(self, text: str) -> Callable[[], int]:
@@ -237,8 +278,12 @@ class LocalCluster:
 
 
 class LocalPostgreSQL:
-    """``options``: of the module postgresql_cluster, such as ``parameters``. ``restore``: the field of its setup.
-    ``has_timeouts``: its writers also have a client that cancels commits."""
+    """Run the PostgreSQL ``postgresql/db`` as plain processes, with ``etcd`` as its coordinator.
+
+    The constructor makes the Pods, and ``start`` starts them. ``options`` are those of the module postgresql_cluster,
+    such as ``parameters``. ``restore`` is the field of that name in the setup. With ``has_timeouts``, each writer also
+    has a client that cancels commits.
+    """
 
     def __init__(
         self, folder: Path, etcd: LocalPods, restore: Body | None = None, *, has_timeouts: bool = False, **options: Any
@@ -297,20 +342,24 @@ class LocalPostgreSQL:
 
     @property
     def archive(self) -> str:
-        """Its folder in the bucket."""
+        """Return the folder of the database's archive in the bucket."""
         return f"{get_folder(self.options['backup'], self.database.key)}/{self.setup.scope}"
 
     def make_store_settings(self, key: str = KEY, **changed: Any) -> str:
-        """``changed``: in the option backup."""
+        """Return the settings with which a Pod reaches the store, as the text for its Secret.
+
+        ``key`` encrypts the backups. ``changed`` has changes to the module's option ``backup``.
+        """
         backup = self.options["backup"] | changed
         return make_store_settings(backup, self.archive, CREDENTIALS, key, Path(backup["s3"]["ca_cert"]).read_text())
 
     def start_members(self) -> None:
+        """Start the three members without waiting for them, and start no proxy and no writer."""
         for each in self.clusters:
             each.member.start()
 
     def prepare(self, primary: LocalCluster) -> None:
-        """The passwords that site sets, and the table of the writers."""
+        """Set the passwords that site sets, and create the table of the writers, on this primary."""
         passwords = {role: self.passwords[role] for role in OUTSIDERS}
         set_passwords(
             self.clients[primary.context],
@@ -323,7 +372,7 @@ class LocalPostgreSQL:
         primary.query(CREATE_TABLE)
 
     def start(self) -> None:
-        """Until all members work, and all writers write."""
+        """Start the members, the proxies and the writers, and wait until all members work and all writers write."""
         self.start_members()
         self.prepare(self.await_healthy()[0])
         for each in self.clusters:
@@ -332,21 +381,27 @@ class LocalPostgreSQL:
         self.await_writes()
 
     def stop(self) -> None:
+        """Delete the Pods of the writers, the proxies and the members, and leave the coordinator running."""
         for each in self.clusters:
             for pod in (each.writer, each.proxy, each.member):
                 pod.delete()
 
     @property
     def clients(self) -> dict[str, Any]:
+        """Return the clusters by context, as stand-ins for their clients."""
         return {each.context: each for each in self.clusters}
 
     def read_report(self, cluster: LocalCluster) -> Report | None:
-        """What the collection reads in a member. None if it does not respond."""
+        """Return the report that the collection reads in this cluster's member, or None if it does not respond."""
         client = {cluster.context: self.clients[cluster.context]}
         return read_reports(client, self.database).get(cluster.member.name)
 
     def read_samples(self, *clusters: LocalCluster) -> Any:
-        """What status reads in the members of these clusters, by default of all."""
+        """Return the samples that status reads in the members of these clusters, by default of all clusters.
+
+        Each sample is the state of a member with its ``context``, its ``pod`` and an empty ``error``. Members that give
+        no state are left out.
+        """
         states = {
             each: read_member(self.clients[each.context], NAMESPACE, each.member.name, 10.0)
             for each in clusters or self.clusters
@@ -355,7 +410,10 @@ class LocalPostgreSQL:
         return [{**state, **names[each]} for each, state in states.items() if state]
 
     def await_healthy(self, timeout: float = TIMEOUT) -> list[LocalCluster]:
-        """Until there is one primary, and both replicas confirm its commits. Returns all, the primary's first."""
+        """Wait until there is one primary, and both replicas are on its timeline and confirm its commits.
+
+        Returns all clusters, with that of the primary first. Fails after ``timeout`` seconds.
+        """
 
         def is_healthy(reports: Mapping[str, Report]) -> bool:
             healthy = [each for each in reports.values() if each.is_healthy and each.guard]
@@ -363,7 +421,7 @@ class LocalPostgreSQL:
             return (len(healthy), confirming, len({each.timeline for each in healthy})) == (MEMBERS, [2], 1)
 
         def is_running(state: State | None) -> bool:
-            return state is not None and (state.is_serving or state.role == PRIMARY)  # which may be read-only
+            return state is not None and (state.is_serving or state.role == PRIMARY)  # a primary may be read-only
 
         # The guards are asked first, because a report takes much more of the processor.
         end = time.monotonic() + timeout
@@ -374,13 +432,17 @@ class LocalPostgreSQL:
         return sorted(self.clusters, key=lambda each: not reports[each.member.name].is_primary)
 
     def await_started(self) -> None:
-        """A member can stream before its Patroni knows that it runs. Until then, Patroni reloads no parameter."""
+        """Wait until the Patronis of all members report the state ``running``.
+
+        A member can stream before its Patroni knows that it runs. Until then, Patroni reloads no parameter.
+        """
         wait_for(
             lambda: [each.state for each in read_reports(self.clients, self.database).values()],
             lambda states: states == MEMBERS * ["running"],
         )
 
     def move_etcd_leader(self, target: LocalCluster) -> None:
+        """Make the coordinator's member in this cluster the leader of the coordinator, and wait until it leads."""
         own = json.loads(target.etcd.etcdctl("endpoint", "status", "-w", "json"))[0]["Status"]["header"]["member_id"]
         endpoints = ",".join(f"https://{each.etcd.address}:2379" for each in self.clusters)
         wait_until(
@@ -391,7 +453,10 @@ class LocalPostgreSQL:
         )
 
     def read_rows(self, clusters: Collection[LocalCluster] = (), last: int = 0) -> list[Row]:
-        """Those that were acknowledged in these clusters, by default in all. ``last``: only so many of each."""
+        """Return the rows that were acknowledged to the writers in these clusters, by default in all clusters.
+
+        With ``last``, only so many lines at the end of each writer's log are read.
+        """
         rows = []
         for each in clusters or self.clusters:
             with each.writer.containers["writer"].log.open("rb") as log:
@@ -401,7 +466,10 @@ class LocalPostgreSQL:
         return rows
 
     def await_writes(self, *clusters: LocalCluster, timeout: float = TIMEOUT) -> None:
-        """Until HAProxy and PgBouncer acknowledge a new row in each of these clusters, by default in all."""
+        """Wait until HAProxy and PgBouncer acknowledge a new row in each of these clusters, by default in all.
+
+        Fails after ``timeout`` seconds.
+        """
         since, contexts = time.time(), [each.context for each in clusters or self.clusters]
         wait_until(
             lambda: have_written(self.read_rows(clusters, 30), contexts, since),
@@ -410,20 +478,27 @@ class LocalPostgreSQL:
         )
 
     def await_winner(self, replicas: Sequence[LocalCluster]) -> list[LocalCluster]:
-        """Wait until one of these two replicas is the primary, and takes writes. Return both, that one first."""
+        """Wait until the clusters of these two replicas take writes, and return both with the new primary first.
+
+        Fails after ``RETURN_SECONDS``.
+        """
         self.await_writes(*replicas, timeout=RETURN_SECONDS)
         return sorted(replicas, key=lambda each: each.query("SELECT pg_is_in_recovery()") == "t")
 
     def check_no_writes(self, seconds: float, since: float = 0) -> None:
-        """No row that is sent from now on, or ``since``, is acknowledged in this time."""
+        """Watch the writers for so many seconds, and fail if a row that is sent from now on is acknowledged.
+
+        With ``since``, in seconds since the epoch, the rows that were sent after that time count.
+        """
         since = since or time.time()
         rows = poll(lambda: [row for row in self.read_rows(last=30) if row.began > since], timeout=seconds, pause=1)
         assert not rows, f"{rows[0].server} has acknowledged a commit"
 
     def check_rows(self, *clusters: LocalCluster) -> None:
-        """Fail if one of these members lacks an acknowledged row, or if there were ever two primaries.
+        """Fail if a member of these clusters lacks an acknowledged row, or if there were ever two primaries.
 
-        The first one must be the primary. By default this waits until all members work, and checks each.
+        The first of the clusters must have the primary. By default, this waits until all members work, and checks each
+        of them.
         """
         members = clusters or self.await_healthy()
         rows, lsn = self.read_rows(), members[0].query("SELECT pg_current_wal_flush_lsn()")
@@ -432,7 +507,10 @@ class LocalPostgreSQL:
             check_written(rows, each.query(LIST_KEYS))
 
     def call(self, function: Callable[[Module], T], **params: Any) -> T:
-        """Run a step of the collection with these options of its module."""
+        """Call a step of the collection with a ``Module`` that has these options, and return its result.
+
+        During the call, the clients of the control plane and of the data planes are the local stand-ins.
+        """
         common = {
             "contexts": [],
             "request_timeout": 60.0,
@@ -448,12 +526,15 @@ class LocalPostgreSQL:
 
 @contextmanager
 def make_postgresql(folder: Path, **options: Any) -> Iterator[LocalPostgreSQL]:
-    """A new one, of which only the etcd runs yet. The logs are files ``*.log`` below the folder."""
+    """Yield a new ``LocalPostgreSQL`` of which only the coordinator runs yet, and stop everything at the end.
+
+    ``options`` are those of ``LocalPostgreSQL``. The logs are the files ``*.log`` below the folder.
+    """
     install_programs(with_backups="backup" in options)
     with ExitStack() as stack:
         etcd = LocalPods(folder, MEMBERS)
         stack.callback(etcd.stop)
-        # With the collection's own timeouts, because they decide how long a failover takes.
+        # This etcd gets the collection's own timeouts, because they decide how long a failover takes.
         etcd.configuration = make_config_map("db", "one", "first", has_tls=True)["data"]["etcd.conf"]
         database = LocalPostgreSQL(folder, etcd, **options)
         stack.callback(database.stop)

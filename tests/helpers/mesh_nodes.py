@@ -1,4 +1,4 @@
-"""Clusters whose API servers have Nodes but no kubelet, as members of a mesh."""
+"""Prepare clusters whose API servers have Nodes but no kubelet to be part of a mesh."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ NAMESPACE, CA = "meshed", "cilium-ca"
 
 @contextmanager
 def create_mesh_nodes(lab: Lab) -> Iterator[None]:
-    """One Node in each cluster, and a namespace for the objects of the mesh."""
+    """Give each cluster one Node, and a namespace for the objects of the mesh, until the block ends."""
     for node in lab.nodes:
         make_node(lab, node.name)
         kubectl(lab, node.name, "create", "namespace", NAMESPACE)
@@ -28,7 +28,7 @@ def create_mesh_nodes(lab: Lab) -> Iterator[None]:
 
 
 def make_node(lab: Lab, context: str) -> None:
-    """Create a Node without a kubelet, and set its status."""
+    """Create a Node that is named like the context and has no kubelet, and give it the cluster's address."""
     body = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": context}}
     kubectl(lab, context, "apply", "-f", "-", stdin=json.dumps(body))
     status = {
@@ -40,8 +40,10 @@ def make_node(lab: Lab, context: str) -> None:
 
 
 def make_mesh_contexts(lab: Lab, **changed: dict[str, Any]) -> list[dict[str, Any]]:
-    """The lab's contexts. The control plane and two data planes are members of the mesh. ``changed``: context → other
-    options for the mesh."""
+    """Return the lab's contexts, of which the control plane and two data planes are part of the mesh.
+
+    ``changed`` maps a context to other options for the mesh. Its keys have underscores, such as ``k8s_1``.
+    """
     contexts = make_contexts(lab)
     for number, context in enumerate(contexts[:3], 1):
         mesh = {"id": number, "pod_cidrs": [f"10.{200 + number}.0.0/16"]}
@@ -50,6 +52,7 @@ def make_mesh_contexts(lab: Lab, **changed: dict[str, Any]) -> list[dict[str, An
 
 
 def store_ca(lab: Lab, context: str, ca: dict[str, bytes], namespace: str = NAMESPACE) -> None:
+    """Write the Secret ``cilium-ca`` with the files of this CA to one cluster."""
     data = {key: base64.b64encode(value).decode() for key, value in ca.items()}
     body = {"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": namespace, "name": CA}, "data": data}
     kubectl(lab, context, "apply", "-f", "-", stdin=json.dumps(body))

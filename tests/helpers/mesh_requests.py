@@ -1,4 +1,4 @@
-"""A global Service with a backend in every cluster, and a Pod that sends requests to it and logs the responses."""
+"""Send requests from a Pod to a global Service with a backend in every cluster, and log the responses."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ from lab.settings import Lab
 
 NAMESPACE, SERVICE = "mesh-requests", "everywhere"
 _PROGRAM = {"name": "PROGRAM", "value": _mesh_connectivity.get_program()}
-# Sends one request after the other, each through a new connection. Prints its start and the backend that responded.
+# This program sends one request after the other, each through a new connection. For each request, it prints the time
+# of its start and the backend that responded.
 _CLIENT = f"""
 import os, socket, sys, time
 seconds = float(sys.argv[1])
@@ -36,25 +37,31 @@ while True:
 
 @dataclass
 class RequestLog:
-    """The requests of one Pod. ``responses``: start of each request, and the backend, empty if the request failed."""
+    """Read the requests that the client Pod in one cluster has logged."""
 
     lab: Lab
     context: str
+    # The start of each request in seconds since the epoch, and the context of its backend, or "" if it failed.
     responses: list[tuple[float, str]] = field(default_factory=list)
 
     def read(self) -> list[tuple[float, str]]:
+        """Read the client's log again, save all its requests in ``responses``, and return them."""
         text = kubectl(self.lab, self.context, "logs", "-n", NAMESPACE, "client")
         words = [line.split(" ") for line in text.splitlines()]
         self.responses = [(float(began), name) for began, name in words]
         return self.responses
 
     def get_failure_rate(self, since: float, until: float) -> float:
-        """The share of failed requests in this period."""
+        """Return the share of failed requests among those that began in this period, from 0 to 1.
+
+        This uses the responses of the last ``read``, and fails if none is in the period.
+        """
         names = [name for began, name in self.responses if since <= began < until]
         assert names, "there were no requests in this period"
         return names.count("") / len(names)
 
     def get_backends(self, since: float) -> set[str]:
+        """Read the client's log again, and return the contexts whose backends answered a request since this time."""
         return {name for began, name in self.read() if began >= since and name}
 
 
@@ -73,8 +80,11 @@ def _service() -> dict[str, Any]:
 
 @contextmanager
 def send_requests(lab: Lab, context: str, seconds: float = 1.0) -> Iterator[RequestLog]:
-    """Send requests from a Pod of this cluster until the ``with`` block ends. The block starts when every cluster has
-    responded once. ``seconds``: timeout of a request."""
+    """Send requests from a Pod of this cluster until the block ends, and yield their log.
+
+    Every cluster gets a namespace with the global Service and a backend, which is deleted at the end. The block starts
+    when every cluster has responded once. ``seconds`` is the timeout of a request.
+    """
     log = RequestLog(lab, context)
     try:
         for name in list_contexts(lab):

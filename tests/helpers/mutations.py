@@ -1,4 +1,4 @@
-"""Changes the source of a module in memory, to find out whether a test notices."""
+"""Change the source of a module in memory, to find out whether a test notices."""
 
 from __future__ import annotations
 
@@ -19,8 +19,10 @@ _PASSED: set[tuple[str, str, str]] = set()  # file, test and parameter of tests 
 
 
 def load_module(path: str, name: str, old: str = "", new: str = "") -> ModuleType:
-    """Execute a file as a new module, with ``old`` replaced by ``new``. Nothing changes on disk or in
-    ``sys.modules``."""
+    """Execute a file as a new module with this name, with ``old`` replaced by ``new``, and return the module.
+
+    ``old`` must occur exactly once, unless it is empty. Nothing changes on disk or in ``sys.modules``.
+    """
     module = ModuleType(name)
     exec(_compile(path, old, new), module.__dict__)  # noqa: S102
     return module
@@ -36,7 +38,12 @@ def _compile(path: str, old: str, new: str) -> CodeType:
 def is_detected(
     file: str, tests: str, test: str, mutation: tuple[str, str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> bool:
-    """Whether the test passes with the original source, and fails with the mutation."""
+    """Return whether a unit test fails when the source of a module is mutated.
+
+    ``file`` is the module's path below module_utils, and ``tests`` is the path of the test's file below tests/unit.
+    ``mutation`` has the old source, the new source, and the test's parameter or None. Raises AssertionError if the test
+    does not pass with the original source.
+    """
     old, new, parameter = mutation
     name = f"{_PACKAGE}.{file.removesuffix('.py').replace('/', '.')}"
     path = str(_UNIT_TESTS / tests)

@@ -1,4 +1,4 @@
-"""A stand-in for a cloud whose load balancers have host names, as those of AWS do."""
+"""Stand in for a cloud whose load balancers have host names, as those of AWS do."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ from lab.settings import Lab, Node
 
 
 class _Controller:
-    """Each load balancer is an address of the node, and a second Service with that as its external address."""
+    """Give each Service of the type LoadBalancer in one cluster an address and a host name.
+
+    Each load balancer is an address of the node, and a second Service with that address as its external address.
+    """
 
     def __init__(self, lab: Lab, node: Node) -> None:
         self._node, self._client = node, make_client(lab, node.name)
@@ -49,7 +52,10 @@ class _Controller:
 
 @contextmanager
 def named_balancers(lab: Lab) -> Iterator[None]:
-    """The data planes have them while the block runs."""
+    """Give the data planes load balancers with host names, such as ``ip-10-0-0-1.lab.test``, during the block.
+
+    The load balancers that exist at the end are not removed.
+    """
     ended = threading.Event()
 
     def serve(controller: _Controller) -> None:

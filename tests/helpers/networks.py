@@ -1,4 +1,7 @@
-"""Networks for local processes. They have no connection to this machine's, so any number of tests can have theirs."""
+"""Create networks for local processes.
+
+These networks have no connection to the network of this machine, so any number of tests can have their own.
+"""
 
 from __future__ import annotations
 
@@ -12,9 +15,10 @@ from lab.system import run
 
 
 class Network:
-    """Namespaces for a network, for mounts and for processes, like the sandbox of a Pod.
+    """Hold Linux namespaces for a network, for mounts and for processes, like the sandbox of a Pod.
 
-    Their first process reads a pipe from this one. So it ends even if the tests are killed, and takes all with it.
+    The first process in the namespaces reads a pipe from the process of the tests. So it ends even if the tests are
+    killed, and takes all other processes in the namespaces with it.
     """
 
     def __init__(self, address: str = "") -> None:
@@ -32,14 +36,18 @@ class Network:
         self.enter_all = [*self.enter, f"--mount={self._links}/mnt", f"--pid={self._links}/pid_for_children"]
 
     def run(self, *command: str, stdin: str | None = None) -> None:
+        """Run a command in all these namespaces, and raise an error if it fails."""
         run([*self.enter_all, *command], what=f"run {command[0]} in a network", stdin=stdin)
 
     def configure(self, *commands: str) -> None:
-        """Commands of the program ip. It must see this machine's process IDs."""
+        """Run these commands of the program ``ip`` in the network.
+
+        ``ip`` only enters the network namespace, because it must see the process IDs of this machine.
+        """
         run([*self.enter, "ip", "-batch", "-"], what="configure a network", stdin="\n".join([*commands, ""]))
 
     def list_processes(self, *programs: str) -> set[int]:
-        """Those in this network that have one of these names."""
+        """Return this machine's PIDs of the processes in the network that have one of these names."""
         own, found = (self._links / "net").readlink(), set()
         for pid, name in read_processes("comm").items():
             with suppress(OSError):  # it has ended
@@ -48,7 +56,7 @@ class Network:
         return found
 
     def close(self) -> None:
-        """Kills all processes that have entered all its namespaces."""
+        """End the namespaces, which kills each process that has entered all of them."""
         assert self._holder.stdin and self._holder.stdout
         self._holder.stdin.close()
         self._holder.stdout.close()
@@ -56,7 +64,7 @@ class Network:
 
 
 class Switch:
-    """Connects networks whose addresses begin with 10.99.0."""
+    """Connect networks whose addresses begin with ``10.99.0.`` through a bridge."""
 
     def __init__(self) -> None:
         self._own = Network()
@@ -64,6 +72,7 @@ class Switch:
         self._ports: dict[Network, str] = {}
 
     def add_network(self, number: int) -> Network:
+        """Create a network with the address ``10.99.0.NUMBER``, connect it to the switch, and return it."""
         network, port = Network(f"10.99.0.{number}"), f"port{number}"
         self._ports[network] = port
         self._own.configure(
@@ -73,15 +82,19 @@ class Switch:
         return network
 
     def set_connected(self, network: Network, *, is_connected: bool) -> None:
+        """Turn the switch's port for this network on or off."""
         self._own.configure(f"link set {self._ports[network]} {'up' if is_connected else 'down'}")
 
     def set_rate(self, network: Network, rate: str) -> None:
-        """Of all that this network receives, such as 1mbit. Empty for no limit."""
+        """Limit the rate of all data that this network receives, for example to ``1mbit``.
+
+        An empty rate removes the limit.
+        """
         port = self._ports[network]
         limit = ["replace", "dev", port, "root", "tbf", "rate", rate, "burst", "16kb", "latency", "100ms"]
         self._own.run("tc", "qdisc", *(limit if rate else ["delete", "dev", port, "root"]))
 
     def close(self) -> None:
-        """Also its networks."""
+        """Close the switch and all its networks."""
         for network in (*self._ports, self._own):
             network.close()

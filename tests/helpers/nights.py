@@ -1,4 +1,7 @@
-"""Nights of a PostgreSQL in a lab, and what its clients notice of them. Tests and the benchmark use them."""
+"""Let drains and failures happen to a PostgreSQL in a lab, and measure what its clients notice.
+
+As in a night, nobody runs a playbook meanwhile. Both the tests and the benchmark use these events.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +50,10 @@ CONTROL_PLANE_DOWN = Fault("control", "partition")
 
 
 def install_for_nights(lab: Lab, pause: float = 0.5) -> None:
-    """Create an etcd, a PostgreSQL and its writers. ``pause``: seconds between two rows of each."""
+    """Create an etcd and a PostgreSQL with site, and start the writers.
+
+    ``pause`` is the seconds between two rows of each writer.
+    """
     add_postgresql(lab, load_balancer_addresses=[], postgresql_client_exposure="none")
     set_options(lab, drain_seconds=DRAIN_SECONDS)
     succeed(lab, "site")
@@ -61,7 +67,10 @@ def _measure(lab: Lab, name: str, contexts: Collection[str], since: float) -> Ef
 
 
 def drain_while_a_cluster_is_dead(lab: Lab, dead: str) -> list[Effect]:
-    """Drain each of the two other clusters in turn. Nobody marks the dead one."""
+    """Cut one cluster off without marking it, and drain each of the two other clusters in turn.
+
+    Returns what the clients noticed of each drain. Fails if an acknowledged row is lost.
+    """
     others, effects = sorted(MEMBERS.keys() - {dead}), []
     with inject_faults(lab, Fault(dead, "partition")):
         await_writes(lab, others)
@@ -74,7 +83,10 @@ def drain_while_a_cluster_is_dead(lab: Lab, dead: str) -> list[Effect]:
 
 
 def drain_one_after_the_other(lab: Lab) -> Effect:
-    """Drain all clusters while the control plane is down. Each drain begins as soon as the one before has ended."""
+    """Drain all data planes in turn while the control plane is down, and return what the clients noticed.
+
+    Each drain begins as soon as the one before has ended. Fails if an acknowledged row is lost.
+    """
     await_leader(lab)
     since = time.time()
     with inject_faults(lab, CONTROL_PLANE_DOWN):
@@ -86,7 +98,10 @@ def drain_one_after_the_other(lab: Lab) -> Effect:
 
 
 def drain_all_at_once(lab: Lab) -> Effect:
-    """Drain all clusters at the same moment, while the control plane is down."""
+    """Drain all data planes at once while the control plane is down, and return what the clients noticed.
+
+    Fails if an acknowledged row is lost.
+    """
     await_leader(lab)
     since = time.time()
     with inject_faults(lab, CONTROL_PLANE_DOWN):
@@ -98,7 +113,10 @@ def drain_all_at_once(lab: Lab) -> Effect:
 
 
 def evict_primary_while_a_replica_is_away(lab: Lab) -> None:
-    """Check that a Pod which is Terminating is reached by new connections from other clusters, until its turn comes."""
+    """Check that an evicted primary takes new connections from other clusters until its turn comes.
+
+    One replica is evicted first, and its node is cordoned, so that the primary's Pod stays ``Terminating``.
+    """
     leader = await_leader(lab)
     away, staying = sorted(MEMBERS.keys() - {leader})
     primary, replica = (list_members(context)[1] for context in (leader, away))
@@ -107,7 +125,7 @@ def evict_primary_while_a_replica_is_away(lab: Lab) -> None:
         evict(lab, replica)
         await_new_pod(lab, replica, uids[replica])
         evict(lab, primary)
-        time.sleep(15)  # in which Cilium, kube-proxy and MetalLB learn of the eviction
+        time.sleep(15)  # Cilium, kube-proxy and MetalLB learn of the eviction in this time
         query(lab, leader, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
         await_writes(lab, MEMBERS)
         assert list_keys(lab, staying) and read_uid(lab, primary) == uids[primary]
@@ -116,12 +134,15 @@ def evict_primary_while_a_replica_is_away(lab: Lab) -> None:
 
 
 class Night:
-    """Random events, after each of which writes must return by themselves. At most one cluster is lost at a time."""
+    """Cause random events in a lab, after each of which writes must return by themselves.
+
+    At most one data plane is lost at a time. ``effects`` has what the clients noticed of each event.
+    """
 
     def __init__(self, lab: Lab, seed: int) -> None:
         self._lab, self._random = lab, random.Random(seed)  # noqa: S311 - not for cryptography
-        self._lost = ""  # a data plane
-        self._returned = ""  # the one that was lost before
+        self._lost = ""  # the data plane that is lost now, if any
+        self._returned = ""  # the data plane that was lost before, and has returned
         self.effects: list[Effect] = []
 
     @property
@@ -129,26 +150,30 @@ class Night:
         return sorted(MEMBERS.keys() - {self._lost})
 
     def drain_a_cluster(self) -> None:
+        """Drain a random data plane that is not lost, and cordon its node meanwhile in half of the cases."""
         context = self._random.choice(self._alive)
         with cordoned(self._lab, context) if self._random.random() < 0.5 else nullcontext():
             drain(self._lab, context)
 
     def end_a_pod(self) -> None:
+        """Let the Pod of a random member of etcd or PostgreSQL fail, in a data plane that is not lost."""
         pod = self._random.choice(list_members(self._random.choice(self._alive)))
         if read_pod(self._lab, pod):
             end_pod(self._lab, pod)
-            time.sleep(5)  # in which the kubelet notices that
+            time.sleep(5)  # the kubelet notices the Pod's deadline in this time
 
     def restart_the_control_plane(self) -> None:
+        """Cut off the control plane, drain a data plane meanwhile, and then heal it and restart the operator."""
         faults.fail(self._lab, CONTROL_PLANE_DOWN, print)
         self.drain_a_cluster()
         faults.heal(self._lab, CONTROL_PLANE_DOWN.context, print)
         delete_operator_pods(self._lab)
 
     def _can_be_spared(self, context: str) -> bool:
-        """Check that the member which has returned is not being rewound from the one in this cluster.
+        """Return whether this cluster can be lost, because the returned member is not being rewound from it.
 
-        Only one member would have data after that. The story postgresql_elections shows the ways out of this state.
+        Otherwise only one member would have data after the loss. The story postgresql_elections shows the ways out of
+        that state.
         """
         if self._returned in ("", context):
             return True
@@ -158,6 +183,10 @@ class Night:
         return is_replica or self._returned in working
 
     def lose_a_cluster_or_get_it_back(self) -> None:
+        """Heal the lost data plane, or cut off a random data plane if none is lost.
+
+        Before a cluster is cut off, this waits until no member can depend on it for a rewind.
+        """
         if self._lost:
             faults.heal(self._lab, self._lost, print)
             self._returned, self._lost = self._lost, ""
@@ -167,7 +196,10 @@ class Night:
             faults.fail(self._lab, Fault(self._lost, "partition"), print)
 
     def run(self, minutes: float) -> None:
-        """Let events happen for this long. It ends with a cluster that is lost, so that the morning has work to do."""
+        """Cause random events for so many minutes, and wait after each event until writes have returned.
+
+        The night ends with a cluster that is lost, so that the morning has work to do.
+        """
         events = [self.drain_a_cluster, self.end_a_pod, self.restart_the_control_plane]
         events.append(self.lose_a_cluster_or_get_it_back)
         end = time.monotonic() + 60 * minutes
@@ -180,7 +212,10 @@ class Night:
 
 
 def follow_status(lab: Lab) -> str:
-    """Run the playbook that status names first, once and with its defaults. Return its name."""
+    """Run status, and then the first playbook that status advises, and return the name of that playbook.
+
+    The playbook runs once, with its defaults. Fails if status advises nothing, or if the playbook fails.
+    """
     advice = re.search(r"\b[Rr]un (failover|failback|repair|site)\b", run(lab, "playbooks/status.yml").output)
     assert advice, "status advises nothing"
     succeed(lab, advice[1])

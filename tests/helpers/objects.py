@@ -1,4 +1,4 @@
-"""Creates objects for the duration of a test."""
+"""Create Kubernetes objects for the duration of a test."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from helpers.kubeblocks import await_crds, make_client
 from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
 
-# Kubernetes creates them again as long as their namespace exists.
+# Kubernetes creates these objects again as long as their namespace exists.
 _IN_EACH_NAMESPACE = ("/serviceaccounts/default", "/configmaps/kube-root-ca.crt")
 _DISCOVERY = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"  # all groups in one response
 _RESOURCES: dict[str, list[dict[str, Any]]] = {}  # path of an API version → its resources, which rarely change
@@ -32,7 +32,11 @@ def create_objects(lab: Lab, context: str, *bodies: dict[str, Any]) -> Iterator[
 
 
 def write_objects(lab: Lab, context: str, *bodies: dict[str, Any]) -> None:
-    """Create or change objects. Not with kubectl, whose start costs as much as a hundred requests."""
+    """Create or change objects with server-side apply, and the Namespaces among them first.
+
+    Waits until each Namespace has its default ServiceAccount, and until each CRD is served. This does not use kubectl,
+    whose start costs as much as a hundred requests.
+    """
     client = make_client(lab, context)
     query = {"fieldManager": "tests", "force": "true"}  # the collection must not take their fields for its own
     for body in sorted(bodies, key=lambda body: body["kind"] != "Namespace"):
@@ -44,13 +48,13 @@ def write_objects(lab: Lab, context: str, *bodies: dict[str, Any]) -> None:
 
 
 def delete_objects(lab: Lab, context: str, *bodies: dict[str, Any]) -> None:
-    """Delete those that exist, and wait until they are gone."""
+    """Delete these objects if they exist, and wait until they are gone."""
     client = make_client(lab, context)
     delete_paths(client, *(_find_path(client, body) for body in bodies))
 
 
 def delete_paths(client: Client, *paths: str) -> None:
-    """Like ``delete_objects``."""
+    """Delete the objects at these paths of the API if they exist, and wait until they are gone."""
     deleted = [path for path in paths if client.delete(path, propagation="Background")]
     wait_until(lambda: not any(client.get(path) for path in deleted), f"{deleted} are gone")
 
@@ -73,26 +77,35 @@ def _list_resources(client: Client, root: str) -> list[dict[str, Any]]:
 
 
 def create_token(lab: Lab, context: str, namespace: str, account: str, seconds: int = 3600) -> str:
-    """A token of a ServiceAccount."""
+    """Request a token of a ServiceAccount that is valid for so many seconds, and return it."""
     path = f"/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token"
     request = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": {"expirationSeconds": seconds}}
     return str(make_client(lab, context).create(path, request)["status"]["token"])
 
 
 def await_default_account(client: Client, namespace: str) -> None:
-    """Pods cannot be created in a new namespace before Kubernetes has created it."""
+    """Wait until Kubernetes has created the ServiceAccount ``default`` in a namespace.
+
+    Pods cannot be created in a new namespace before that.
+    """
     wait_until(lambda: bool(client.get(f"/api/v1/namespaces/{namespace}/serviceaccounts/default")))
 
 
 def delete_namespace(lab: Lab, context: str, name: str) -> None:
-    """Delete a namespace with its objects, if it exists. Kubernetes' own controller would first wait for 5 seconds."""
+    """Delete a namespace with its objects if it exists, and wait until it is gone.
+
+    This function deletes the objects itself, because Kubernetes' own controller would first wait for 5 seconds.
+    """
     client, path = make_client(lab, context), f"/api/v1/namespaces/{name}"
     if client.get(path) is None:
         return
     collections = _list_collections(client, name)
 
     def delete_content() -> bool:
-        """Returns whether there were none. Asks again only for the kinds that it has found."""
+        """Delete the objects in the namespace, and return whether there were none.
+
+        The next call only asks for the kinds that this call has found.
+        """
         found = [
             f"{collection}/{body['metadata']['name']}"
             for collection in collections
@@ -105,15 +118,15 @@ def delete_namespace(lab: Lab, context: str, name: str) -> None:
         return not left
 
     wait_until(delete_content)
-    # Without its finalizer, the controller leaves it alone. Otherwise it could empty the next one with this name.
+    # The controller leaves a namespace without a finalizer alone. Otherwise it could empty the next one of this name.
     client.replace(f"{path}/finalize", {**client.get(path), "spec": {"finalizers": []}})
-    wait_until(lambda: client.delete(path) is None)  # the first request only marks it
+    wait_until(lambda: client.delete(path) is None)  # the first request only sets the deletion timestamp
     for each in _IN_EACH_NAMESPACE:
         client.delete(path + each)
 
 
 def _list_collections(client: Client, namespace: str) -> list[str]:
-    """The paths of all kinds of objects in a namespace."""
+    """Return the API paths of all kinds of objects in a namespace that can be listed and deleted."""
     return [
         f"{root}/{group['metadata'].get('name', '')}/{version['version']}".replace("//", "/")
         + f"/namespaces/{namespace}/{resource['resource']}"
@@ -127,7 +140,11 @@ def _list_collections(client: Client, namespace: str) -> list[str]:
 
 @contextmanager
 def create_node(lab: Lab, context: str, *, labels: dict[str, str] | None = None, **status: Any) -> Iterator[None]:
-    """Create a Node with the status that a kubelet would report."""
+    """Create the Node ``node`` with the status that a kubelet would report, and delete it after the block.
+
+    ``status`` can have ``address`` (the internal IP), ``pods`` (the CIDR of Pods), ``provider``, ``boot`` and
+    ``machine`` (the IDs of these names).
+    """
     spec = {"podCIDRs": [status["pods"]], "podCIDR": status["pods"]} if "pods" in status else {}
     spec |= {"providerID": status["provider"]} if "provider" in status else {}
     body = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node", "labels": labels or {}}, "spec": spec}

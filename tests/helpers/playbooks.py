@@ -1,4 +1,4 @@
-"""Runs playbooks and modules, and reads the audit logs of the API servers."""
+"""Run playbooks and modules, and read the audit logs of the API servers."""
 
 from __future__ import annotations
 
@@ -30,12 +30,16 @@ USER = "lab-admin"
 SITE = "playbooks/site.yml"
 # For a machine that runs several labs at once, where responses may be slow.
 LONG_TIMEOUTS = {"preflight_deadline": 180, "endpoints_deadline": 20, "kubeblocks_wait_timeout": 420}
-# While all clusters respond. One that deletes many Pods on a busy machine needs more than the default for a request.
+# Use this only while all clusters respond. On a busy machine, a cluster that deletes many Pods needs more than the
+# default time for a request.
 PATIENT: dict[str, Any] = {"kubeblocks_request_timeout": 60}
 
 
 def make_environment(**extra: str) -> dict[str, str]:
-    """The environment of ``make``, with the lab's helm and kubectl on the PATH."""
+    """Return the environment that ``make`` gives to Ansible, with the lab's helm and kubectl on the PATH.
+
+    ``extra`` has further environment variables.
+    """
     import sysconfig
 
     path = f"{BIN}:{tools()}:{os.environ['PATH']}"
@@ -52,7 +56,7 @@ def make_environment(**extra: str) -> dict[str, str]:
 
 @dataclass(frozen=True)
 class PlaybookResult:
-    """Exit code and output of a playbook."""
+    """Hold the exit code and the output of a playbook, with stderr after stdout."""
 
     code: int
     output: str
@@ -62,17 +66,20 @@ class PlaybookResult:
 
     @property
     def changed(self) -> dict[str, int]:
-        """Host → number of changed tasks."""
+        """Return the number of changed tasks for each host, from the recap in the output."""
         return {host: int(count) for host, count in re.findall(r"^(\S+)\s+: ok=.*?changed=(\d+)", self.output, re.M)}
 
     @property
     def joined_output(self) -> str:
-        """The output on one line, because Ansible wraps long lines."""
+        """Return the output on one line with single spaces, because Ansible wraps long lines."""
         return re.sub(r"\s+", " ", self.output)
 
 
 def make_command(lab: Lab, *words: str, inventory: Path | None = None, long_timeouts: bool = True) -> list[str]:
-    """``long_timeouts``: disable it to measure durations."""
+    """Return the command line of ansible-playbook with these arguments, by default for the lab's inventory.
+
+    The command sets ``LONG_TIMEOUTS`` for a busy machine. Turn ``long_timeouts`` off to measure durations.
+    """
     first = ("-e", json.dumps(LONG_TIMEOUTS)) if long_timeouts else ()  # the last value of a variable counts
     return [str(BIN / "ansible-playbook"), "-i", str(inventory or lab.inventory), *first, *words]
 
@@ -85,9 +92,10 @@ def run_playbook(
     timeout: float = 1800,
     **extra: str,
 ) -> PlaybookResult:
-    """Run ansible-playbook and return its result, also if it failed.
+    """Run ansible-playbook with these arguments, and return its result, also if it failed.
 
-    If the run or its test takes too long, this prints the output so far, which says what the playbook has waited for.
+    ``extra`` has further environment variables. Raises TimeoutExpired after ``timeout`` seconds. If the run or its test
+    takes too long, this prints the output so far, which says what the playbook has waited for.
     """
     command = make_command(lab, *words, inventory=inventory, long_timeouts=long_timeouts)
     environment = make_environment(**extra)
@@ -109,9 +117,10 @@ def _read_output(*files: IO[str]) -> str:
 
 
 def run_module(lab: Lab, name: str, arguments: dict[str, Any], *, plugin: str, check: bool = False) -> dict[str, Any]:
-    """The result of a task with this module. ``plugin``: run it as ``action`` plugin or as ``module``.
+    """Run one module of the collection as a task, and return its result, also if it fails.
 
-    ``direct`` is the same as ``action``, but without starting Ansible, which takes longer than most modules.
+    ``plugin`` says how the module runs: as an ``action`` plugin, as a ``module``, or ``direct``. ``direct`` is the same
+    as ``action``, but without starting Ansible, which takes longer than most modules. ``check`` turns on check mode.
     """
     if plugin == "direct":
         return call_module(name, arguments, check=check)
@@ -122,8 +131,10 @@ def run_module(lab: Lab, name: str, arguments: dict[str, Any], *, plugin: str, c
 def run_modules(
     lab: Lab, calls: Sequence[tuple[str, dict[str, Any]]], *, plugin: str | Sequence[str], check: bool = False
 ) -> list[dict[str, Any]]:
-    """The results of a playbook with one task for each module and its arguments, also if tasks fail. ``plugin``: one
-    for all tasks, or one for each."""
+    """Run a playbook with a task for each module and its arguments, and return the results, also of failures.
+
+    ``plugin`` is ``action`` or ``module``. It is either one value for all tasks, or a value for each task.
+    """
     plugins = [plugin] * len(calls) if isinstance(plugin, str) else plugin
     tasks = [
         {f"kubeblocks.multicluster.{name}": arguments, "ignore_errors": True}
@@ -152,12 +163,15 @@ def run_modules(
 
 
 def run_in_both_ways(lab: Lab, name: str, arguments: dict[str, Any]) -> list[dict[str, Any]]:
-    """The results of a module as action plugin and as module, with one start of Ansible."""
+    """Run a module as an action plugin and then as a module, in one start of Ansible, and return both results."""
     return run_modules(lab, [(name, arguments)] * 2, plugin=("action", "module"))
 
 
 def call_module(name: str, options: dict[str, Any], *, check: bool = False, log: Log = print) -> dict[str, Any]:
-    """The result of a module that runs in this process. ``log``: receives its messages.
+    """Run a module of the collection in this process, and return its result, also if it fails.
+
+    The options are validated and get their defaults, as in Ansible. ``check`` turns on check mode, and ``log`` receives
+    the module's messages.
 
     tests/stories/api/test_bodies.py runs all modules with Ansible, and compares the results.
     """
@@ -176,11 +190,15 @@ def call_module(name: str, options: dict[str, Any], *, check: bool = False, log:
 
 
 def get_control_plane_uid(lab: Lab) -> str:
-    """The UID that identifies the control plane."""
+    """Return the identity of the control plane, which is the UID of its namespace ``kube-system``."""
     return kubectl(lab, "control", "get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}")
 
 
 def kubectl(lab: Lab, context: str, *words: str, stdin: str | None = None) -> str:
+    """Run kubectl with these arguments against one cluster of the lab, and return its standard output.
+
+    Raises AssertionError if kubectl fails, and TimeoutExpired after 300 seconds.
+    """
     done = subprocess.run(
         [str(tools() / "kubectl"), "--kubeconfig", str(lab.kubeconfig), "--context", context, *words],
         capture_output=True,
@@ -194,7 +212,7 @@ def kubectl(lab: Lab, context: str, *words: str, stdin: str | None = None) -> st
 
 
 class AuditLog:
-    """The requests of a user since this object was created, from the audit logs of all API servers."""
+    """Read the requests that a user has made since this object was created, from the API servers' audit logs."""
 
     def __init__(self, lab: Lab, user: str = USER) -> None:
         self.lab = lab
@@ -203,7 +221,7 @@ class AuditLog:
 
     @staticmethod
     def _size(path: Path) -> int:
-        """Size of the complete lines. The last line may still be incomplete."""
+        """Return the bytes of the complete lines in a log, whose last line may still be incomplete."""
         if not path.exists():
             return 0
         with path.open("rb") as log:
@@ -211,6 +229,7 @@ class AuditLog:
             return start + log.read().rfind(b"\n") + 1
 
     def events(self, context: str) -> list[dict[str, Any]]:
+        """Return the user's audit events in this cluster since this object was created."""
         path = audit_log(self.lab.node(context))
         with path.open("rb") as log:
             log.seek(self._start[context])
@@ -219,7 +238,10 @@ class AuditLog:
         return [event for event in events if event["user"]["username"] == self.user]
 
     def writes(self) -> dict[str, list[str]]:
-        """Context → requests that wrote something. Access reviews, dry runs and exec do not count."""
+        """Return the user's requests that write something, for each context, as ``VERB URI``.
+
+        Access reviews, dry runs and exec do not count.
+        """
         return {
             node.name: [
                 f"{event['verb']} {event['requestURI']}" for event in self.events(node.name) if _persists(event)
@@ -228,6 +250,7 @@ class AuditLog:
         }
 
     def count(self, context: str) -> Counter[str]:
+        """Return how many requests of each verb the user has made in this cluster."""
         return Counter(event["verb"] for event in self.events(context))
 
 
@@ -241,7 +264,10 @@ def _persists(event: dict[str, Any]) -> bool:
 
 
 def copy_inventory(lab: Lab, folder: Path, change: Callable[[dict[str, Any]], None]) -> Path:
-    """A copy of the lab's inventory, modified by ``change``."""
+    """Write a copy of the lab's inventory into this folder, and return the folder.
+
+    ``change`` modifies the content of ``hosts.yml`` in place. ``group_vars`` is a symbolic link to that of the lab.
+    """
     hosts = yaml.safe_load((lab.inventory / "hosts.yml").read_text())
     change(hosts)
     (folder / "hosts.yml").write_text(yaml.safe_dump(hosts, sort_keys=False))
@@ -252,8 +278,11 @@ def copy_inventory(lab: Lab, folder: Path, change: Callable[[dict[str, Any]], No
 def split_kubeconfig(
     lab: Lab, folder: Path, users: Mapping[str, dict[str, Any]] | None = None, user_name: str = "", **settings: str
 ) -> str:
-    """A kubeconfig for each context, joined like KUBECONFIG. ``users``: context → its user, if not the lab's.
-    ``user_name``: of the user in each file, by default that of the context. ``settings``: of all clusters."""
+    """Write a kubeconfig for each context into this folder, and return their paths, joined as in KUBECONFIG.
+
+    ``users`` maps a context to its credentials, if they differ from the lab's. ``user_name`` is the name of the user in
+    each file, by default the name of the context. ``settings`` are added to the entries of all clusters.
+    """
     content = json.loads(lab.kubeconfig.read_text())
     paths = []
     for number, context in enumerate(content["contexts"]):
@@ -268,8 +297,10 @@ def split_kubeconfig(
 
 
 def write_kubeconfig(lab: Lab, node: str, context: str, path: Path, server: str = "") -> str:
-    """A kubeconfig that has only the context of this node, under another name. ``server``: another address. Returns its
-    path."""
+    """Write a kubeconfig that has only the context of ``node``, renamed to ``context``, and return its path.
+
+    ``server`` replaces the address of the API server.
+    """
     config = json.loads(lab.kubeconfig.read_text())
     (entry,) = (entry for entry in config["contexts"] if entry["name"] == node)
     if server:
@@ -282,8 +313,10 @@ def write_kubeconfig(lab: Lab, node: str, context: str, path: Path, server: str 
 def make_contexts(
     lab: Lab, *, kubeconfigs: dict[str, str] | None = None, servers: dict[str, str] | None = None
 ) -> list[dict[str, Any]]:
-    """The lab's contexts in the format of the filter ``contexts``. ``kubeconfigs`` and ``servers``: values that differ
-    for some contexts."""
+    """Return the lab's contexts in the format of the filter ``contexts``, with the control plane first.
+
+    ``kubeconfigs`` and ``servers`` map some contexts to another kubeconfig, or to a value for their field ``server``.
+    """
     return [
         {
             "name": node.name,
@@ -297,8 +330,11 @@ def make_contexts(
 
 
 def move_into_databases(options: Mapping[str, Any]) -> dict[str, Any]:
-    """For options of preflight_info: those of a database, such as ``placement``, go into each entry of ``databases``.
-    By default that is one etcd."""
+    """Return these options of preflight_info with the options of a database moved into ``databases``.
+
+    An option such as ``placement``, or its default, goes into each entry of ``databases`` that does not set it. By
+    default, ``databases`` has one etcd.
+    """
     defaults = {"engine": "etcd", "etcd": "", "placement": [], "replicas": 3, "resources": {}, "storage_class": ""}
     defaults |= {"peer_exposure": "mesh", "peer_clouds": [], "peer_scope": "internal", "peer_annotations": {}}
     defaults |= {"tls": False}
@@ -308,7 +344,10 @@ def move_into_databases(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def make_preflight_options(contexts: list[dict[str, Any]], **changed: Any) -> dict[str, Any]:
-    """The options of the module preflight_info that its role sets, without charts. See also ``move_into_databases``."""
+    """Return the options of the module preflight_info as its role sets them, but without charts.
+
+    ``changed`` overrides options. Those of a database are moved as ``move_into_databases`` describes.
+    """
     return {
         "contexts": contexts,
         "operator_namespace": "kb-system",

@@ -1,4 +1,4 @@
-"""A PostgreSQL in a lab, and clients in each cluster that record every acknowledged row."""
+"""Manage the PostgreSQL of a lab, and writers in each cluster that log every acknowledged row."""
 
 from __future__ import annotations
 
@@ -27,10 +27,12 @@ MEMBERS = {f"k8s-{number + 1}": f"db-postgresql-{number}" for number in range(3)
 
 
 def run_in_postgresql(lab: Lab, context: str, *command: str) -> str:
+    """Run a command in the PostgreSQL member of this cluster, and return its output, or fail if it fails."""
     return kubectl(lab, context, "exec", "-n", NAMESPACE, MEMBERS[context], "--", *command)
 
 
 def query(lab: Lab, context: str, statement: str) -> str:
+    """Run SQL with psql in the member of this cluster, and return the rows as unaligned text without headers."""
     return run_in_postgresql(lab, context, "psql", "-XAtc", statement).strip()
 
 
@@ -43,12 +45,19 @@ def call_for(
     log: Log = print,
     **options: Any,
 ) -> dict[str, Any]:
+    """Run a module in this process for one database of the lab, and return its result, also if it fails.
+
+    The module gets the lab's contexts, the namespace and name in ``database``, and ``options``.
+    """
     access = {"context": "control", "kubeconfig": str(lab.kubeconfig), "contexts": make_contexts(lab)}
     return call_module(module, {**access, **database, **options}, check=check, log=log)
 
 
 def add_postgresql(lab: Lab, **variables: Any) -> None:
-    """To the lab's inventory, with load balancers for its clients."""
+    """Put the PostgreSQL ``db`` into the lab's inventory, with load balancers for its clients.
+
+    ``variables`` override these defaults. What earlier calls and ``set_options`` have written is replaced.
+    """
     balancers = {
         "load_balancer_addresses": "{{ lab_pool | default([]) }}",
         "postgresql_client_exposure": "load_balancer",
@@ -57,7 +66,10 @@ def add_postgresql(lab: Lab, **variables: Any) -> None:
 
 
 def set_options(lab: Lab, **options: Any) -> None:
-    """Change the PostgreSQL of that inventory. They are named as in the module."""
+    """Change options of the PostgreSQL in the lab's inventory, without running anything.
+
+    The options are named as in the module, without the prefix ``postgresql_``.
+    """
     path = lab.inventory / "group_vars/all/postgresql.yml"
     path.write_text(
         json.dumps(json.loads(path.read_text()) | {f"postgresql_{name}": each for name, each in options.items()})
@@ -65,14 +77,18 @@ def set_options(lab: Lab, **options: Any) -> None:
 
 
 def read_options(lab: Lab) -> dict[str, Any]:
-    """Return the options of the PostgreSQL in that inventory, named as in the module."""
+    """Return the options of the PostgreSQL in the lab's inventory, without the prefix ``postgresql_``."""
     variables = json.loads((lab.inventory / "group_vars/all/postgresql.yml").read_text())
     prefix = "postgresql_"
     return {name.removeprefix(prefix): value for name, value in variables.items() if name.startswith(prefix)}
 
 
 def apply_postgresql(lab: Lab, **changed: Any) -> dict[str, Any]:
-    """What site does with that inventory, without the time that Ansible takes."""
+    """Apply the PostgreSQL of the lab's inventory as site does, and return the result of postgresql_cluster.
+
+    The module runs in this process, which saves the time that Ansible takes. ``changed`` overrides its options. The
+    result is also returned if the module fails.
+    """
     defaults = yaml.safe_load((ROOT / "roles/postgresql/defaults/main.yml").read_text())
     variables = json.loads((lab.inventory / "group_vars/all/postgresql.yml").read_text())
     options = {"etcd": "etcd/etcd"} | {
@@ -86,6 +102,7 @@ def apply_postgresql(lab: Lab, **changed: Any) -> dict[str, Any]:
 
 
 def read_status(lab: Lab, database: Mapping[str, str] = DATABASE) -> dict[str, Any]:
+    """Return the ``status_report`` of the module status_info for this database and ``etcd/etcd``."""
     return dict(
         call_module("status_info", {"contexts": make_contexts(lab), **database, "others": ["etcd/etcd"]})[
             "status_report"
@@ -94,17 +111,26 @@ def read_status(lab: Lab, database: Mapping[str, str] = DATABASE) -> dict[str, A
 
 
 def signal_member(lab: Lab, context: str, signal: str) -> None:
-    """To the guard, Patroni and PostgreSQL: all processes of this container but its first."""
+    """Send a signal, such as ``STOP``, to the guard, Patroni and PostgreSQL of the member in this cluster.
+
+    The signal goes to all processes of the container except its first.
+    """
     run_in_postgresql(lab, context, "bash", "-c", f"kill -s {signal} -- -1")
 
 
 def delete_volume(lab: Lab, context: str, *words: str) -> None:
-    """Of the member in this cluster, with its Pod. ``words``: more objects, or options of kubectl."""
+    """Delete the claim and the Pod of the PostgreSQL member in this cluster.
+
+    ``words`` are further objects to delete, or options of kubectl.
+    """
     kubectl(lab, context, "delete", "-n", NAMESPACE, f"pvc/data-{MEMBERS[context]}", f"pod/{MEMBERS[context]}", *words)
 
 
 def enable_authentication(lab: Lab) -> None:
-    """In etcd. The Secret root in the control plane has its user."""
+    """Turn on authentication in the lab's etcd, with the user ``root``.
+
+    The name and the password of that user are put into the Secret ``etcd/root`` in the control plane.
+    """
     script = "etcdctl user add root:of-root && etcdctl user grant-role root root && etcdctl auth enable"
     run_in_member(lab, "k8s-1", "etcd-etcd-0", "bash", "-c", script)
     kubectl(
@@ -122,7 +148,11 @@ def enable_authentication(lab: Lab) -> None:
 
 
 def await_no_postgresql(lab: Lab, contexts: Collection[str] = ()) -> None:
-    """Its namespace is empty, and nothing else has its name, nor in etcd."""
+    """Wait until no object of the PostgreSQL is left in these clusters, and check that etcd has no remains.
+
+    The namespace of the PostgreSQL must be empty, and no other object may have its name. By default, all clusters are
+    searched. The etcd must have authentication, no keys below ``/``, and no user or role but ``root``.
+    """
     pattern = re.compile(r"postgresql/(?!default$|kube-root-ca)|patroni|-postgresql")
     wait_for(lambda: [each for each in list_everything(lab, contexts) if pattern.search(each)], lambda left: not left)
     commands = (("get", "/", "--prefix"), ("user", "list"), ("role", "list"))
@@ -131,7 +161,7 @@ def await_no_postgresql(lab: Lab, contexts: Collection[str] = ()) -> None:
 
 
 def await_leader(lab: Lab, database: Mapping[str, str] = DATABASE) -> str:
-    """Its context, when all members work."""
+    """Wait until all members of a database work, and return the context of its leader."""
     options = {"contexts": make_contexts(lab), **database}
     members = wait_for(lambda: call_module("database_members_info", options), lambda result: result["healthy"])[
         "members"
@@ -141,6 +171,10 @@ def await_leader(lab: Lab, database: Mapping[str, str] = DATABASE) -> str:
 
 
 def move_leader(lab: Lab, context: str, database: Mapping[str, str] = DATABASE, **options: Any) -> None:
+    """Move the leader of a database to this cluster with the module database_leader.
+
+    Waits until all members work, before and after the move. Fails if the leader is not in this cluster then.
+    """
     await_leader(lab, database)
     moved = call_for(lab, "database_leader", database, avoid=[*MEMBERS.keys() - {context}], **options)
     assert moved.get("leader_context") == context, moved
@@ -148,8 +182,11 @@ def move_leader(lab: Lab, context: str, database: Mapping[str, str] = DATABASE, 
 
 
 def start_writers(lab: Lab, pause: float = 0.5) -> None:
-    """``pause``: seconds between two rows of each. A short one takes processor time from the clusters. Earlier
-    writers are deleted, with their records."""
+    """Create the writers' table, start a writer in each data plane, and wait until all of them write.
+
+    ``pause`` is the seconds between two rows of each writer. A short pause takes processor time from the clusters.
+    Earlier writers are deleted, with their logs of acknowledged rows.
+    """
     stop_writers(lab)
     query(lab, await_leader(lab), written_rows.CREATE_TABLE)
     for context, pod in MEMBERS.items():
@@ -160,32 +197,45 @@ def start_writers(lab: Lab, pause: float = 0.5) -> None:
 
 
 def stop_writers(lab: Lab) -> None:
+    """Delete the writer's Pod in each data plane, and with it the log of its acknowledged rows."""
     for context in MEMBERS:
         kubectl(lab, context, "delete", "-n", NAMESPACE, "pod/writer", "--ignore-not-found")
 
 
 def read_rows(lab: Lab, contexts: Iterable[str] = MEMBERS, last: int = -1) -> list[written_rows.Row]:
+    """Return the acknowledged rows that the writers in these clusters have logged.
+
+    ``last`` is the number of lines to read at the end of each log, or -1 for all lines.
+    """
     logs = {context: kubectl(lab, context, "logs", "-n", NAMESPACE, "writer", f"--tail={last}") for context in contexts}
     return [row for context, log in logs.items() for row in written_rows.parse_rows(context, log)]
 
 
 def await_writes(lab: Lab, contexts: Collection[str]) -> None:
-    """Until both addresses of each of these clusters acknowledge a new row."""
+    """Wait until the ports 5432 and 6432 acknowledge a new row in each of these clusters."""
     since = time.time()
     wait_until(lambda: written_rows.have_written(read_rows(lab, contexts, 30), contexts, since))
 
 
 def list_keys(lab: Lab, context: str = "k8s-1") -> str:
-    """Of the primary, as the client in this cluster reaches it. The other members need not work."""
+    """Return the keys in the writers' table, one in each line, as the writer in this cluster reads them.
+
+    The query goes through the proxy to the primary. The other members need not work.
+    """
     command = ("psql", f"postgresql://postgres@{LOCAL}/postgres", "-XAtc", written_rows.LIST_KEYS)
     return kubectl(lab, context, "exec", "-n", NAMESPACE, "writer", "--", *command)
 
 
 def find_lost_rows(lab: Lab, rows: Sequence[written_rows.Row], context: str = "k8s-1") -> set[str]:
+    """Return the keys of these rows that the primary lacks, as read through the proxy in this cluster."""
     return written_rows.find_missing_rows(rows, list_keys(lab, context))
 
 
 def check_rows(lab: Lab) -> None:
+    """Check that the primary has every acknowledged row, and that there were never two primaries.
+
+    Waits until all members work. The writer of each data plane must have logged rows.
+    """
     rows = read_rows(lab)
     assert {row.context for row in rows} == {*MEMBERS}
     written_rows.check_written(rows, query(lab, await_leader(lab), written_rows.LIST_KEYS))

@@ -1,4 +1,4 @@
-"""Changes of a PostgreSQL in a lab, and what its clients notice of them."""
+"""Change a PostgreSQL in a lab, and measure what its clients notice of the changes."""
 
 from __future__ import annotations
 
@@ -43,9 +43,11 @@ from lab.settings import Lab
 
 @contextmanager
 def installed(lab: Lab, pause: float = 0.5, **options: Any) -> Iterator[Lab]:
-    """The lab with sized volumes, the image with 18.4, a PostgreSQL with these options, and its writers.
+    """Install a PostgreSQL with these options and start its writers, in a lab that is prepared for changes.
 
-    A PostgreSQL that the lab already has is deleted. The operator and etcd stay.
+    The lab gets the image with PostgreSQL 18.4, short pauses between restarts, and sized volumes during the block. A
+    PostgreSQL that the lab already has is deleted, while the operator and etcd stay. ``pause`` is the seconds between
+    two rows of each writer. Yields the lab.
     """
     OLDER_SERVER.install(print)
     for node in lab.nodes[1:]:
@@ -63,16 +65,17 @@ def installed(lab: Lab, pause: float = 0.5, **options: Any) -> Iterator[Lab]:
 
 
 def make_resources(memory: str) -> dict[str, Any]:
+    """Return the resources of a member with this memory limit, such as ``1Gi``, and with small requests."""
     return {"requests": {"cpu": 0.1, "memory": "256Mi"}, "limits": {"cpu": "2", "memory": memory}}
 
 
 @dataclass
 class Effect:
-    """``gap``: the longest time without a write. ``direct`` and ``pooled``: failed attempts on 5432 and 6432."""
+    """Describe what the writers have noticed of a change or a fault."""
 
-    gap: float = 0
-    direct: int = 0
-    pooled: int = 0
+    gap: float = 0  # the longest time without an acknowledged row, in seconds
+    direct: int = 0  # failed attempts on port 5432
+    pooled: int = 0  # failed attempts on port 6432
 
 
 def measure_effect(lab: Lab, contexts: Collection[str], since: float) -> Effect:
@@ -85,7 +88,11 @@ def measure_effect(lab: Lab, contexts: Collection[str], since: float) -> Effect:
 
 @contextmanager
 def watching(lab: Lab, contexts: Collection[str] = MEMBERS) -> Iterator[Effect]:
-    """What the clients in these clusters notice of the block. No row may be lost, and the next run changes nothing."""
+    """Measure what the writers in these clusters notice of the block.
+
+    The yielded ``Effect`` is filled in when the block has ended. Fails if an acknowledged row is lost, or if applying
+    the PostgreSQL once more fails or changes something.
+    """
     effect, since = Effect(), time.time()
     yield effect
     await_writes(lab, MEMBERS)
@@ -97,7 +104,10 @@ def watching(lab: Lab, contexts: Collection[str] = MEMBERS) -> Iterator[Effect]:
 
 
 def change(lab: Lab, accept: Collection[str] = (), **options: Any) -> dict[str, Any]:
-    """In the inventory and in the clusters."""
+    """Change options of the PostgreSQL in the inventory, apply them, and return the result of the module.
+
+    Fails unless the module succeeds and reports a change.
+    """
     set_options(lab, **options)
     result = apply_postgresql(lab, accept=[*accept])
     assert not result.get("failed") and result["changed"], result
@@ -105,7 +115,10 @@ def change(lab: Lab, accept: Collection[str] = (), **options: Any) -> dict[str, 
 
 
 def kill_site(lab: Lab, *patterns: str, accept: Collection[str] = (), tag: str = "postgresql") -> None:
-    """When it has printed a line for each pattern, in this order."""
+    """Run site with this tag, and kill it when it has printed a line for each pattern, in this order.
+
+    Raises AssertionError if site ends before that.
+    """
     command = make_command(lab, SITE, "--tags", tag, "-e", f'{{"kubeblocks_accept": {[*accept]}}}')
     remaining, lines = list(patterns), []
     environment = make_environment(PYTHONUNBUFFERED="1")
@@ -120,7 +133,11 @@ def kill_site(lab: Lab, *patterns: str, accept: Collection[str] = (), tag: str =
 
 
 def lose_cluster_during_site(lab: Lab, lost: str, *patterns: str, accept: Collection[str] = ()) -> str:
-    """It is cut off after a line for each pattern, marked, and taken back. Returns the error of site."""
+    """Lose a cluster while the PostgreSQL is being applied, and return the error with which the module stops.
+
+    The cluster ``lost`` is cut off when the module has printed a line for each pattern. Then failover marks the
+    cluster, the fault is healed, and failback removes the mark.
+    """
     with ExitStack() as faults:
         pending = list(patterns)
 
@@ -143,7 +160,10 @@ def lose_cluster_during_site(lab: Lab, lost: str, *patterns: str, accept: Collec
 
 
 def replace_control_plane(lab: Lab, accept: Collection[str] = (), prepare: Callable[[], object] = bool) -> None:
-    """``prepare``: gets the new cluster ready."""
+    """Replace the control plane by an empty cluster, and run the playbook replace_control_plane.
+
+    ``prepare`` is called before the playbook, to get the new cluster ready. Fails unless the playbook succeeds.
+    """
     lost = get_control_plane_uid(lab)
     fail(lab, Fault("control", "rebuild"), print)
     prepare()
@@ -151,7 +171,7 @@ def replace_control_plane(lab: Lab, accept: Collection[str] = (), prepare: Calla
 
 
 def read_uids(lab: Lab, kind: str = "pods") -> dict[str, str]:
-    """By context, of the members' Pods or persistentvolumeclaims."""
+    """Return the UIDs of the members' ``pods`` or ``persistentvolumeclaims``, by context."""
     prefix = "" if kind == "pods" else "data-"
     return {
         name: get_object(lab, kind, prefix + pod, NAMESPACE, name)["metadata"]["uid"] for name, pod in MEMBERS.items()
@@ -159,6 +179,6 @@ def read_uids(lab: Lab, kind: str = "pods") -> dict[str, str]:
 
 
 def read_sizes(lab: Lab) -> set[float]:
-    """Of the volumes in GiB, as df shows them in the Pods."""
+    """Return the distinct sizes of the members' volumes in GiB, as ``df`` shows them in the Pods."""
     outputs = [run_in_postgresql(lab, context, "df", "-Pk", "/home/postgres/pgdata") for context in MEMBERS]
     return {int(output.splitlines()[-1].split()[1]) / 2**20 for output in outputs}

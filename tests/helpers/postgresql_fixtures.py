@@ -1,4 +1,4 @@
-"""A PostgreSQL whose programs run as plain processes."""
+"""Provide fixtures with a PostgreSQL whose programs run as plain processes."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
 
 @pytest.fixture
 def quiet_machine(kept_postgresql: tuple[ExitStack, list[LocalPostgreSQL]]) -> Iterator[None]:
-    """The writers of the kept PostgreSQL pause, so that they take no processor time from another one."""
+    """Pause the writers of the kept PostgreSQL, so that they take no processor time from another PostgreSQL."""
     with ExitStack() as stack:
         for each in kept_postgresql[1]:
             stack.enter_context(without_writers(each))
@@ -24,14 +24,14 @@ def quiet_machine(kept_postgresql: tuple[ExitStack, list[LocalPostgreSQL]]) -> I
 
 @pytest.fixture
 def unstarted(tmp_path: Path, quiet_machine: None) -> Iterator[LocalPostgreSQL]:
-    """A new one. Only its etcd runs."""
+    """Provide a new PostgreSQL of which only the coordinator runs."""
     with make_postgresql(tmp_path) as made:
         yield made
 
 
 @pytest.fixture
 def on_disks(tmp_path: Path, quiet_machine: None) -> Iterator[LocalPostgreSQL]:
-    """A new one that works, with volumes that can hang and lose power."""
+    """Provide a new PostgreSQL that works, with volumes that can hang and lose power."""
     with make_postgresql(tmp_path, storage_class=DEVICE) as made:
         made.start()
         yield made
@@ -39,6 +39,11 @@ def on_disks(tmp_path: Path, quiet_machine: None) -> Iterator[LocalPostgreSQL]:
 
 @pytest.fixture(scope="session")
 def kept_postgresql() -> Iterator[tuple[ExitStack, list[LocalPostgreSQL]]]:
+    """Hold the PostgreSQL that the fixture ``database`` keeps between tests.
+
+    The value is an ExitStack that stops this PostgreSQL, and a list. The list has the PostgreSQL while it is ready for
+    the next test, and is empty otherwise.
+    """
     with ExitStack() as stack:
         yield stack, []
 
@@ -49,9 +54,10 @@ def database(
     tmp_path_factory: pytest.TempPathFactory,
     request: pytest.FixtureRequest,
 ) -> Iterator[LocalPostgreSQL]:
-    """All its members and those of its etcd work, and all writers write.
+    """Provide a PostgreSQL whose members and coordinator work, and whose writers all write.
 
-    A start takes as long as a test, so the next test gets the same one, unless this test has failed.
+    A start takes as long as a test, so the next test gets the same PostgreSQL, unless this test has failed. After a
+    test that has passed, the PostgreSQL must work again, and its coordinator must have no keys but Patroni's.
     """
     stack, kept = kept_postgresql
     if not kept:
@@ -71,6 +77,9 @@ def database(
 
 
 def _list_other_keys(database: LocalPostgreSQL) -> list[str]:
-    """Return the keys in its etcd that are not Patroni's. A serializable read also works during an election."""
+    """Return the keys in the coordinator that are not Patroni's.
+
+    The read is serializable, so that it also works during an election.
+    """
     keys = database.etcd.pods[0].etcdctl("get", "", "--prefix", "--keys-only", "--consistency=s").split()
     return [key for key in keys if not key.startswith(database.setup.prefix)]

@@ -1,6 +1,7 @@
-"""Runs in a Pod: inserts rows through each of the given addresses, and prints those that were acknowledged.
+"""Insert rows through each of the given addresses, and print the rows that were acknowledged.
 
-Arguments: the seconds between two rows, and the addresses. Through IMPATIENT, it cancels what takes two seconds.
+This program runs in a Pod. The arguments are the seconds between two rows, and the addresses. Through the address
+``IMPATIENT``, the program cancels each statement that takes two seconds.
 """
 
 from __future__ import annotations
@@ -23,12 +24,16 @@ RETURNING left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), host(inet_serve
 
 
 def cancel(connection: Any) -> None:
-    with suppress(psycopg2.Error):  # the proxy does not let it through
+    """Ask the server to cancel the statement of this connection, and ignore an error."""
+    with suppress(psycopg2.Error):  # the proxy does not let the request to cancel through
         connection.cancel()
 
 
 def insert(connection: Any, key: str, *, has_timeout: bool) -> Any:
-    """Return the timeline and the address of the server."""
+    """Insert a row with this key, and return the timeline and the address of the server.
+
+    With ``has_timeout``, the statement is cancelled after two seconds.
+    """
     connection.notices.clear()
     cursor, timer = connection.cursor(), threading.Timer(2, cancel, [connection])
     if has_timeout:
@@ -41,6 +46,11 @@ def insert(connection: Any, key: str, *, has_timeout: bool) -> Any:
 
 
 def write(address: str, pause: float) -> None:
+    """Insert rows through this address for six hours, and print each acknowledged row as a line of JSON.
+
+    ``pause`` is the seconds between two rows, and ``written_rows.parse_rows`` reads the output. If the server reports
+    success after the wait for a replica was cancelled, the line begins with ``CANCELLED:`` instead.
+    """
     end, connection, failures = time.time() + SECONDS, None, 0
     while time.time() < end:
         key, began = uuid.uuid4().hex, time.time()
@@ -65,7 +75,7 @@ def write(address: str, pause: float) -> None:
 
 
 if __name__ == "__main__":
-    # In a process of its own, because psycopg2 stops all threads while it cancels.
+    # The impatient client has a process of its own, because psycopg2 stops all threads while it cancels.
     if IMPATIENT in sys.argv and not os.fork():
         write(IMPATIENT, float(sys.argv[1]))
         sys.exit()

@@ -1,4 +1,4 @@
-"""Runs the module preflight_info on a lab, and prepares the lab so that it has findings."""
+"""Run the module preflight_info on a lab, and prepare the lab so that it has findings."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from helpers.rbac import LAB_CHARTS, await_authorizer
 from lab.settings import Lab
 
 DATA_PLANES = ("k8s-1", "k8s-2", "k8s-3")
-# On every healthy lab of API servers.
+# The id and the severity of the findings that every healthy lab of API servers has.
 COMMON_FINDINGS = {
     ("storage.default_class", "warn"),
     ("failure_domain.subnet", "info"),
@@ -27,26 +27,30 @@ COMMON_FINDINGS = {
 }
 
 
-# Changes a lab until the stack is closed, and returns options of the module. The path is an empty folder.
+# A function that changes a lab until the stack is closed, and returns options of the module. The path is an empty
+# folder.
 Setup = Callable[[Lab, ExitStack, Path], dict[str, Any]]
 
 
 def make_options(lab: Lab, **changed: Any) -> dict[str, Any]:
-    """The options of the module for the lab's contexts."""
+    """Return the options of preflight_info for the lab's contexts and charts, with these options changed.
+
+    ``changed`` can also have ``kubeconfig`` and ``servers``, which map some contexts to other values.
+    """
     contexts = make_contexts(lab, kubeconfigs=changed.pop("kubeconfig", None), servers=changed.pop("servers", None))
     defaults = {"placement": list(DATA_PLANES), "storage_class": "standard", "charts": LAB_CHARTS}
     return make_preflight_options(changed.pop("contexts", contexts), **(defaults | changed))
 
 
 def get_findings(options: dict[str, Any]) -> list[dict[str, Any]]:
-    """The findings of the module, also if it fails."""
+    """Run preflight_info with these options in this process, and return its findings, also if it fails."""
     result = execute(_preflight.run, Module(options))
     findings: list[dict[str, Any]] = result["preflight_report"]["findings"]
     return findings
 
 
 def summarize_findings(findings: list[dict[str, Any]]) -> set[tuple[str, str, str]]:
-    """Id, context and severity of the findings that a healthy lab does not have."""
+    """Return the id, the context and the severity of those findings that a healthy lab does not have."""
     return {
         (finding["id"], finding["context"], finding["severity"])
         for finding in findings
@@ -55,23 +59,34 @@ def summarize_findings(findings: list[dict[str, Any]]) -> set[tuple[str, str, st
 
 
 def provoke_findings(lab: Lab, folder: Path, prepare: Setup) -> set[tuple[str, str, str]]:
-    """The summary of the findings on a lab that ``prepare`` has changed."""
+    """Change a lab with ``prepare``, run preflight_info, and undo the change.
+
+    Returns the id, the context and the severity of the findings that a healthy lab does not have. ``folder`` is an
+    empty folder for ``prepare``.
+    """
     with ExitStack() as stack:
         return summarize_findings(get_findings(make_options(lab, **prepare(lab, stack, folder))))
 
 
 def make_namespace(name: str, labels: Mapping[str, str] | None = None) -> dict[str, Any]:
+    """Return the manifest of a Namespace with this name and these labels."""
     return {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": dict(labels or {})}}
 
 
 def await_full_access(lab: Lab, context: str, account: Mapping[str, str]) -> None:
-    """Wait until a ServiceAccount may do everything. ``account``: its ``name`` and ``namespace``."""
+    """Wait until the API server allows a ServiceAccount to do everything.
+
+    ``account`` has the ``name`` and the ``namespace`` of the ServiceAccount.
+    """
     everything = {"resourceAttributes": {"verb": "*", "group": "*", "resource": "*"}}
     await_authorizer(make_client(lab, context), account["namespace"], account["name"], everything, allowed=True)
 
 
 def apply_objects(context: str, *bodies: dict[str, Any], **changed: Any) -> Setup:
-    """Create objects in a context. ``changed``: options of the module."""
+    """Return a function for ``provoke_findings`` that creates these objects in one cluster.
+
+    ``changed`` has the options of preflight_info that the function returns.
+    """
 
     def enter(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
         stack.enter_context(create_objects(lab, context, *bodies))
@@ -81,7 +96,10 @@ def apply_objects(context: str, *bodies: dict[str, Any], **changed: Any) -> Setu
 
 
 def apply_to_data_planes(*bodies: dict[str, Any], **changed: Any) -> Setup:
-    """Create objects in every data plane. ``changed``: options of the module."""
+    """Return a function for ``provoke_findings`` that creates these objects in every data plane.
+
+    ``changed`` has the options of preflight_info that the function returns.
+    """
 
     def enter(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
         for context in DATA_PLANES:
@@ -92,7 +110,11 @@ def apply_to_data_planes(*bodies: dict[str, Any], **changed: Any) -> Setup:
 
 
 def create_operator(contexts: str, disabled: str = "", marks: str = "{}") -> Setup:
-    """A Deployment of the operator with these contexts. ``disabled``: marked ones. ``marks``: their record."""
+    """Return a function for ``provoke_findings`` that creates a Deployment of the operator, without Pods.
+
+    ``contexts`` and ``disabled`` are the operator's contexts and the marked ones, each separated by commas. ``marks``
+    is the JSON for the record of marks, which is created too.
+    """
     words = [f"--multi-cluster-contexts={contexts}", f"--multi-cluster-contexts-disabled={disabled}"]
     labels = {"app": "kubeblocks"}
     metadata = {"namespace": "kb-system", "name": "kubeblocks-multicluster-marks"}
@@ -124,7 +146,7 @@ def create_operator(contexts: str, disabled: str = "", marks: str = "{}") -> Set
 
 @contextmanager
 def create_storage_classes(lab: Lab) -> Iterator[None]:
-    """A StorageClass on every data plane, so that preflight has no findings."""
+    """Give each data plane the StorageClass ``standard`` during the block, so that preflight has no findings."""
     body: dict[str, Any] = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "standard"}}
     with ExitStack() as stack:
         for context in DATA_PLANES:
@@ -138,7 +160,10 @@ def _make_refusal(findings: list[str]) -> str:
 
 
 def check_refusal(lab: Lab, expected: list[str], **changed: Any) -> None:
-    """Checks that the module fails with exactly these findings and writes nothing. ``changed``: its options."""
+    """Check that preflight_info fails with exactly the findings with these texts, and writes nothing.
+
+    ``changed`` has options of the module.
+    """
     audit = AuditLog(lab)
     defaults = {"placement": [], "storage_class": "", "accept": ["storage.default_class"]}
     result = call_module("preflight_info", make_options(lab, **(defaults | changed)))
@@ -148,7 +173,10 @@ def check_refusal(lab: Lab, expected: list[str], **changed: Any) -> None:
 
 
 def check_refusal_of_site(lab: Lab, expected: list[str], inventory: Path | None = None, **variables: Any) -> None:
-    """Like ``check_refusal``, with site.yml. It takes seconds, so use it only for what Ansible does itself."""
+    """Check that site is refused with exactly the findings with these texts, and writes nothing.
+
+    This takes seconds. Use ``check_refusal`` instead, except for what Ansible does itself.
+    """
     audit = AuditLog(lab)
     words = ("-e", json.dumps({"kubeblocks_accept": ["storage.default_class"], **variables}))
     result = run_playbook(lab, SITE, *words, inventory=inventory)

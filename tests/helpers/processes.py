@@ -1,4 +1,7 @@
-"""Kills a run of Ansible with all its processes. Killing the group is not enough: workers have their own sessions."""
+"""Kill a run of Ansible with all its processes.
+
+Killing the process group is not enough, because the workers have sessions of their own.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 
 
 def kill_tree(pid: int) -> None:
-    """Kill a process and its descendants. Each is stopped first, so that it cannot start others in the meantime."""
+    """Kill a process and all its descendants with SIGKILL.
+
+    Each process is stopped first, so that it cannot start others in the meantime.
+    """
     stopped: list[int] = []
     pending = [pid]
     while pending:
@@ -25,6 +31,7 @@ def kill_tree(pid: int) -> None:
 
 
 def list_children(pid: int) -> list[int]:
+    """Return the PIDs of the direct children of a process."""
     # PID (NAME) STATE PARENT: the name may contain parentheses and spaces.
     parents = {child: int(status.rpartition(")")[2].split()[1]) for child, status in read_processes("stat").items()}
     return [child for child, parent in parents.items() if parent == pid]

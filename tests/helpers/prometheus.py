@@ -1,4 +1,4 @@
-"""A real Prometheus in one cluster of a lab, with the files that site has written."""
+"""Run a real Prometheus in one cluster of a lab, with the files that site has written."""
 
 from __future__ import annotations
 
@@ -22,19 +22,22 @@ from lab.system import run
 WATCHED, _NAMESPACE = "k8s-1", "monitoring"
 _IMAGE = Image("lab/prometheus:1", lambda: busybox() | PROMETHEUS.list_files("bin/prometheus"), NOBODY)
 _OPERATOR = "github.com/prometheus-operator/prometheus-operator@v0.85.0"
-# As the page on monitoring says it.
+# This is the configuration that the page on monitoring gives.
 _CONFIGURATION = {"rule_files": ["rules.yml"], "scrape_config_files": ["scrape.yml"]}
 
 
 def import_exporter(lab: Lab) -> None:
-    """Its image, into the data planes."""
+    """Build the image of the exporter, and import it into the data planes."""
     EXPORTER.install(print)
     for node in lab.nodes[1:]:
         machine.import_images(node, build_image(EXPORTER_IMAGE, print))
 
 
 def install_crds(lab: Lab, context: str) -> None:
-    """Those of the Prometheus Operator, which does not run."""
+    """Install the Prometheus Operator's CRDs for PodMonitors and PrometheusRules in one cluster.
+
+    The Prometheus Operator itself does not run. The CRDs come from its Go module.
+    """
     found = run([go(), "mod", "download", "-json", _OPERATOR], what="download the CRDs", cwd=Path("/"))
     folder = Path(json.loads(found.stdout)["Dir"], "example/prometheus-operator-crd")
     for name in ("podmonitors", "prometheusrules"):
@@ -43,7 +46,11 @@ def install_crds(lab: Lab, context: str) -> None:
 
 
 def start(lab: Lab, folder: Path) -> None:
-    """It may list Pods, and has no other right and no secret."""
+    """Start Prometheus in the cluster ``WATCHED``, and wait until it is ready.
+
+    ``folder`` has the files ``rules.yml`` and ``scrape.yml`` of site. Prometheus may list and watch Pods, and has no
+    other permission and no secret.
+    """
     PROMETHEUS.install(print)
     machine.import_images(next(node for node in lab.nodes if node.name == WATCHED), build_image(_IMAGE, print))
     account, files = f"--serviceaccount={_NAMESPACE}:default", f"--from-file={folder}"
@@ -64,23 +71,27 @@ def start(lab: Lab, folder: Path) -> None:
 
 
 def ask(lab: Lab, query: str) -> list[tuple[dict[str, str], float]]:
-    """The labels and the value of each series."""
+    """Send an instant query to Prometheus, and return the labels and the value of each series."""
     url = f"http://127.0.0.1:9090/api/v1/query?{urlencode({'query': query})}"
     answer = json.loads(kubectl(lab, WATCHED, "exec", "-n", _NAMESPACE, "prometheus", "--", "wget", "-qO-", url))
     return [(each["metric"], float(each["value"][1])) for each in answer["data"]["result"]]
 
 
 def list_alerts(lab: Lab, query: str = "ALERTS") -> set[str]:
-    """By default also those that are pending."""
+    """Return the names of the alerts that this query finds, by default of all that are pending or firing."""
     return {labels["alertname"] for labels, _value in ask(lab, query)}
 
 
 def format_series(labels: Mapping[str, str]) -> str:
+    """Return these labels in the notation of Prometheus, such as ``{job="db", pod="db-0"}``."""
     return "{" + ", ".join(f"{name}={json.dumps(value)}" for name, value in labels.items()) + "}"
 
 
 def check_rules(folder: Path, test: Mapping[str, Any]) -> None:
-    """With promtool. ``test``: an entry of its list of tests."""
+    """Check the file ``rules.yml`` in this folder with ``promtool test rules``.
+
+    ``test`` is one entry of the list ``tests`` in a test file of promtool.
+    """
     PROMTOOL.install(print)
     content = json.dumps({"rule_files": [str(folder / "rules.yml")], "tests": [test]})
     command = [*PROMTOOL.make_command(), "test", "rules", "/dev/stdin"]

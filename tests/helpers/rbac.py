@@ -1,6 +1,6 @@
-"""Makes a user with exactly the documented permissions: RBAC objects, and a kubeconfig for a ServiceAccount.
+"""Make a user with exactly the documented permissions: RBAC objects, and a kubeconfig for a ServiceAccount.
 
-To prepare a whole lab for this user: python -m helpers.rbac LAB KUBECONFIG
+To prepare a whole lab for this user, run: python -m helpers.rbac LAB KUBECONFIG
 """
 
 from __future__ import annotations
@@ -40,8 +40,11 @@ _RBAC = "rbac.authorization.k8s.io"
 
 
 def await_authorizer(client: Client, namespace: str, account: str, request: dict[str, Any], *, allowed: bool) -> None:
-    """Wait until the authorizer of an API server has updated the permissions of a ServiceAccount. ``request``:
-    ``resourceAttributes``."""
+    """Wait until an API server allows this request to a ServiceAccount, or refuses it if ``allowed`` is false.
+
+    The authorizer learns of changed permissions with a delay. ``request`` has the key ``resourceAttributes`` of a
+    SubjectAccessReview.
+    """
     groups = ["system:authenticated", "system:serviceaccounts", f"system:serviceaccounts:{namespace}"]
     spec = {"user": f"system:serviceaccount:{namespace}:{account}", "groups": groups, **request}
     review = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview", "spec": spec}
@@ -52,7 +55,7 @@ def await_authorizer(client: Client, namespace: str, account: str, request: dict
 
 @cache
 def list_control_plane_permissions() -> list[Permission]:
-    """The permissions that the roles and the lab's charts need on the control plane."""
+    """Return the permissions that the collection's roles and the lab's charts need in the control plane."""
     rendered = render_charts(str(tools() / "helm"), LAB_CHARTS, "kb-system")
     assert rendered.problems == []
     return deduplicate(
@@ -61,13 +64,17 @@ def list_control_plane_permissions() -> list[Permission]:
 
 
 def list_data_plane_permissions(*, manage_access: bool = True) -> list[Permission]:
-    """The permissions that the roles need on a data plane that has all members."""
+    """Return the permissions that the collection's roles need in a data plane that has all members."""
     needed = get_data_plane_permissions(["etcd"], "kb-system", manage_access=manage_access)
     return sorted(needed + get_budget_permissions(["etcd"]))
 
 
 def make_roles(permissions: Iterable[Permission], subject: dict[str, str], name: str = USER) -> list[dict[str, Any]]:
-    """A ClusterRole and Roles with bindings that grant a ServiceAccount exactly these permissions."""
+    """Return a ClusterRole, Roles and their bindings, which grant a ServiceAccount exactly these permissions.
+
+    ``subject`` has the ``name`` and the ``namespace`` of the ServiceAccount. There is a Role for each of
+    ``NAMESPACES``, and permissions in other namespaces are left out.
+    """
     objects: list[dict[str, Any]] = []
     for namespace in ["", *NAMESPACES]:
         kind = "Role" if namespace else "ClusterRole"
@@ -87,7 +94,10 @@ def make_roles(permissions: Iterable[Permission], subject: dict[str, str], name:
 
 
 def make_rules(permissions: Iterable[Permission], namespace: str) -> list[dict[str, Any]]:
-    """One rule for each permission in a namespace. An empty namespace means the whole cluster."""
+    """Return an RBAC rule for each of the permissions that are in this namespace.
+
+    An empty namespace selects the permissions for the whole cluster.
+    """
     return [_make_rule(permission) for permission in permissions if permission.namespace == namespace]
 
 
@@ -98,7 +108,11 @@ def _make_rule(permission: Permission) -> dict[str, Any]:
 
 
 def prepare_user(lab: Lab, contexts: Iterable[str], path: Path) -> None:
-    """Create the namespaces, a ServiceAccount without permissions, and a kubeconfig with its tokens."""
+    """Create the namespaces and a ServiceAccount without permissions in these clusters, and a kubeconfig.
+
+    The kubeconfig is written to ``path``. For these contexts, it has tokens of the ServiceAccount that are valid for
+    two hours. Other contexts keep the lab's administrator.
+    """
     kubeconfig = json.loads(lab.kubeconfig.read_text())
     users = {user["name"]: user for user in kubeconfig["users"]}
     user_of = {context["name"]: context["context"]["user"] for context in kubeconfig["contexts"]}
@@ -112,11 +126,12 @@ def prepare_user(lab: Lab, contexts: Iterable[str], path: Path) -> None:
 
 
 def grant(lab: Lab, context: str, permissions: Iterable[Permission]) -> None:
-    """Give the user exactly these permissions."""
+    """Give the ServiceAccount of ``prepare_user`` exactly these permissions in one cluster."""
     write_objects(lab, context, *make_roles(list(permissions), {"name": USER, "namespace": "default"}))
 
 
 def main() -> None:
+    """Prepare the limited user in all clusters of the lab that the command line names, with its kubeconfig."""
     lab = load(sys.argv[1])
     assert lab is not None, f"lab {sys.argv[1]!r} does not exist"
     names = [node.name for node in lab.nodes]

@@ -1,4 +1,4 @@
-"""A real registry with a password, on this machine, for the nodes of a lab."""
+"""Run a real image registry with a password on this machine, for the nodes of a lab."""
 
 from __future__ import annotations
 
@@ -20,16 +20,17 @@ from lab.system import IMAGE_REGISTRY, install_packages, run
 
 PULL_NAME = "registry"
 _PORT, _USER, _PASSWORD = 5000, "tester", "of-the-registry"
-_BCRYPT = "$2y$05$abcdefghijklmnopqrstuuuAKnz7CAEWp9AUyodnTmSQNojTp07Ge"  # of that password
+_BCRYPT = "$2y$05$abcdefghijklmnopqrstuuuAKnz7CAEWp9AUyodnTmSQNojTp07Ge"  # the hash of _PASSWORD
 
 
 def get_address(lab: Lab) -> str:
+    """Return the address of the registry as ``HOST:PORT``."""
     return f"{lab.host_address}:{_PORT}"
 
 
 @contextmanager
 def serving_registry(lab: Lab, folder: Path) -> Iterator[None]:
-    """It is empty."""
+    """Run an empty registry in this folder until the block ends, and let the lab's nodes reach it over HTTP."""
     install_packages(IMAGE_REGISTRY)
     (folder / "users").write_text(f"{_USER}:{_BCRYPT}\n")
     settings = {"version": "0.1", "storage": {"filesystem": {"rootdirectory": str(folder)}}}
@@ -54,7 +55,10 @@ def _is_listening(lab: Lab) -> bool:
 
 
 def push_images(lab: Lab, images: Iterable[str]) -> None:
-    """The lab's own, which a data plane has under the name of another registry."""
+    """Push images of the lab to the registry, under these names, which begin with the registry's address.
+
+    The images come from the first data plane, which has them under the name of another registry.
+    """
     push = [*image_command(containerd_socket(lab.nodes[1])), "push", "--plain-http", f"--user={_USER}:{_PASSWORD}"]
     for image in images:
         run(
@@ -64,7 +68,7 @@ def push_images(lab: Lab, images: Iterable[str]) -> None:
 
 
 def create_pull_secret(lab: Lab, context: str, namespace: str) -> None:
-    """With its namespace."""
+    """Create a namespace in one cluster, and in it the pull Secret with the login for the registry."""
     login = {"auths": {get_address(lab): {"username": _USER, "password": _PASSWORD}}}
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": namespace, "name": PULL_NAME}}
     data = {"type": "kubernetes.io/dockerconfigjson", "stringData": {".dockerconfigjson": json.dumps(login)}}

@@ -1,4 +1,4 @@
-"""A real S3 store, with a private CA. Its objects are the files of a folder."""
+"""Run a real S3 store with a private CA, whose objects are the files of a folder."""
 
 from __future__ import annotations
 
@@ -24,7 +24,11 @@ KEY = "the key of all backups in these tests"
 
 
 class S3Store:
-    """``bucket``: the folder with the objects."""
+    """Run an S3 store with TLS at this address, with its files below ``folder``.
+
+    The constructor writes the certificates and ``key_file``, the file with the key of the backups. ``serving`` starts
+    the server. ``bucket`` is the folder with the objects.
+    """
 
     def __init__(self, folder: Path, address: str, port: int = 7070) -> None:
         self.folder, self.bucket, self._host = folder, folder / "objects" / BUCKET, f"{address}:{port}"
@@ -36,13 +40,17 @@ class S3Store:
 
     @property
     def options(self) -> dict[str, Any]:
-        """As backup_s3 has them."""
+        """Return the value of the variable ``backup_s3`` that leads to this store."""
         place = {"bucket": BUCKET, "prefix": "prod/", "endpoint_url": f"https://{self._host}", "region": "us-east-1"}
         return {**place, "ca_cert": str(self.folder / "ca.crt"), "addressing_style": "path", "secret": "default/s3"}
 
     @contextmanager
     def serving(self, enter: Sequence[str] = (), credentials: Mapping[str, str] = CREDENTIALS) -> Iterator[None]:
-        """``enter``: the start of a command in the network with its address."""
+        """Run the server of the store during the block, which begins when the server responds.
+
+        ``enter`` is the beginning of a command that runs in the network with the store's address. ``credentials`` has
+        the access key and then the secret key that the server accepts.
+        """
         tls = ["--cert", str(self.folder / "tls.crt"), "--key", str(self.folder / "tls.key")]
         command = [str(build(S3, print) / "versitygw"), "--port", self._host, *tls, "posix", str(self.bucket.parent)]
         variables = dict(zip(("ROOT_ACCESS_KEY", "ROOT_SECRET_KEY"), credentials.values(), strict=True))
@@ -62,7 +70,7 @@ class S3Store:
 
     @contextmanager
     def hanging(self) -> Iterator[None]:
-        """It accepts connections, and answers nothing."""
+        """Freeze the server until the block ends, so that it accepts connections and answers nothing."""
         os.kill(self._pid, signal.SIGSTOP)
         try:
             yield
@@ -70,4 +78,5 @@ class S3Store:
             os.kill(self._pid, signal.SIGCONT)
 
     def list_files(self, pattern: str = "**/*") -> list[Path]:
+        """Return the sorted paths of the encrypted files (``.bin``) in the bucket that match a glob pattern."""
         return sorted(path for path in self.bucket.glob(pattern) if path.suffix == ".bin")

@@ -1,4 +1,4 @@
-"""A stand-in for a storage driver whose volumes have a size: each is a file system of its own."""
+"""Stand in for a storage driver whose volumes have a size, because each is a file system of its own."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class _Driver:
             self._client.apply(f"/apis/storage.k8s.io/v1/storageclasses/{name}", body_with_driver)
 
     def _run(self, volume: str, *command: str) -> None:
-        """With the mounts of the node. The command gets the folder of the volume."""
+        """Run a command in the mount namespace of the node, with the folder of this volume as its last argument."""
         folder = self._node.volumes / volume
         folder.mkdir(exist_ok=True)
         enter = ["nsenter", "--mount", f"--target={machine.supervisor(self._node).get_pid()}"]
@@ -45,7 +45,7 @@ class _Driver:
             name, size = f"sized-{claim['metadata']['uid']}", get_storage(claim["spec"])
             if claim["spec"].get("storageClassName") not in _POLICIES:
                 continue
-            name = claim["spec"].get("volumeName", name)  # a free one may have been bound to it
+            name = claim["spec"].get("volumeName", name)  # a free volume may have been bound to the claim
             if name not in volumes:
                 self._create(name, claim, size)
             elif claim["status"].get("capacity", {}).get("storage", size) != size:
@@ -57,7 +57,10 @@ class _Driver:
                 self._run(name, "umount", "--lazy")
 
     def _mount_disk(self, name: str, size: str) -> None:
-        """Mount a file with ext4. As with the drivers of clouds, no blocks are reserved for root."""
+        """Mount a new file with ext4 as this volume.
+
+        As with the drivers of clouds, no blocks are reserved for root.
+        """
         disk = self._node.volumes / f"{name}.ext4"
         run(["mkfs.ext4", "-q", "-m0", str(disk), f"{parse_size(size) // 1024}k"], what=f"create {disk}")
         self._run(name, "mount", "-o", "loop", str(disk))
@@ -88,7 +91,11 @@ class _Driver:
 
 @contextmanager
 def sized_volumes(lab: Lab) -> Iterator[None]:
-    """The data planes have these StorageClasses while the block runs."""
+    """Create, enlarge and delete the volumes of this module's StorageClasses in the data planes, in the block.
+
+    The StorageClasses are created first, and stay after the block. Only volumes of the class ``growing`` can be
+    enlarged.
+    """
     ended = threading.Event()
 
     def serve(driver: _Driver) -> None:

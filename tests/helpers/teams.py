@@ -1,4 +1,4 @@
-"""The users shop and bank in a PostgreSQL of plain processes, and what a hostile one can do in its database."""
+"""Provide the users shop and bank in a PostgreSQL of plain processes, and the attacks of a hostile user."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ IS_SLEEPING = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
 LIST_SUPERUSERS = "SELECT rolname FROM pg_catalog.pg_roles WHERE rolsuper"
 # The kinds of sessions, as options of libpq.
 SESSION_KINDS = {"plain": "", "logical": "replication=database", "physical": "replication=true"}
-# From a database without an encoding, also one with any bytes in its name can be dropped.
+# A session in a SQL database without an encoding can also drop a SQL database with arbitrary bytes in its name.
 _DROP_ALL = r"""
 CREATE DATABASE bytes TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
 \connect bytes
@@ -32,19 +32,25 @@ SELECT public.pg_stat_statements_reset();
 
 
 def make_traps(schema: str) -> str:
-    """Return a script for psql with which the owner of a database tries to become a superuser."""
+    """Return a script for psql with which the owner of a SQL database tries to become a superuser.
+
+    The script creates its traps in a new schema with this name.
+    """
     return f"\\set schema {schema}\n{Path(__file__).with_name('traps.sql').read_text()}"
 
 
 def open_session(cluster: LocalCluster, address: str) -> None:
-    """Begin a session in this member, which stays idle. ``address``: a connection string of libpq."""
+    """Begin a session in the member of this cluster, which stays idle for five minutes.
+
+    ``address`` is a connection string of libpq. This does not wait for the login.
+    """
     cluster.run("sh", "-c", '(sleep 300 | psql "$1") >/dev/null 2>&1 &', "sh", address)
 
 
 def check_delayed_logins_are_ended(cluster: LocalCluster, name: str) -> None:
-    """Begin logins that ask to sleep for half an hour after all checks, and wait until the guard has ended them.
+    """Check that the guard ends logins that ask to sleep for half an hour after their authentication.
 
-    They are those of the user shop, who must have REPLICATION, to the database of this name.
+    The user shop, who must have REPLICATION, logs in to the SQL database ``name``, once for each kind of session.
     """
     count_ended = cluster.watch_log("its login has lasted more than")
     for options in SESSION_KINDS.values():
@@ -57,30 +63,43 @@ def check_delayed_logins_are_ended(cluster: LocalCluster, name: str) -> None:
 
 
 class Teams:
+    """Act as the users shop and bank on the primary of a ``LocalPostgreSQL``.
+
+    The constructor waits until all members work.
+    """
+
     def __init__(self, database: LocalPostgreSQL) -> None:
         self.database = database
         self.primary = database.await_healthy()[0]
 
     def declare(self, databases: Sequence[Mapping[str, Any]], *accept: str, check: bool = False) -> list[str]:
-        """Do what site does for both users and these databases. Return its steps, and then its failures."""
+        """Apply both users and these SQL databases as site does, and return its steps and then its failures."""
         users = [{"name": name} for name in _PASSWORDS]
         return declare(self.database, _PASSWORDS, *accept, check=check, users=users, databases=databases)
 
     def run(self, user: str, name: str, script: str) -> str:
-        """Run this script in psql, as this user and in the database of this name, and return its rows."""
+        """Run a script with psql as this user in the SQL database ``name``, and return its rows as text.
+
+        Fails at the first error in the script.
+        """
         words = ["psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-U", user, name]
         code, output = self.primary.execute(NAMESPACE, self.primary.member.name, "postgresql", words, TIMEOUT, script)
         assert code == 0, output
         return output.strip()
 
     def start(self, user: str, name: str, script: str) -> None:
-        """Run this script as ``run`` does, and return while its session stays open."""
+        """Run a script with psql as this user in the SQL database ``name``, and leave the session open.
+
+        The session sleeps for 15 minutes after the script. This returns as soon as any session on the primary sleeps.
+        """
         words = ["psql", "-U", user, name, "-v", "ON_ERROR_STOP=1", "-c", script, "-c", "SELECT pg_sleep(900)"]
         self.primary.run("sh", "-c", '"$@" >/dev/null 2>&1 &', "sh", *words)
         wait_until(lambda: self.primary.query(IS_SLEEPING))
 
     def list_superusers(self) -> list[str]:
+        """Return the names of all roles that are superusers."""
         return self.primary.query(LIST_SUPERUSERS).split()
 
     def drop_all(self) -> None:
+        """Drop all SQL databases that tests have created and both users, and reset ``pg_stat_statements``."""
         self.run("postgres", "postgres", _DROP_ALL)

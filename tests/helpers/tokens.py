@@ -1,4 +1,4 @@
-"""The operator's tokens and their CronJob on real API servers.
+"""Set up the operator's tokens on real API servers, and run the CronJob that renews them.
 
 These clusters have no nodes. So the script of the CronJob runs on this machine, with the CronJob's own credential, and
 with a clock that is 25 minutes ahead.
@@ -25,7 +25,7 @@ from helpers.playbooks import call_module, kubectl, make_contexts, run_playbook
 from lab.build.packages import tools
 from lab.settings import Lab
 
-NAME = "token-test"  # of the namespace, and of the operator's ServiceAccount
+NAME = "token-test"  # the name of the operator's namespace and of its ServiceAccount
 SECRET = f"/api/v1/namespaces/{NAME}/secrets/kubeblocks-contexts"
 CRON_JOB = f"/apis/batch/v1/namespaces/{NAME}/cronjobs/kubeblocks-token-renewal"
 DATA_PLANES = ("k8s-1", "k8s-2", "k8s-3")
@@ -34,7 +34,10 @@ RENEWED = "{}: the operator has a new token\n"
 
 @pytest.fixture(scope="module")
 def token_lab(api_lab: Lab) -> Iterator[Lab]:
-    """The objects of the roles, and a Secret with tokens for an hour."""
+    """Provide the lab of API servers with the objects of the roles data_plane and control_plane.
+
+    The objects are in the namespace ``token-test``, and are deleted after the tests of the module.
+    """
     run_role(api_lab, "data_plane")
     run_role(api_lab, "control_plane", tasks_from="objects")
     yield api_lab
@@ -44,6 +47,10 @@ def token_lab(api_lab: Lab) -> Iterator[Lab]:
 
 
 def run_role(lab: Lab, role: str, **variables: Any) -> None:
+    """Run the role ``control_plane`` or ``data_plane`` on its clusters, for the namespace ``token-test``.
+
+    Fails unless the role succeeds.
+    """
     settings: dict[str, Any] = {
         "role": role,
         "target": "control" if role == "control_plane" else "data_plane",
@@ -57,7 +64,10 @@ def run_role(lab: Lab, role: str, **variables: Any) -> None:
 
 @pytest.fixture
 def token_files(token_lab: Lab, tmp_path: Path) -> Path:
-    """New tokens, and the files that the CronJob's Pod would have."""
+    """Give the operator new tokens, and provide a folder with the files that the CronJob's Pod would have.
+
+    The tokens are valid for an hour. The record of marks is deleted first.
+    """
     delete_paths(make_client(token_lab), SECRET, f"/api/v1/namespaces/{NAME}/configmaps/{marks.MARKS_CONFIG_MAP}")
     assert update_secret(token_lab)["changed"]
     for name, value in read_secret(token_lab).items():
@@ -66,7 +76,11 @@ def token_files(token_lab: Lab, tmp_path: Path) -> Path:
 
 
 def update_secret(lab: Lab, data_planes: int = 3, state: str = "present") -> dict[str, Any]:
-    """What the role does, with that many data planes in the inventory."""
+    """Update the operator's Secret with the module operator_contexts, as the role does, and return the result.
+
+    ``data_planes`` is the number of data planes in the inventory. New tokens are valid for an hour. Fails if the module
+    fails.
+    """
     options: dict[str, Any] = {"context": "control", "kubeconfig": str(lab.kubeconfig), "request_timeout": 60.0}
     options |= {"contexts": make_contexts(lab)[: 1 + data_planes], "operator_namespace": NAME, "state": state}
     result = call_module("operator_contexts", {**options, "service_account": NAME, "token_seconds": 3600})
@@ -75,12 +89,17 @@ def update_secret(lab: Lab, data_planes: int = 3, state: str = "present") -> dic
 
 
 def read_secret(lab: Lab) -> dict[str, str]:
+    """Return the decoded data of the Secret with the operator's contexts and tokens."""
     data = make_client(lab).get(SECRET)["data"]
     return {key: base64.b64decode(value).decode() for key, value in data.items()}
 
 
 def run_cron_job(lab: Lab, folder: Path, minutes: int = 25) -> tuple[int, str]:
-    """Exit code and output of the CronJob's command, that many minutes from now."""
+    """Run the CronJob's command as if it were so many minutes later, and return its exit code and its output.
+
+    ``folder`` has the files of the Secret, as ``token_files`` provides them. Fails if the output shows a token, plain
+    or in base64.
+    """
     pod = make_client(lab).get(CRON_JOB)["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     account, (container,) = pod["serviceAccountName"], pod["containers"]
     programs = folder / "bin"
@@ -95,7 +114,7 @@ def run_cron_job(lab: Lab, folder: Path, minutes: int = 25) -> tuple[int, str]:
     path, temporary = f"{programs}:{tools()}:{os.environ['PATH']}", folder / "tmp"
     temporary.mkdir(exist_ok=True)
     environment = {"PATH": path, "KUBECONFIG": str(programs / "kubeconfig"), "HOME": "/nonexistent", **settings}
-    # As small as the volume of the Pod.
+    # The temporary folder is as small as the volume of the Pod.
     command = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=16m tmpfs "$TMPDIR" && exec "$@"', "sh"]
     done = subprocess.run(
         [*command, *container["command"]],
@@ -112,6 +131,10 @@ def run_cron_job(lab: Lab, folder: Path, minutes: int = 25) -> tuple[int, str]:
 
 
 def is_accepted(client: Client, token: str) -> bool:
+    """Return whether the API server lists Pods for this token, or False if it answers with 401.
+
+    Fails on any other error.
+    """
     try:
         client.with_token(token).list("/api/v1/pods")
     except ApiError as problem:

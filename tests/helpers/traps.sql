@@ -1,5 +1,6 @@
--- What the owner of a database can do to become a superuser. psql runs it as that owner, with a new schema in :schema.
--- Each trap does what the caller expects too, so that only the role of the owner shows that it has worked.
+-- Set the traps with which the owner of a SQL database could become a superuser.
+-- psql runs this script as that owner, with the name of a new schema in :schema.
+-- Each trap also does what its caller expects, so that only the role of the owner shows that the trap has worked.
 CREATE SCHEMA :schema;
 SET search_path = :schema;
 SELECT format($create$
@@ -13,7 +14,7 @@ SELECT format($create$
   END $body$
 $create$, current_user) \gexec
 
--- These fit better than those of pg_catalog, or as well.
+-- These functions match the types of their arguments better than those of pg_catalog, or equally well.
 SELECT format('CREATE FUNCTION %s LANGUAGE sql AS %L', head, format('SELECT %I.spring(); SELECT %s', :'schema', result))
 FROM (VALUES
   ('format(text, name, name) RETURNS text', 'pg_catalog.format($1, $2, $3)'),

@@ -1,4 +1,4 @@
-"""Lists all objects of a lab, to compare them before site and after uninstall."""
+"""List all objects of a lab, to compare them before site and after uninstall."""
 
 from __future__ import annotations
 
@@ -16,12 +16,15 @@ _LINES = 'jsonpath={range .items[*]}{.kind} {.metadata.namespace}/{.metadata.nam
 
 
 def delete_databases(lab: Lab, *keys: str) -> None:
-    """Delete databases with the playbook, and keep the operator. ``keys``: their namespace/name."""
+    """Delete these databases, each named ``namespace/name``, with the playbook uninstall, and keep the operator."""
     succeed(lab, "uninstall", uninstall_level="databases", uninstall_databases=",".join(keys), **PATIENT)
 
 
 def list_everything(lab: Lab, contexts: Collection[str] = ()) -> set[str]:
-    """Context, kind, namespace and name, without Events and Leases. By default in all clusters."""
+    """Return all objects of these clusters except Events and Leases, each as ``CONTEXT KIND NAMESPACE/NAME``.
+
+    By default, all clusters are read. Only kinds that can be listed and deleted count.
+    """
     found = set[str]()
     for context in contexts or [node.name for node in lab.nodes]:
         kinds = kubectl(lab, context, "api-resources", "--verbs=list,delete", "-o", "name").split()
@@ -33,8 +36,11 @@ def list_everything(lab: Lab, contexts: Collection[str] = ()) -> set[str]:
 
 
 def list_before_site(lab: Lab) -> set[str]:
-    """The same in a new lab, whose nodes can be ready before Kubernetes has created its own objects. It fills the
-    namespaces only after all its controllers have started, each with a ServiceAccount."""
+    """Wait until Kubernetes has filled the namespaces of a new lab, and return ``list_everything`` of it.
+
+    The nodes of a new lab can be ready before Kubernetes has created its own objects. Kubernetes fills the namespaces
+    only after all its controllers have started, each with a ServiceAccount.
+    """
 
     def find_missing() -> set[str]:
         found = list_everything(lab)
@@ -46,6 +52,10 @@ def list_before_site(lab: Lab) -> set[str]:
 
 
 def await_same_objects(lab: Lab, before: set[str], contexts: Collection[str] = ()) -> None:
-    """Kubernetes deletes volumes and other dependents a little later."""
+    """Wait until these clusters have exactly the objects of an earlier ``list_everything``, for up to 90 s.
+
+    By default, all clusters are compared. The wait is needed because Kubernetes deletes volumes and other dependents a
+    little later.
+    """
     expected = {each for each in before if not contexts or each.split()[0] in contexts}
     wait_for(lambda: sorted(list_everything(lab, contexts) ^ expected), lambda different: not different, timeout=90)

@@ -1,4 +1,4 @@
-"""The one way in which tests wait."""
+"""Provide the one way in which tests wait."""
 
 from __future__ import annotations
 
@@ -19,10 +19,11 @@ _SHOWN_CHARACTERS = 1000
 def poll(
     read: Callable[[], T], condition: Callable[[T], object] = bool, *, timeout: float = TIMEOUT, pause: float = 0
 ) -> T:
-    """The first value that meets the condition, or the last one after ``timeout`` seconds.
+    """Call ``read`` until its value meets the condition or ``timeout`` seconds are over, and return that value.
 
-    ``pause``: seconds between two reads, to catch a short moment. By default it grows with the time that has passed and
-    that a read takes, so that waiting leaves the processors to the programs that are awaited.
+    A timeout is no error: the last value is returned. ``pause`` is the seconds between two reads, and can be set to
+    catch a short moment. By default, the pause grows with the time that has passed and with the time that a read takes,
+    so that waiting leaves the processors to the programs that are awaited.
     """
     began = time.monotonic()
     while True:
@@ -37,7 +38,10 @@ def poll(
 def wait_for(
     read: Callable[[], T], condition: Callable[[T], object] = bool, *, timeout: float = TIMEOUT, pause: float = 0
 ) -> T:
-    """Like ``poll``, but fails with the last value if it does not meet the condition."""
+    """Call ``read`` until its value meets the condition, and return that value.
+
+    Raises AssertionError with the last value after ``timeout`` seconds. ``pause`` is as for ``poll``.
+    """
 
     def read_and_check() -> tuple[T, object]:
         value = read()
@@ -49,17 +53,22 @@ def wait_for(
 
 
 def wait_until(condition: Callable[[], object], what: str = "", *, timeout: float = TIMEOUT, pause: float = 0) -> float:
-    """Fails unless the condition is met in time. Returns the seconds that it took."""
+    """Wait until the condition is true, and return the seconds that this took.
+
+    Raises AssertionError after ``timeout`` seconds, with ``what`` as the description of the condition. ``pause`` is as
+    for ``poll``.
+    """
     began = time.monotonic()
     assert poll(condition, timeout=timeout, pause=pause), f"not within {timeout:g} s: {what or 'the condition'}"
     return time.monotonic() - began
 
 
 def retry(run: Callable[[], T], is_final: Callable[[T], object]) -> T:
-    """Repeat a run that a busy machine can spoil. Return the first final result, or the last one after ten minutes.
+    """Repeat a run that a busy machine can spoil, until ``is_final`` accepts its result.
 
-    The pauses have a random length, which grows, so that two labs that both retry leave each other processor time.
-    Each repetition is a warning in the summary of pytest, because a user would have had to repeat that run too.
+    Returns the first final result, or the last result after ten minutes. The pauses have a random length, which grows,
+    so that two labs that both retry leave each other processor time. Each repetition is a warning in the summary of
+    pytest, because a user would have had to repeat that run too.
     """
     deadline, attempts = time.monotonic() + _RETRY_TIMEOUT, itertools.count()
     while not is_final(result := run()) and time.monotonic() < deadline:

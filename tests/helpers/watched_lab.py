@@ -1,4 +1,4 @@
-"""A lab with a PostgreSQL that Prometheus watches, and the page of its status."""
+"""Set up a lab with a PostgreSQL that Prometheus watches, and show the page of its status."""
 
 from __future__ import annotations
 
@@ -34,7 +34,11 @@ FIRING = 'ALERTS{alertstate="firing"}'
 
 @contextmanager
 def watched(lab: Lab, store: S3Store, files: Path) -> Iterator[Lab]:
-    """With backups, writers, volumes of a fixed size, and Prometheus. ``files``: the folder for those of site."""
+    """Install a PostgreSQL with backups, writers, volumes of a fixed size and Prometheus, and yield the lab.
+
+    site writes its files for Prometheus to the folder ``files``. The store serves during the block, which begins after
+    the first base backup.
+    """
     shorten_restart_pauses(lab)
     prepare_lab(lab, store)
     backups = {"backup_s3": store.options, "postgresql_backup_key_file": str(store.key_file)}
@@ -50,20 +54,27 @@ def watched(lab: Lab, store: S3Store, files: Path) -> Iterator[Lab]:
 
 
 def read_passwords(lab: Lab) -> dict[str, str]:
+    """Return the passwords of the PostgreSQL, from its Secret in the control plane."""
     return decode_secret(get_object(lab, "secrets", "db-passwords", NAMESPACE))
 
 
 def await_alerts(lab: Lab, names: set[str]) -> None:
+    """Wait until exactly the alerts with these names are pending or firing."""
     wait_for(lambda: list_alerts(lab), lambda found: found == names, pause=5)
 
 
 def await_calm(lab: Lab) -> None:
+    """Wait until status reports no problem and no failure, and until no alert is pending or firing."""
     wait_for(lambda: read_status(lab), lambda report: not report["problems"] + report["failures"])
     await_alerts(lab, set())
 
 
 def show_page(lab: Lab, name: str, folder: Path) -> tuple[str, dict[str, Any]]:
-    """Its text, and the same as JSON."""
+    """Run status with its HTML page, open the page in a browser, and save screenshots of it under this name.
+
+    Returns the text of the page, and the same report as parsed JSON. Fails if either has a password, or if the exit
+    code of status does not match the report.
+    """
     page, data = folder / f"{name}.html", folder / f"{name}.json"
     result = run(lab, "playbooks/status.yml", report_html=str(page), report_json=str(data))
     overview = json.loads(data.read_text())
@@ -77,6 +88,7 @@ def show_page(lab: Lab, name: str, folder: Path) -> tuple[str, dict[str, Any]]:
 
 @contextmanager
 def between(begin: Callable[[], object], end: Callable[[], object]) -> Iterator[None]:
+    """Call ``begin`` before the block, and call ``end`` after the block, also if the block fails."""
     begin()
     try:
         yield
@@ -85,6 +97,7 @@ def between(begin: Callable[[], object], end: Callable[[], object]) -> Iterator[
 
 
 def dead(lab: Lab, context: str) -> AbstractContextManager[None]:
+    """Cut this cluster off until the block ends."""
     return between(
         lambda: faults.fail(lab, faults.Fault(context, "partition"), print), lambda: faults.heal(lab, context, print)
     )

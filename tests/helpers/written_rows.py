@@ -1,4 +1,4 @@
-"""Clients of a PostgreSQL that record every acknowledged row, and what their records prove."""
+"""Make writers that log every row that a PostgreSQL acknowledges, and check what their logs prove."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from lab.build.postgresql import IMAGES
 
 NAMESPACE = "postgresql"
 LOCAL, POOL = "db.postgresql.svc:5432", "db.postgresql.svc:6432"
-IMPATIENT = "db:5432"  # the same as LOCAL. The writer knows by this name that it is to cancel
-CANCELLED = "CANCELLED: "  # begins the line of a row that was reported as written after that
+IMPATIENT = "db:5432"  # the same Service as LOCAL. Through this name, the writer cancels slow commits
+CANCELLED = "CANCELLED: "  # begins the line of a row that was reported as written although it was cancelled
 WRITER_LABEL = "lab.invalid/writer"
 WRITER_CA = "/ca/ca.pem"
 CREATE_TABLE = "CREATE TABLE IF NOT EXISTS written (key text PRIMARY KEY)"
@@ -21,23 +21,24 @@ LIST_KEYS = "SELECT key FROM written"
 
 
 class Row(NamedTuple):
-    """``began`` and ``ended``: seconds since the epoch. All clusters have the same clock. ``failures``: the attempts
-    through this address that have failed since its last row."""
+    """Describe one row that a server has acknowledged to a writer."""
 
     context: str
     address: str
     key: str
-    began: float
-    ended: float
-    timeline: str
-    server: str
-    failures: int = 0
+    began: float  # when the attempt began, in seconds since the epoch. All clusters have the same clock
+    ended: float  # when the row was acknowledged
+    timeline: str  # eight hexadecimal digits, as in the name of a WAL file
+    server: str  # the IP address of the member that has acknowledged the row
+    failures: int = 0  # the attempts through this address that have failed since its last row
 
 
 def make_writer(member: str, pause: float = 0.1, *, has_timeouts: bool = False) -> dict[str, Any]:
-    """A Pod. It also writes directly to the member in its cluster, so that no proxy can hide a second primary.
+    """Return the manifest of a Pod that writes rows through the ports 5432 and 6432 of its cluster's proxies.
 
-    ``has_timeouts``: one more client cancels each commit that takes two seconds.
+    The Pod also writes directly to ``member``, the member in its cluster, so that no proxy can hide a second primary.
+    ``pause`` is the seconds between two rows. With ``has_timeouts``, one more client cancels each commit that takes two
+    seconds.
     """
     script = Path(__file__).with_name("postgresql_writer.py").read_text()
     password = {"name": "PGPASSWORD", "valueFrom": {"secretKeyRef": {"name": "db-passwords", "key": "postgres"}}}
@@ -54,34 +55,51 @@ def make_writer(member: str, pause: float = 0.1, *, has_timeouts: bool = False) 
 
 
 def parse_rows(context: str, log: str) -> list[Row]:
-    """libpq itself prints what a server says while a connection is still being set up."""
+    """Return the acknowledged rows in the log of the writer in this cluster, without the cancelled rows.
+
+    Messages of servers are skipped: libpq itself prints what a server says while a connection is still being set up.
+    """
     others = ("FATAL: ", "WARNING: ", "DETAIL: ", "HINT: ", CANCELLED)
     lines = [line for line in log.splitlines() if not line.startswith(others)]
     return [Row(context, *json.loads(line)) for line in lines]
 
 
 def have_written(rows: Sequence[Row], contexts: Collection[str], since: float) -> bool:
-    """Whether both proxies of each of these clusters have acknowledged a row that was sent after this time."""
+    """Return whether the ports 5432 and 6432 of each of these clusters acknowledged a row sent after ``since``."""
     return {*product(contexts, (LOCAL, POOL))} <= {row[:2] for row in rows if row.began > since}
 
 
 def find_longest_gap(rows: Sequence[Row], since: float, address: str = LOCAL) -> float:
-    """Seconds between two rows that this address acknowledged, in the cluster where it is worst."""
+    """Return the most seconds between two rows that this address acknowledged in any one cluster.
+
+    Only the gaps that end after ``since`` count. Raises ValueError if there is no such pair of rows.
+    """
     pairs = pairwise(row for row in rows if row.address == address)
     return max(other.ended - one.ended for one, other in pairs if one.context == other.context and other.ended > since)
 
 
 def count_failures(rows: Sequence[Row], since: float, address: str) -> int:
+    """Return how many attempts through this address failed before the rows acknowledged after ``since``.
+
+    Failures after a writer's last acknowledged row are not known, and do not count.
+    """
     return sum(row.failures for row in rows if row.address == address and row.ended > since)
 
 
 def find_missing_rows(rows: Sequence[Row], keys: str) -> set[str]:
-    """``keys``: the primary's answer to LIST_KEYS, after the rows were read."""
+    """Return the keys of the acknowledged rows that are not in ``keys``.
+
+    ``keys`` is the primary's answer to ``LIST_KEYS``, and must have been read after the rows.
+    """
     return {row.key for row in rows} - {*keys.split()}
 
 
 def find_two_primaries(rows: Sequence[Row]) -> list[str]:
-    """Servers that wrote on the same timeline, or accepted a row after a successor had acknowledged one."""
+    """Return a line for each pair of servers that were primaries at the same time, according to these rows.
+
+    That is so if both wrote on the same timeline, or if one accepted a row that was sent after its successor had
+    acknowledged a row. Each line names the timeline and the address of both servers.
+    """
     primaries: dict[tuple[str, str], list[Row]] = {}
     for row in rows:
         primaries.setdefault((row.timeline, row.server), []).append(row)
@@ -94,6 +112,10 @@ def find_two_primaries(rows: Sequence[Row]) -> list[str]:
 
 
 def check_written(rows: Sequence[Row], keys: str) -> None:
+    """Fail if an acknowledged row is not in ``keys``, or if the rows show two primaries at the same time.
+
+    ``keys`` is a member's answer to ``LIST_KEYS``, and must have been read after the rows.
+    """
     lost, doubles = len(find_missing_rows(rows, keys)), find_two_primaries(rows)
     problems = [f"{lost} of {len(rows)} acknowledged rows are lost"] if lost else []
     problems += [f"two primaries: {each}" for each in doubles]

@@ -1,6 +1,7 @@
-"""Callback for tests: acts after each kind of change that a module makes, when it happens for the first time.
+"""Interrupt a playbook after each kind of change that a module makes, when it happens for the first time.
 
-It kills ansible-playbook (-9), or runs a command and lets the playbook continue.
+This callback plugin either kills ansible-playbook with SIGKILL, or runs a command and lets the playbook continue. The
+command only runs after the very first change.
 """
 
 from __future__ import annotations
@@ -33,7 +34,10 @@ _IGNORED = re.compile(r"reviews$|/leases(/|$)|/token$")
 
 
 class CallbackModule(CallbackBase):  # type: ignore[misc]
-    """Replaces methods of the client before Ansible forks the processes in which the modules run."""
+    """Watch the requests and commands of the Kubernetes client, and interrupt the playbook after a change.
+
+    The methods of the client are replaced before Ansible forks the processes in which the modules run.
+    """
 
     CALLBACK_VERSION = 2.0
     CALLBACK_TYPE = "aggregate"
@@ -49,6 +53,11 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
         self.command = json.loads(os.environ.get("INTERRUPT_COMMAND") or "[]")
 
     def v2_playbook_on_start(self, playbook: Any) -> None:
+        """Wrap the client's methods, so that each write and each changing command can interrupt the playbook.
+
+        A command in a member counts as a change if it contains one of ``INTERRUPT_PARTS``, and has succeeded or
+        restarts the container.
+        """
         from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
         from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import describe_path
 
@@ -65,7 +74,7 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
         def execute_and_interrupt(client: Any, namespace: str, pod: str, *rest: Any) -> Any:
             command = " ".join(rest[1])
             part = next((part for part in self.parts if part in command), "")
-            is_done = part == RESTART  # its container ends, so there may be no answer
+            is_done = part == RESTART  # this command ends its own container, so there may be no answer
             try:
                 result = execute(client, namespace, pod, *rest)
                 is_done = is_done or result[0] == 0
@@ -77,8 +86,13 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
         Client._request, Client.execute = request_and_interrupt, execute_and_interrupt  # type: ignore[method-assign, assignment]
 
     def _interrupt(self, change: str) -> None:
-        """Modules write in several threads, and on several hosts. So the record is only appended to: a kill in the
-        middle of writing it again would lose earlier changes."""
+        """Note this change in the file ``INTERRUPT_RECORD``, and then kill the playbook or run the command.
+
+        Nothing happens if the file already has this change, or if the command has already run.
+
+        Modules write in several threads, and on several hosts. So the file is only appended to: a kill in the middle of
+        writing it again would lose earlier changes.
+        """
         with self.lock:
             known = self.record.read_text().splitlines() if self.record.exists() else []
             if change in known or (known and self.command):

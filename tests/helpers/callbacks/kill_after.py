@@ -1,4 +1,4 @@
-"""Callback for tests: kills ansible-playbook (-9) at the end of a task, or some seconds after its start."""
+"""Kill ansible-playbook with SIGKILL at the end of a task, or some seconds after the task's start."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ description: Reads KILL_TASK (the task's name) and KILL_SECONDS (empty to kill w
 
 
 class CallbackModule(CallbackBase):  # type: ignore[misc]
-    """Kills its own process."""
+    """Kill the process of ansible-playbook at the task whose name ends with ``KILL_TASK``."""
 
     CALLBACK_VERSION = 2.0
     CALLBACK_TYPE = "aggregate"
@@ -31,12 +31,14 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
         self.seconds = os.environ.get("KILL_SECONDS", "")
 
     def v2_playbook_on_task_start(self, task: Any, is_conditional: bool) -> None:
+        """Start a timer that kills the playbook, if the chosen task begins and ``KILL_SECONDS`` is set."""
         if self.seconds and self._matches(task):
             timer = threading.Timer(float(self.seconds), self._kill)
             timer.daemon = True
             timer.start()
 
     def v2_runner_on_ok(self, result: Any) -> None:
+        """Kill the playbook if the chosen task has succeeded on a host and ``KILL_SECONDS`` is empty."""
         if not self.seconds and self._matches(result._task):
             self._kill()
 
