@@ -1,4 +1,4 @@
-"""Snapshots of a real member: saved, checked, restored as a test, and copied."""
+"""Test how the snapshot of a real etcd member is saved, checked, restored as a test, and copied."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ LIMIT = 300
 
 @pytest.fixture(params=VERSIONS)
 def etcd(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[IsolatedEtcd]:
-    """An etcd whose data is where the addon keeps it."""
+    """Provide a running etcd with one member, whose data is where the addon keeps it, once for each version."""
     folder = tmp_path / "member"
     folder.mkdir()
     # With the default cost, a busy machine checks a password for longer than etcdctl waits for a connection.
@@ -42,21 +42,27 @@ def etcd(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[IsolatedEtc
 
 
 def make_pod(etcd: IsolatedEtcd, credentials: Credentials | None = None) -> MemberPod:
+    """Return a MemberPod that runs its commands in the first member of this etcd."""
     client: Any = FirstMember(etcd)
     return MemberPod(client, "etcd", "0", folder=str(etcd.folder), credentials=credentials)
 
 
 def save(etcd: IsolatedEtcd, path: Path, *, restore: bool = False, credentials: Credentials | None = None) -> Any:
+    """Save a snapshot of this etcd to the file ``path``, and return the result of ``save_snapshot``.
+
+    With ``restore``, the snapshot is also restored in the member as a test. Raises ApiError if the snapshot fails.
+    """
     return save_snapshot(make_pod(etcd, credentials), path, LIMIT, restore=restore, display=print)
 
 
 def fill(etcd: IsolatedEtcd) -> None:
+    """Write 20 keys of 100 kB each to this etcd."""
     for number in range(20):
         assert etcd.etcdctl(2379, "put", f"key {number}", "x" * 100_000).returncode == 0
 
 
 def list_remains(etcd: IsolatedEtcd) -> list[str]:
-    """Files and processes that a backup has left in the Pod."""
+    """Return the names of the files and the command lines of the processes that a backup has left in the Pod."""
     folder = "kubeblocks-multicluster-backup"
     remains = [path.name for path in etcd.folder.glob(f"{folder}*")]
     return remains + [line for line in read_processes("cmdline").values() if f"{etcd.folder}/{folder}" in line]
@@ -71,7 +77,7 @@ def test_snapshot(restore: bool, etcd: IsolatedEtcd, tmp_path: Path) -> None:
     assert result["total_keys"] >= 20
     assert (result["size"], result["sha256"]) == (path.stat().st_size, hashlib.sha256(path.read_bytes()).hexdigest())
     sizes = read_sizes(make_pod(etcd))
-    assert sizes["database"] <= result["size"] <= sizes["database"] + 4096  # with a checksum at its end
+    assert sizes["database"] <= result["size"] <= sizes["database"] + 4096  # a snapshot ends with a checksum
     assert sizes["free"] > 0
     wait_until(lambda: list_remains(etcd) == [], "the Pod has nothing left")
     words = ("snapshot", "restore", str(path), "--data-dir", str(tmp_path / "restored"))
@@ -86,8 +92,11 @@ def test_user(etcd: IsolatedEtcd, tmp_path: Path) -> None:
 
 
 def test_lost_connection(etcd: IsolatedEtcd, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The script in the Pod gets an error when it writes, and deletes its files."""
-    fill(etcd)  # with more than a pipe holds
+    """Check that a snapshot fails and leaves nothing in the Pod if the connection ends during the transfer.
+
+    The script in the Pod gets an error when it writes, and then deletes its files.
+    """
+    fill(etcd)  # the snapshot must be larger than the buffer of a pipe
     monkeypatch.setattr("helpers.local_etcd.ProcessStream.exit_code", 0)
     reads = iter([b'{"size": 9, "sha256": "x", "status": {}}\n', b""])
     monkeypatch.setattr("helpers.local_etcd.ProcessStream.read", lambda _stream: next(reads))
@@ -101,7 +110,7 @@ def test_files_of_a_killed_run_are_deleted(etcd: IsolatedEtcd, tmp_path: Path) -
     (folder / "999999999").mkdir(parents=True)  # no process has this number
     running = folder / "1"
     running.mkdir()
-    # Before the free space is read, because they may use all of it.
+    # A backup deletes old files before it reads the free space, because those files may fill the volume.
     delete_old_files(make_pod(etcd))
     assert list(folder.iterdir()) == [running]
     (folder / "999999999").mkdir()

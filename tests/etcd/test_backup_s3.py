@@ -1,4 +1,4 @@
-"""Backups in a real S3 store."""
+"""Test how backups are saved, found and deleted in a real S3 store."""
 
 from __future__ import annotations
 
@@ -30,12 +30,15 @@ from helpers.s3_store import CREDENTIALS, S3Store
 
 DATABASE, TIME = "db_one_etcd", "20260102T030405Z"
 SIZE = 20 * 1024 * 1024  # boto3 uploads files of this size in several parts
-pytestmark = pytest.mark.timeout(1500)  # on a new machine, the first one compiles the store
+pytestmark = pytest.mark.timeout(1500)  # on a new machine, the first test compiles the S3 server
 
 
 @pytest.fixture
 def options(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, Any]]:
-    """A store with one bucket, and credentials for it in the environment."""
+    """Start an S3 store with one bucket, and provide the options for ``open_store`` that lead to it.
+
+    The credentials for the store are put into the environment.
+    """
     store = S3Store(tmp_path / "store", "127.0.0.1", *find_free_ports(1))
     for name, value in {**CREDENTIALS, "NO_PROXY": "127.0.0.1"}.items():
         monkeypatch.setenv(name, value)
@@ -44,6 +47,10 @@ def options(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[st
 
 
 def save(store: Store, digit: str) -> Backup:
+    """Write a complete backup of ``SIZE`` bytes to the store, and return its description.
+
+    The snapshot and the last part of the backup's name consist of repetitions of ``digit``.
+    """
     backup = Backup(make_backup_name(DATABASE, TIME, 8 * digit), DATABASE, TIME, size=SIZE)
     write_manifest(store, backup)
     path = store.prepare(backup.snapshot)
@@ -71,11 +78,15 @@ def test_backups_are_saved_found_and_deleted(options: dict[str, Any]) -> None:
 
 
 def list_files(backup: Backup) -> dict[str, int]:
+    """Return the names of the snapshot and the manifest of a backup, each with its expected size in bytes."""
     return {backup.snapshot: SIZE, backup.manifest: len(backup.to_json())}
 
 
 def test_failed_download_leaves_nothing(options: dict[str, Any]) -> None:
-    """The limit for files is like a full disk."""
+    """Check that a download that fails halfway leaves no file on this host.
+
+    A limit on the size of files stands in for a full disk.
+    """
     store = open_store(options)
     backup = save(store, "1")
     limits = resource.getrlimit(resource.RLIMIT_FSIZE)

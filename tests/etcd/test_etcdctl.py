@@ -1,4 +1,4 @@
-"""etcdctl and etcdutl in the Pod of a member: real members, with and without a user."""
+"""Test how etcdctl and etcdutl are run in the Pod of a real member, with and without authentication."""
 
 from __future__ import annotations
 
@@ -19,12 +19,14 @@ PASSWORD = "s3cret: with 'quotes' and\nlines"  # noqa: S105 - of a user that onl
 
 @pytest.fixture(params=VERSIONS)
 def etcd(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[IsolatedEtcd]:
+    """Provide a running etcd with one member, once for each version."""
     started = IsolatedEtcd(tmp_path, 1, request.param)
     with started.running():
         yield started
 
 
 def make_pod(etcd: IsolatedEtcd, **options: Any) -> MemberPod:
+    """Return a MemberPod with these options that runs its commands in the first member of this etcd."""
     client: Any = FirstMember(etcd)
     return MemberPod(client, "etcd", "0", folder=str(etcd.folder), **options)
 

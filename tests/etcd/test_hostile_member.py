@@ -1,4 +1,7 @@
-"""What one member, its data plane or a client has changed does not reach the others. With real members of etcd."""
+"""Test that what an attacker has changed in one etcd member does not reach the other members.
+
+The change comes from the member, from its data plane or from a client. The members are real processes of etcd.
+"""
 
 from __future__ import annotations
 
@@ -32,12 +35,17 @@ from helpers.local_pods import LocalPods, run_etcd
 
 @pytest.fixture(scope="module")
 def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalPods]:
+    """Provide a running etcd with three members, which all tests of this file share."""
     with run_etcd(tmp_path_factory.mktemp("hostile"), 3) as pods:
         yield pods
 
 
 def test_settings_of_one_data_plane_are_not_spread(etcd: LocalPods) -> None:
-    """It pretends that an update was killed."""
+    """Check that settings that only one data plane has are not taken for all members.
+
+    That data plane pretends that an update was killed. If a second data plane has yet other settings, the module must
+    fail.
+    """
     control: Any = LocalControlPlane(etcd.clients)
     configured = ConfiguredEtcd(Module({}), control, etcd.clients, etcd.database)
     first, second, _third = (pod.template for pod in etcd.pods)
@@ -63,7 +71,11 @@ def test_name_of_a_folder_is_no_command(etcd: LocalPods) -> None:
 
 
 def test_peer_url_is_no_command(etcd: LocalPods, tmp_path: Path) -> None:
-    """Any client may change it. After a restore, a member is started with the URLs of those that are listed."""
+    """Check that a command in the peer URL of a member is refused, and is never run in another member.
+
+    Any client may change a peer URL. After a restore, a member is started with the URLs of all members in the member
+    list.
+    """
     pods = find_member_pods(etcd.clients, etcd.database).reachable
     first, second, _third = pods.values()
     member_id = read_status(first).member_id

@@ -1,4 +1,4 @@
-"""Repairs of real etcds, whose members run as in Pods of several clusters."""
+"""Test repairs of real etcds, whose members run on this machine as if in Pods of several clusters."""
 
 from __future__ import annotations
 
@@ -41,6 +41,11 @@ VALUE = b"Value that is damaged later"
 
 @pytest.fixture
 def start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
+    """Provide a function that starts and returns an etcd, which runs until the test ends.
+
+    The function takes the number of members, the lab's name for the version (``etcd`` or ``etcd35``), and settings of
+    etcd. The fixture also shortens the time in which a repair confirms a problem to one second.
+    """
     monkeypatch.setattr(repair_module, "_CONFIRM_SECONDS", 1.0)
     with ExitStack() as stack:
 
@@ -51,7 +56,11 @@ def start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
 
 
 def repair(etcd: LocalPods, marked: tuple[str, ...] = (), **options: Any) -> tuple[list[str], list[str]]:
-    """What was done, and what remains. ``options``: of the observer."""
+    """Repair this etcd, and return the lines that describe what was done and the problems that remain.
+
+    The members in the contexts ``marked`` are left out. ``options`` are further arguments of the Observer. Raises
+    ModuleError if the etcd has no quorum or the repair fails.
+    """
     module, observer = Module({}, output=print), Observer(etcd.clients, etcd.database, marked, **options)
     observation = await_quorum(module, observer)
     run = Repair(module, observer, observation, observation, TIMEOUT)
@@ -60,7 +69,7 @@ def repair(etcd: LocalPods, marked: tuple[str, ...] = (), **options: Any) -> tup
 
 
 def have_all_data(etcd: LocalPods, *keys: str) -> bool:
-    """Whether every member has these keys itself."""
+    """Return whether the local data of every member has exactly these keys."""
     answers = [pod.etcdctl("get", "", "--prefix", "--keys-only", "--consistency=s").split() for pod in etcd.pods]
     return answers == [sorted(keys)] * len(etcd.pods)
 
@@ -81,7 +90,10 @@ def test_lost_disk(start: Start, module: str) -> None:
 
 @pytest.mark.quick
 def test_lost_disk_with_authentication(start: Start) -> None:
-    """A learner does not answer requests of a user."""
+    """Check that a member with a lost disk is repaired in an etcd that requires a user.
+
+    This needs care, because a learner does not answer the requests of a user.
+    """
     etcd = start(3, bcrypt_cost="4")
     for command in ("user add root:s3cret", "user grant-role root root", "auth enable"):
         etcd.pods[0].etcdctl(*command.split())
@@ -92,7 +104,10 @@ def test_lost_disk_with_authentication(start: Start) -> None:
 
 
 def test_long_pause_before_the_next_start(start: Start) -> None:
-    """Kubernetes starts a container that often failed after up to five minutes, but at once in a new Pod."""
+    """Check that a repair gives a member a new Pod instead of waiting for the next start of its container.
+
+    Kubernetes starts a container that has often failed after up to five minutes, but at once in a new Pod.
+    """
     etcd = start(3)
     etcd.pods[1].pause, etcd.pods[1].restarts = TIMEOUT * 10, 7
     etcd.pods[1].lose_disk()
@@ -102,7 +117,11 @@ def test_long_pause_before_the_next_start(start: Start) -> None:
 
 
 def test_member_votes_only_when_its_container_runs(start: Start) -> None:
-    """While a cluster is marked, the operator creates no Pods there, so Kubernetes pauses before it starts etcd."""
+    """Check that a repair promotes a learner to a voter only while the container of that member runs.
+
+    While a cluster is marked, the operator creates no Pods there. So the member keeps its Pod, and Kubernetes pauses
+    before it starts etcd again.
+    """
     etcd = start(5)
     lost = etcd.pods[1:3]
     for pod in lost:
@@ -124,7 +143,10 @@ def test_member_votes_only_when_its_container_runs(start: Start) -> None:
 
 
 def test_runs_that_are_killed_after_each_change(start: Start) -> None:
-    """The member was removed while it was away, so that its disk has to be emptied, too."""
+    """Check that a repair completes although a run is killed after each of its changes.
+
+    The member was removed from the member list while it was away, so its disk has to be emptied too.
+    """
     etcd = start(3)
     etcd.pods[0].etcdctl("put", "before", "it")
     members = etcd.pods[0].etcdctl("member", "list").splitlines()
@@ -141,7 +163,10 @@ def test_runs_that_are_killed_after_each_change(start: Start) -> None:
 
 
 def test_two_lost_disks_of_five(start: Start) -> None:
-    """The first one joins while the member list is shorter than what the addon starts etcd with."""
+    """Check that two of five members are repaired after both have lost their disks.
+
+    The first member joins while the member list is shorter than the list with which the addon starts etcd.
+    """
     etcd = start(5)
     etcd.pods[0].etcdctl("put", "before", "it")
     for pod in (etcd.pods[1], etcd.pods[4]):
@@ -152,7 +177,11 @@ def test_two_lost_disks_of_five(start: Start) -> None:
 
 @pytest.mark.parametrize("members", [3, 5])
 def test_another_disk_is_lost_during_the_repair(start: Start, members: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of three members, only one has the data then. It keeps it, and nothing more is changed."""
+    """Check that no data is lost if a second member loses its disk while the first one is repaired.
+
+    Of three members, only one then has the data. That member keeps it, and the repair changes nothing more. Of five
+    members, both are repaired.
+    """
     monkeypatch.setattr(repair_module, "_SETTLE_SECONDS", 5.0)
     etcd = start(members)
     first, second = etcd.pods[1:3]
@@ -188,7 +217,10 @@ def test_marked_members_are_left_out(start: Start) -> None:
 
 
 def test_etcd_refuses_new_members_while_another_is_away(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
-    """With strict-reconfig-check, etcd 3.6.5 wants all members to be connected."""
+    """Check that a repair fails with the reason of etcd if etcd refuses to add a member while another is away.
+
+    With strict-reconfig-check, etcd 3.6.5 requires all members to be connected.
+    """
     monkeypatch.setattr(repair_module, "_ADD_SECONDS", 10.0)
     etcd = start(5)
     etcd.pods[1].lose_disk()
@@ -213,7 +245,11 @@ def test_without_a_quorum_nothing_changes(start: Start, monkeypatch: pytest.Monk
 
 
 def change_data(pod: LocalPod, files: str) -> None:
-    """Change a value on the disk of a member while it does not run, as a broken disk does."""
+    """Corrupt ``VALUE`` on the disk of a member as a broken disk would, and wait until the member starts again.
+
+    The member is stopped for the change. ``files`` is a glob pattern below its data folder, and one of those files must
+    contain the value.
+    """
     previous = pod.container
     pod.restart()
     assert previous
@@ -226,7 +262,10 @@ def change_data(pod: LocalPod, files: str) -> None:
 
 
 def test_member_with_other_data(start: Start) -> None:
-    """etcd compares the members from time to time. If they differ, it refuses writes."""
+    """Check that a repair replaces the data of a member that differs from the others, and clears the alarm.
+
+    etcd compares the members from time to time. If they differ, it refuses writes.
+    """
     etcd = start(3, corrupt_check_time="1000000000")
     broken = etcd.pods[1]
     etcd.pods[0].etcdctl("put", "key", VALUE.decode())
@@ -267,7 +306,7 @@ def test_leader_moves_away(start: Start) -> None:
     back = EtcdLeaderMove(etcd.clients, etcd.database, requested=before.name)
     back.apply(back.choose())
     assert get_leader() is before
-    # It leaves a marked cluster, and does not return there.
+    # The leadership can leave a marked cluster, but cannot move back there.
     out = EtcdLeaderMove(etcd.clients, etcd.database, marked=[before.context], avoided=[before.context])
     out.apply(out.choose())
     assert get_leader() is not before
@@ -277,7 +316,7 @@ def test_leader_moves_away(start: Start) -> None:
 
 def test_full_database(start: Start) -> None:
     etcd = start(3, quota_backend_bytes=str(16 * 2**20))
-    value = "x" * 120_000  # Linux allows little more in an argument
+    value = "x" * 120_000  # Linux allows only slightly longer arguments
 
     def is_full() -> bool:
         return "database space exceeded" in etcd.pods[0].try_etcdctl("put", "x", value)

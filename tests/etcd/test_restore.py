@@ -1,4 +1,4 @@
-"""Backups and restores of real etcds, whose members run as in Pods of several clusters."""
+"""Test backups and restores of real etcds, whose members run on this machine as if in several clusters."""
 
 from __future__ import annotations
 
@@ -64,8 +64,14 @@ RESTORES = f"/api/v1/namespaces/{NAMESPACE}/configmaps/kubeblocks-multicluster-r
 
 @pytest.fixture
 def start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
+    """Provide a function that starts and returns an etcd, which runs until the test ends.
+
+    The function takes the number of members, the lab's name for the version (``etcd`` or ``etcd35``), and a name for
+    the folder of that etcd. The fixture also shortens the time in which a repair confirms a problem, and lengthens two
+    timeouts.
+    """
     monkeypatch.setattr(repair_module, "_CONFIRM_SECONDS", 1.0)
-    # For a busy machine.
+    # A busy machine needs longer timeouts.
     monkeypatch.setattr(etcdctl, "_MARGIN", 120.0)
     monkeypatch.setattr(view, "_DEADLINE", 300.0)
     with ExitStack() as stack:
@@ -80,7 +86,11 @@ def start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
 def make_target(
     etcd: LocalPods, control: LocalControlPlane, available: Iterable[LocalPod] | None = None, **params: Any
 ) -> RestoredDatabase:
-    """``available``: members whose clusters respond. The others are marked."""
+    """Return this etcd as the target of a restore, with these parameters of the module changed.
+
+    ``available`` has the members whose clusters respond, by default all. The clusters of the other members are written
+    to the record of marks in ``control``.
+    """
     clients: Any = {pod.context: pod for pod in (etcd.pods if available is None else available)}
     marks = {context: {"state": "marked"} for context in etcd.clients if context not in clients}
     path = f"/api/v1/namespaces/{NAMESPACE}/configmaps/kubeblocks-multicluster-marks"
@@ -92,7 +102,11 @@ def make_target(
 
 
 def repair(etcd: LocalPods, cluster_id: str = "", marked: Sequence[str] = ()) -> None:
-    """``cluster_id``: of the etcd to keep. The data of others is kept in the volumes."""
+    """Repair this etcd, without the members in the contexts ``marked``.
+
+    ``cluster_id`` names the etcd to keep if the members belong to several. The data of the other etcds is then kept in
+    the volumes. Raises ModuleError if the repair fails.
+    """
     module = Module({}, output=print)
     observer = Observer(etcd.clients, etcd.database, marked, cluster_id=cluster_id, keeps_data=bool(cluster_id))
     observation = await_quorum(module, observer)
@@ -100,7 +114,7 @@ def repair(etcd: LocalPods, cluster_id: str = "", marked: Sequence[str] = ()) ->
 
 
 def connect_others(etcd: LocalPods, *, are_connected: bool) -> None:
-    """Connect all members to the first one, or disconnect them, and wait until it has a quorum or has none."""
+    """Connect or disconnect all members but the first, and wait until the first has a quorum or has none."""
     survivor, *others = etcd.pods
     for pod in others:
         etcd.set_connected(pod, is_connected=are_connected)
@@ -109,9 +123,10 @@ def connect_others(etcd: LocalPods, *, are_connected: bool) -> None:
 
 @contextmanager
 def running_on_renamed_data(pod: LocalPod) -> Iterator[None]:
-    """Leave this member as a run does that is killed between renaming the data and restarting etcd.
+    """Let a member run with a renamed data folder, as after a run that was killed before it restarted etcd.
 
-    Every 30 seconds, etcd looks for old files, and ends if its folder is gone. So it is frozen until it has been seen.
+    Every 30 seconds, etcd looks for old files, and ends if its folder is gone. So etcd is frozen until a command has
+    looked at its open files, or until the block ends.
     """
     with ExitStack() as stack:
         stack.enter_context(frozen(pod, "etcd"))
@@ -121,6 +136,7 @@ def running_on_renamed_data(pod: LocalPod) -> Iterator[None]:
 
 
 def read_all(pod: LocalPod, *options: str) -> list[str]:
+    """Return all keys in the local data of this member, read by etcdctl with these further options."""
     return pod.etcdctl(*options, "get", "", "--prefix", "--keys-only", "--consistency=s").split()
 
 
@@ -161,14 +177,18 @@ def test_two_of_three_members_are_lost_and_return(start: Start, module: str) -> 
         assert len(set_old_data_aside(target.module, target.control_plane, target.clients, returning=returning)) == 2
     assert not any(etcd.can_read(pod) for pod in lost)
     restarts = lost[0].restarts
-    while lost[0].restarts < restarts + 3:  # at each moment of a start without data
+    while lost[0].restarts < restarts + 3:  # this covers every moment of a start without data
         assert set_old_data_aside(target.module, target.control_plane, target.clients, returning=returning) == []
     repair(etcd)
     assert [read_all(pod) for pod in etcd.pods] == 3 * [["after", "before"]]
 
 
 def test_repair_keeps_the_data_of_members_that_were_given_up(start: Start) -> None:
-    """They have returned, but nobody could set their data aside yet. It can have writes that nobody else has."""
+    """Check that a repair keeps the old data of members that a restore has given up.
+
+    The members have returned, but nobody could set their data aside yet. That data can have writes that no other member
+    has.
+    """
     etcd = start(3)
     survivor, *lost = etcd.pods
     control: Any = LocalControlPlane(etcd.clients)
@@ -182,7 +202,10 @@ def test_repair_keeps_the_data_of_members_that_were_given_up(start: Start) -> No
 
 
 def test_repair_keeps_the_newer_data_of_a_member_that_restarts(start: Start) -> None:
-    """The record of the restore is lost, the lost members work again, and the survivor's etcd is just restarting."""
+    """Check that a repair never deletes the newer data of a restore's survivor while the survivor is down.
+
+    The record of the restore is lost, the lost members work again, and the survivor's etcd is just restarting.
+    """
     etcd = start(3)
     survivor, *lost = etcd.pods
     connect_others(etcd, are_connected=False)
@@ -210,7 +233,11 @@ def test_repair_keeps_the_newer_data_of_a_member_that_restarts(start: Start) -> 
 
 @pytest.mark.parametrize("has_users", [False, True])
 def test_survivor_was_restarted(start: Start, has_users: bool) -> None:
-    """For example after a power failure. Without a quorum, etcd then answers no client, not even with its status."""
+    """Check that a restore continues with a survivor that has restarted since it lost its quorum.
+
+    That happens after a power failure, for example. Without a quorum, etcd then answers no client, not even with its
+    status.
+    """
     etcd = start(3)
     survivor, *lost = etcd.pods
     survivor.etcdctl("put", "before", "it")
@@ -228,6 +255,10 @@ def test_survivor_was_restarted(start: Start, has_users: bool) -> None:
 
 
 def has_open_log(client: Any) -> bool:
+    """Return whether the etcd process in this local Pod has opened its write-ahead log.
+
+    The result is False while the Pod has no container.
+    """
     try:
         return read_open_log(MemberPod(client, "db", client.name)) is not None
     except ApiError:  # a restart is counted before the next container exists
@@ -235,14 +266,14 @@ def has_open_log(client: Any) -> bool:
 
 
 def enable_users(pod: LocalPod) -> list[str]:
-    """The options of etcdctl for the user root."""
+    """Create the user root and enable authentication, and return the options of etcdctl for that user."""
     for words in (f"user add root:{PASSWORD}", "user grant-role root root", "auth enable"):
         pod.etcdctl(*words.split())
     return [f"--user=root:{PASSWORD}"]
 
 
 def test_quorum_is_lost_during_a_repair(start: Start) -> None:
-    """One of two voters and a learner are left."""
+    """Check that a restore continues with the survivor if one of two voters and a learner are left."""
     etcd = start(3)
     survivor, lost, learner = etcd.pods
     survivor.etcdctl("put", "before", "it")
@@ -258,7 +289,7 @@ def test_quorum_is_lost_during_a_repair(start: Start) -> None:
 
 
 def test_quorum_is_lost_again_after_a_restore(start: Start) -> None:
-    """The members return with the data of two former etcds."""
+    """Check that members are repaired after two restores, when they return with the data of two former etcds."""
     etcd = start(3)
     survivor, second, third = etcd.pods
     control: Any = LocalControlPlane(etcd.clients)
@@ -300,7 +331,10 @@ def test_runs_that_are_killed_after_each_change(start: Start) -> None:
 
 
 def test_keepers_are_paused_before_any_data_is_replaced(start: Start) -> None:
-    """The clusters of the lost members respond, so their keepers could start the former etcd beside the new one."""
+    """Check that a restore pauses the keepers of the lost members before it replaces any data.
+
+    The clusters of the lost members respond, so their keepers could start the former etcd beside the new one.
+    """
     etcd = start(3)
     survivor, *lost = etcd.pods
     control: Any = LocalControlPlane(etcd.clients)
@@ -337,7 +371,10 @@ def test_restore_of_a_deleted_database_pauses_no_keeper(start: Start) -> None:
 
 
 def test_prepared_data_is_not_used_after_later_writes(start: Start) -> None:
-    """The lost members returned after a run was killed, and are lost again later."""
+    """Check that a restore does not use the data that a killed run has prepared before later writes.
+
+    The lost members return after the run was killed, and are lost again later.
+    """
     etcd = start(3)
     survivor, *lost = etcd.pods
     control, names = LocalControlPlane(etcd.clients), [pod.name for pod in lost]
@@ -358,7 +395,11 @@ def test_prepared_data_is_not_used_after_later_writes(start: Start) -> None:
 
 
 def test_lost_members_return_while_data_is_copied(start: Start) -> None:
-    """They are lost again before the copy is used, and it does not have what was written in the meantime."""
+    """Check that a restore keeps a write that succeeded because the lost members returned while it copied data.
+
+    The members are lost again before the copy of the data is used, and that copy lacks what was written in the
+    meantime.
+    """
     etcd = start(3)
     survivor, *lost = etcd.pods
     control, names = LocalControlPlane(etcd.clients), [pod.name for pod in lost]
@@ -377,7 +418,10 @@ def test_lost_members_return_while_data_is_copied(start: Start) -> None:
 
 
 def test_etcd_ends_while_its_data_is_replaced(start: Start) -> None:
-    """etcd ends by itself if it looks for old files at the moment in which a restore has renamed its folder."""
+    """Check that a restore completes if the survivor's etcd ends while its data is replaced.
+
+    etcd ends by itself if it looks for old files at the moment in which a restore has renamed its folder.
+    """
     etcd = start(3)
     survivor, *lost = etcd.pods
     survivor.etcdctl("put", "before", "it")
@@ -397,7 +441,10 @@ def test_etcd_ends_while_its_data_is_replaced(start: Start) -> None:
 
 @pytest.mark.parametrize("is_killed", [False, True])
 def test_etcd_starts_between_the_two_renames(start: Start, tmp_path: Path, is_killed: bool) -> None:
-    """An etcd that starts then finds no data, and creates a folder in the place of the restored one."""
+    """Check that a restore completes if etcd starts between the renames of the old and of the restored data.
+
+    An etcd that starts then finds no data, and creates a folder in the place of the restored one.
+    """
     etcd = start(3)
     survivor, *lost = etcd.pods
     survivor.etcdctl("put", "before", "it")
@@ -423,7 +470,10 @@ def test_etcd_starts_between_the_two_renames(start: Start, tmp_path: Path, is_ki
 
 @pytest.mark.parametrize("event", ["", "they are lost again", "the survivor restarts"])
 def test_lost_members_return_before_etcd_uses_the_new_data(start: Start, event: str) -> None:
-    """The survivor still runs with its old data, and must start with it next time, too."""
+    """Check that later writes are kept if the lost members return before the survivor uses the restored data.
+
+    The survivor still runs with its old data, and must start with that data next time too.
+    """
     etcd = start(3)
     survivor, *lost = etcd.pods
     control, names = LocalControlPlane(etcd.clients), [pod.name for pod in lost]
@@ -463,7 +513,10 @@ def test_lost_members_return_before_etcd_uses_the_new_data(start: Start, event: 
 
 @pytest.mark.quick
 def test_backup_is_restored_into_a_new_etcd(start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It contains users, whom the restore does not need."""
+    """Check that a backup is restored into a new etcd, also if two runs are killed on the way.
+
+    The backup has users, and the restore must work without their credentials.
+    """
     old = start(3)
     old.pods[0].etcdctl("put", "before", "it")
     user = enable_users(old.pods[0])

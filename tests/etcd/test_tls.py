@@ -1,4 +1,4 @@
-"""Who gets into an etcd with TLS, and what its members do with new certificates."""
+"""Test who gets into an etcd with TLS, which ports its members open, and how they are probed."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ ROOT = "--user=root:of-root"
 
 @pytest.fixture(scope="module", params=["etcd", "etcd35"])
 def etcd(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalPods]:
-    """It requires a user, which keeps none of these attacks out."""
+    """Provide a running etcd with three members, TLS and authentication, once for each version.
+
+    Authentication prevents none of the attacks in this file.
+    """
     with run_etcd(tmp_path_factory.mktemp("tls"), 3, request.param) as pods:
         for words in ("user add root:of-root", "user grant-role root root", "auth enable"):
             pods.pods[0].etcdctl(*words.split())
@@ -36,20 +39,26 @@ def etcd(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 
 @pytest.fixture(scope="module")
 def stranger(etcd: LocalPods) -> Network:
+    """Provide a network namespace for the attacker, from which the members of the etcd are reachable."""
     return etcd.switch.add_network(50)
 
 
 def list_working_attacks(etcd: LocalPods, stranger: Network, pem: str) -> list[str]:
+    """Run each attack on the leader from the stranger's network, and return those that have written their key.
+
+    ``pem`` is the attacker's certificate with its key, or "" if the attacker has none.
+    """
     keys = {attack: uuid4().hex for attack in ON_ETCD}
     leader = next(pod for pod in etcd.pods if is_leader(pod))
     for attack, key in keys.items():
         text = make_input(attack, pem, host=leader.address, key=key)
         subprocess.run([*stranger.enter, *INTRUDER], input=text, text=True, timeout=TIMEOUT, check=True)
-    leader.etcdctl(ROOT, "put", "after", "them")  # a proposal is not answered
+    leader.etcdctl(ROOT, "put", "after", "them")  # proposals get no answer, so this write waits for them
     return [attack for attack, key in keys.items() if leader.etcdctl(ROOT, "get", key)]
 
 
 def is_leader(pod: Any) -> bool:
+    """Wait until this member reports its state, and return whether it is the leader."""
     state = wait_for(lambda: read_member(pod, "db", pod.name, 10), bool)
     assert state
     return state["member_id"] == state["leader_id"]
@@ -62,7 +71,11 @@ def test_stranger_gets_nothing(etcd: LocalPods, stranger: Network) -> None:
 
 
 def test_client_is_no_member(etcd: LocalPods, stranger: Network) -> None:
-    """Its other attack works, which is why endpoints keeps this certificate back."""
+    """Check that a client certificate does not let an attacker propose writes as a member.
+
+    The attack with a nested transaction works with that certificate, which is why ``endpoints`` keeps the certificate
+    back.
+    """
     assert list_working_attacks(etcd, stranger, etcd.files[CLIENT]) == ["put_in_nested_transaction"]
     assert "propose_as_member" in list_working_attacks(etcd, stranger, get_peer_pem(etcd.files))
 

@@ -1,4 +1,4 @@
-"""Who can do what to Patroni and to the guard, and which passwords Patroni has."""
+"""Check who can send requests to Patroni and to the guard, and which passwords Patroni has."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_patroni_needs_a_password(database: LocalPostgreSQL) -> None:
     stored = json.loads(first.etcd.etcdctl("get", f"{database.setup.prefix}config", "--print-value-only"))
     assert stored.keys() & {"intruder", "owner"} == {"owner"}
     send(database.clients[first.context], NAMESPACE, first.member.name, "PATCH config", {"owner": None})
-    # It shows what the members have last written to etcd, which can be older than what their servers do.
+    # patronictl shows what the members have last written to etcd, which can be older than what their servers do.
     wait_until(lambda: first.run("patronictl", "list").count("streaming") == 2)
 
 
@@ -55,7 +55,10 @@ def test_settings_of_an_intruder_are_shown_and_removed(database: LocalPostgreSQL
         return " ".join(find_foreign_settings(samples) + find_other_parameters(samples, database.setup.settings))
 
     def list_effects() -> list[str]:
-        """Whether a replica lets strangers in, and runs their programs."""
+        """Return the number of the replica's ``trust`` rules, and its values of the two planted commands.
+
+        They show whether the replica lets strangers in, and whether it runs their programs.
+        """
         return replica.query(
             "SELECT count(*), current_setting('archive_cleanup_command'), current_setting('ssl_passphrase_command') "
             "FROM pg_hba_file_rules WHERE type = 'host' AND auth_method = 'trust'"
@@ -76,7 +79,7 @@ def test_settings_of_an_intruder_are_shown_and_removed(database: LocalPostgreSQL
     assert "other parameters" in findings
     apply_parameters(database, {})
     assert (read_findings(), list_effects()[::2]) == ("", ["0", ""])
-    # Patroni writes recovery_conf in its next cycle, a second after all else.
+    # Patroni writes recovery_conf in its next cycle, a second after all other settings.
     wait_until(lambda: list_effects() == ["0", "", ""], "none is in effect")
 
 
@@ -102,13 +105,16 @@ def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:
 
 
 def sign_request(database: LocalPostgreSQL, request: str) -> str:
-    """The header that a guard would send with it."""
+    """Return the header ``Signature: …`` that a guard would send with this body of a request."""
     password = base64.b64decode(database.secret["data"]["guard"])
     return "Signature: " + hmac.new(password, f"request\n{request}".encode(), "sha256").hexdigest()
 
 
 def test_guard_reads_only_small_requests(database: LocalPostgreSQL) -> None:
-    """Also with the right signature, which it can only check afterwards."""
+    """Check that the guard refuses a large request, also if the request has the right signature.
+
+    The guard can only check a signature after it has read the request.
+    """
     asked, asking, _other = database.clusters
     for size, is_answered in ((100, True), (3000, False)):
         request = json.dumps({"to": asked.member.name, "question": "state", "nonce": size * "x"})
@@ -117,7 +123,10 @@ def test_guard_reads_only_small_requests(database: LocalPostgreSQL) -> None:
 
 
 def test_guard_keeps_only_connections_with_signed_requests(database: LocalPostgreSQL) -> None:
-    """Together they are larger than one may be."""
+    """Check that three signed requests share a connection, and that each unsigned one needs a new connection.
+
+    Together the three requests are larger than a single request may be.
+    """
     asked, asking, _other = database.clusters
     request = json.dumps({"to": asked.member.name, "question": "state", "nonce": 900 * "x"})
     urls = 3 * ["-o/dev/null", f"https://{asked.member.name}:{GUARD_PORT}"]
@@ -133,7 +142,7 @@ def test_guard_ends_slow_requests(database: LocalPostgreSQL) -> None:
 
 
 def test_recorded_request_for_a_vote_changes_nothing(database: LocalPostgreSQL) -> None:
-    """Somebody sends those of the earlier elections again, to each member."""
+    """Check that no vote changes when somebody replays the requests of earlier elections to each member."""
     clusters = database.await_healthy()
     before = [each.await_role("primary", "standby").vote for each in clusters]
     for asked, candidate, number in product(clusters, clusters[1:], {1, clusters[0].await_role("primary").number}):
@@ -144,7 +153,11 @@ def test_recorded_request_for_a_vote_changes_nothing(database: LocalPostgreSQL) 
 
 
 def test_only_the_guard_has_passwords_for_other_members(database: LocalPostgreSQL) -> None:
-    """It is not documented that Patroni gives the WAL receiver its own file, and everything else that of PGPASSFILE."""
+    """Check that a replica can only reach the primary with the password files that its guard has written.
+
+    This relies on a behavior that Patroni does not document: it gives the WAL receiver Patroni's own password file, and
+    all other programs the file that ``PGPASSFILE`` names.
+    """
     primary, replica, _other = database.await_healthy()
     passwords = [base64.b64decode(database.secret["data"][key]).decode() for key in GUARDED]
     for pid in replica.member.network.list_processes("patroni", "postgres"):
@@ -163,7 +176,10 @@ def test_only_the_guard_has_passwords_for_other_members(database: LocalPostgreSQ
 
 
 def test_server_does_not_inherit_the_connection_settings_of_the_members(database: LocalPostgreSQL) -> None:
-    """They would apply to each subscription and each foreign server of a user."""
+    """Check that the server's environment lacks the variables with which the members connect to each other.
+
+    These variables would apply to each subscription and each foreign server of a user.
+    """
     primary = database.await_healthy()[0]
     copy = "CREATE TEMPORARY TABLE found (line text); COPY found FROM PROGRAM 'env | cut -d= -f1'; TABLE found"
     names = {*primary.query(copy).split()}

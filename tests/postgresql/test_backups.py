@@ -1,4 +1,7 @@
-"""A restore has exactly the rows of its time, or it fails. The story postgresql_data has more."""
+"""Check that a restore has exactly the rows of its target time, or fails.
+
+The story postgresql_data has more tests of backups.
+"""
 
 from __future__ import annotations
 
@@ -18,12 +21,15 @@ from helpers.written_rows import LIST_KEYS
 
 
 def check_hole_is_refused(archived: Backups, name: str) -> None:
-    """PostgreSQL itself would stop there, and report success."""
+    """Check that a restore is refused while the WAL segment ``name`` is missing from the archive.
+
+    PostgreSQL itself would stop at the missing segment, and report success.
+    """
     with archived.without_segment(name), pytest.raises(ModuleError, match="a hole after its last base backup"):
         archived.choose()
 
 
-@pytest.mark.timeout(1500)  # on a new machine, it compiles the store
+@pytest.mark.timeout(1500)  # on a new machine, this test first compiles the S3 server
 def test_dropped_table_is_back_across_a_failover_without_the_store(tmp_path: Path) -> None:
     with run_archived(tmp_path / "old") as old:
         lost, *others = old.database.await_healthy()
@@ -43,7 +49,7 @@ def test_dropped_table_is_back_across_a_failover_without_the_store(tmp_path: Pat
         primary.query("DROP TABLE written")
         rows = old.database.read_rows()
         for each in old.database.clusters:
-            each.writer.stop()  # after each error it logs in again, which takes all processors
+            each.writer.stop()  # after each error a writer logs in again, which takes all processors
         restore = old.choose(target)
         for each in old.database.clusters:
             each.member.stop()
@@ -51,7 +57,7 @@ def test_dropped_table_is_back_across_a_failover_without_the_store(tmp_path: Pat
         found = old.commands.run(list_archives, old.database.archive.rpartition("/")[0])["archives"]
         assert found == [old.database.archive]  # so site creates no empty database of this name
     before = {path: path.stat().st_mtime_ns for path in old.list_files("**/*")}
-    assert all(path.read_bytes().startswith(b"RCLONE") for path in before)  # the header of its encryption
+    assert all(path.read_bytes().startswith(b"RCLONE") for path in before)  # the header of rclone's encryption
 
     with make_archived(tmp_path / "new", old.store, restore=restore) as new:
         new.database.start_members()

@@ -1,4 +1,4 @@
-"""A cluster is replaced, although its member still runs and reaches the others."""
+"""Check that the member of a replaced cluster is fenced, although it still runs and reaches the others."""
 
 from __future__ import annotations
 
@@ -24,7 +24,12 @@ from helpers.waiting import TIMEOUT, poll
 
 
 def fence(database: LocalPostgreSQL, old: LocalCluster, *marked: LocalCluster, timeout: float = TIMEOUT) -> Any:
-    """Do what site does when the context of ``old`` leads to a new cluster. Return the UIDs that it would record."""
+    """Fence the member in ``old``, as site does when the context of ``old`` leads to a new cluster.
+
+    The clusters in ``marked`` count as marked, and ``timeout`` is the module's ``wait_timeout`` in seconds. Returns the
+    identities of the clusters by context, as site would save them in the setup. Raises ModuleError if the member cannot
+    be fenced.
+    """
     record = database.control.get(f"/api/v1/namespaces/{OPERATOR}/configmaps/{RECORD_CONFIG_MAP}")["data"]
     contexts = json.loads(record["contexts"])
     for context in database.clients:
@@ -63,7 +68,7 @@ def test_old_member_confirms_no_commit_and_elects_nobody(unstarted: LocalPostgre
         assert not poll(lambda: other.is_primary() or old.is_primary(), timeout=15)
     database.await_writes(primary, other)
 
-    with stopped(old.member):  # its successor
+    with stopped(old.member):  # it returns as the member of the new cluster
         empty_volume(old.member)
         old.apply(path, database.control.get(path))
     database.check_rows()
@@ -82,7 +87,7 @@ def test_fence_waits_for_a_member_that_is_evicted_after_the_checks(
             fence(database, old, timeout=10)
         database.await_writes(primary, evicted)
 
-    with stopped(evicted.member):  # its next Pod gets the present files
+    with stopped(evicted.member):  # its next Pod gets the present passwords
         evicted.apply(path, database.control.get(path))
     database.await_writes(primary, evicted)
     assert fence(database, old)[old.context] == "a new cluster"

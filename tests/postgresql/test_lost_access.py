@@ -1,4 +1,4 @@
-"""A user who has lost its access keeps no session, in any member and of any kind."""
+"""Check that a user who has lost access keeps no session of any kind, in any member."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ LIST_SENDERS = "SELECT pid FROM pg_stat_replication WHERE usename = 'replicator'
 
 @pytest.fixture
 def teams(database: LocalPostgreSQL) -> Iterator[Teams]:
-    """The user shop may read the table of bank, and both replicas know that."""
+    """Yield teams in which the user shop may read the table of bank, once both replicas have replayed that."""
     teams = Teams(database)
     declare_guest(teams)
     teams.run("bank", "bank", "CREATE TABLE accounts AS SELECT 1 AS id; GRANT ALL ON accounts TO PUBLIC")
@@ -33,6 +33,11 @@ def teams(database: LocalPostgreSQL) -> Iterator[Teams]:
 
 
 def declare_guest(teams: Teams, **changed: Any) -> list[str]:
+    """Apply the users and the SQL database bank as site does, and return the lines of the steps and failures.
+
+    ``changed`` replaces keys in the entry of the user shop, who is a guest in that SQL database. Fails if a line says
+    that something cannot be done.
+    """
     users = [GUEST | changed, {"name": "bank"}]
     lines = declare(teams.database, {}, users=users, databases=[{"name": "bank", "owner": "bank"}])
     assert "cannot" not in str(lines)
@@ -40,6 +45,7 @@ def declare_guest(teams: Teams, **changed: Any) -> list[str]:
 
 
 def list_sessions(cluster: LocalCluster) -> set[str]:
+    """Return the application names of the tests' sessions in this member, without their prefix ``test-``."""
     return {name.removeprefix("test-") for name in cluster.query(f"SELECT application_name {SESSIONS}").split()}
 
 
@@ -84,7 +90,10 @@ def test_login_only_returns_when_no_member_can_have_an_old_session(teams: Teams)
 
 
 def test_logins_that_sleep_are_ended(teams: Teams) -> None:
-    """In the primary, and in a replica, whose replay also has a transaction and no user."""
+    """Check that the guard ends logins that sleep, in the primary and in a replica.
+
+    The replay in a replica also has a transaction and no user, like such a login, and must not be ended.
+    """
     with ThreadPoolExecutor() as pool:
         checks = [
             pool.submit(check_delayed_logins_are_ended, each, "bank") for each in teams.database.await_healthy()[:2]

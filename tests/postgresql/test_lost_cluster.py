@@ -1,4 +1,4 @@
-"""The cluster of the primary is lost."""
+"""Check that writes go on and no acknowledged row is lost when the cluster of the primary is lost."""
 
 from __future__ import annotations
 
@@ -38,7 +38,10 @@ def test_cancelled_commit_is_not_reported_and_lost(database: LocalPostgreSQL) ->
 
 
 def test_commit_is_not_cancelled_while_the_disk_stalls(on_disks: LocalPostgreSQL) -> None:
-    """The server would remember the request, and not wait for a replica when its disk is back."""
+    """Check that no commit is reported and then lost if clients cancel it while the primary's disk hangs.
+
+    The server would remember the request to cancel, and would not wait for a replica when its disk is back.
+    """
     database = on_disks
     old, *others = database.await_healthy()
     with connect_impatient(database, old, PYTHON_DRIVERS) as write, ThreadPoolExecutor(1) as pool, ExitStack() as lost:
@@ -53,7 +56,10 @@ def test_commit_is_not_cancelled_while_the_disk_stalls(on_disks: LocalPostgreSQL
 
 
 def test_unsafe_database_fails_the_check(tmp_path: Path) -> None:
-    """Shows that the other tests can fail: this primary commits alone, and its Patroni cannot stop it."""
+    """Show that the other tests can fail, with a primary that commits without a replica.
+
+    The Patroni of that primary is frozen, so it cannot stop the server.
+    """
     with make_postgresql(tmp_path, parameters={"synchronous_commit": "local"}) as database:
         database.start()
         old, *others = database.await_healthy()

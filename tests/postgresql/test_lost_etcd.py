@@ -1,4 +1,4 @@
-"""etcd has lost the keys that say who leads, or has old ones. Nobody does anything about it."""
+"""Check that a PostgreSQL recovers without a person when its coordinator has lost its keys, or has old ones."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ from helpers.written_rows import LIST_KEYS, find_missing_rows
 
 
 def test_etcd_is_deleted_and_created_again(database: LocalPostgreSQL) -> None:
-    """The primary is lost meanwhile, and the member that reaches the empty etcd first lacks commits."""
+    """Check that the replica with all commits wins if the primary is lost while the coordinator is replaced.
+
+    The member that reaches the empty coordinator first lacks commits.
+    """
     old, behind, latest = database.await_healthy()
     etcd = database.etcd.pods
     with ExitStack() as lost:
@@ -39,7 +42,7 @@ def test_etcd_is_deleted_and_created_again(database: LocalPostgreSQL) -> None:
 
 
 def test_empty_volume_meets_an_empty_etcd(database: LocalPostgreSQL) -> None:
-    """It is that of the member which has created the database, and must not do that again."""
+    """Check that the member which has created the database does not create it again on an empty volume."""
     first, *others = database.clusters
     with dropped([each.member for each in others], database.etcd.pods, ETCD_PORT):
         with frozen(first.member, "patroni"):
@@ -53,14 +56,17 @@ def test_empty_volume_meets_an_empty_etcd(database: LocalPostgreSQL) -> None:
 
 
 def test_old_primary_returns_first_to_a_restored_etcd(database: LocalPostgreSQL) -> None:
-    """It was frozen, so it still runs as a primary, and the backup says that it leads."""
+    """Check that a former primary acknowledges nothing just because the restored coordinator says that it leads.
+
+    The former primary was frozen, so it still runs as a primary.
+    """
     old, *others = database.await_healthy()
     back_up_etcd(database)
     with ExitStack() as old_is_away, ExitStack() as new_is_away:
         old_is_away.enter_context(frozen(old.member, *MEMBER_PROGRAMS))
         new, replica = database.await_winner(others)
         new_is_away.enter_context(frozen(new.member, *MEMBER_PROGRAMS))
-        # The replica hears nothing of the old primary's guard, and Patroni tells it to follow that one.
+        # The replica hears nothing of the old primary's guard, and Patroni tells it to follow the old primary.
         with dropped([old.member], [replica.member], GUARD_PORT), dropped([replica.member], [old.member], GUARD_PORT):
             restore_etcd(database)
             since = time.time()

@@ -1,4 +1,4 @@
-"""Faults of single disks and processes."""
+"""Check that a PostgreSQL survives faults of single disks and processes."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def test_disk_of_a_replica_is_full_and_then_replaced(database: LocalPostgreSQL) 
     count_errors, count_copies = broken.watch_log("No space left on device"), broken.watch_log(COPIED)
 
     def is_out_of_space() -> bool:
-        primary.query("SELECT pg_switch_wal()")  # files that exist have room for many rows
+        primary.query("SELECT pg_switch_wal()")  # the existing WAL files have room for many rows
         return count_errors() > 0
 
     with full_disk(broken.member):
@@ -59,7 +59,7 @@ def test_disk_of_a_replica_is_full_and_then_replaced(database: LocalPostgreSQL) 
     wait_until(count_copies, "a new copy")
     assert database.await_healthy()[0] is primary
     with frozen(other.member, "postgres"):
-        database.await_writes()  # only the new copy can confirm them
+        database.await_writes()  # only the member with the new copy of the data can confirm commits
     database.check_rows(primary)
 
 
@@ -77,7 +77,10 @@ def test_killed_processes_return(database: LocalPostgreSQL) -> None:
 
 
 def test_member_reports_while_a_query_hangs(database: LocalPostgreSQL) -> None:
-    """The last query stands for one that waits for a disk: it does not end at its timeout either."""
+    """Check that the report of a member has the earlier answers when its last query hangs.
+
+    The last query stands for a query that waits for a disk, which does not end at its timeout either.
+    """
     primary = database.await_healthy()[0]
     queries = ["SELECT 'answer', 42", "SET statement_timeout = 0", "SELECT 'late', pg_sleep(40)"]
     command = make_command(commands, "report", "4", *queries)
@@ -88,7 +91,10 @@ def test_member_reports_while_a_query_hangs(database: LocalPostgreSQL) -> None:
 
 
 def test_voter_loses_its_disk_and_meets_only_the_old_primary(database: LocalPostgreSQL) -> None:
-    """It has forgotten its vote. The old primary still runs, and has the leader key."""
+    """Check that a voter which has forgotten its vote confirms no commit of the old primary.
+
+    The old primary still runs, and has the leader key.
+    """
     old, *others = database.await_healthy()
     with ExitStack() as new_is_away:
         with frozen(old.member, *MEMBER_PROGRAMS):
@@ -105,7 +111,10 @@ def test_voter_loses_its_disk_and_meets_only_the_old_primary(database: LocalPost
 
 
 def test_new_database_acknowledges_nothing_before_the_first_copy(unstarted: LocalPostgreSQL) -> None:
-    """Its creator restarts during initdb. After the next restart, it needs the vote of a member without data."""
+    """Check that the first member acknowledges no commit until a replica has a copy of the data.
+
+    The first member restarts during ``initdb``. After its next restart, it needs the vote of a member without data.
+    """
     first, *others = unstarted.clusters
     with dropped([each.member for each in others], [first.member], PORT):
         unstarted.start_members()
@@ -121,7 +130,11 @@ def test_new_database_acknowledges_nothing_before_the_first_copy(unstarted: Loca
 
 
 def test_first_answer_of_a_guard_is_true(unstarted: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A member that hears of data on another volume does not count as new, and no database would ever be created."""
+    """Check that a guard on an empty volume reports the role ``empty`` from its very first answer.
+
+    A member that hears of data on another volume does not count as new, so after a wrong answer no database would ever
+    be created.
+    """
     member = unstarted.clusters[0].member
     member.start()
     (patroni,) = wait_for(lambda: member.network.list_processes("patroni"))
@@ -133,7 +146,11 @@ def test_first_answer_of_a_guard_is_true(unstarted: LocalPostgreSQL, monkeypatch
 
 
 def test_member_restarts_between_its_copy_and_its_first_start(database: LocalPostgreSQL) -> None:
-    """The copy looks like a primary that has crashed. A recovery as one would put it ahead of all commits."""
+    """Check that no row is lost if a member restarts after it has copied the data, and the primary is then lost.
+
+    The copied data looks like that of a primary that has crashed. A recovery as a primary would put the member's
+    position ahead of all commits.
+    """
     old, copied, latest = database.await_healthy()
     data = copied.member.find_volume("data") / "pgroot/data"
     wipe_disk(copied.member)
@@ -150,7 +167,10 @@ def test_member_restarts_between_its_copy_and_its_first_start(database: LocalPos
 
 
 def list_first(path: Path) -> None:
-    """Programs that read a folder get its files in the order of their last renaming, or in the opposite one."""
+    """Rename files until this file is the first one that a program gets when it reads the folder.
+
+    A file system lists the files in the order of their last renaming, or in the opposite order.
+    """
     for entries in ([path], [each for each in path.parent.iterdir() if each != path]):
         if next(path.parent.iterdir()) != path:
             for each in entries:
@@ -159,7 +179,10 @@ def list_first(path: Path) -> None:
 
 
 def test_voter_hangs_in_its_replay_and_has_an_unwritten_segment(database: LocalPostgreSQL) -> None:
-    """Only it has the last commits. It seems to wait for WAL, and pg_waldump stumbles over such a file."""
+    """Check that a replica that lags does not win while the only voter with the last commits hangs in its replay.
+
+    The voter seems to wait for WAL. It also has a segment file full of zeros, over which ``pg_waldump`` stumbles.
+    """
     old, behind, latest = database.await_healthy()
     waits = "SELECT wait_event = 'RecoveryWalStream' FROM pg_stat_activity WHERE backend_type = 'startup'"
     with ExitStack() as lost, ExitStack() as hung:
@@ -190,11 +213,15 @@ def test_voter_hangs_in_its_replay_and_has_an_unwritten_segment(database: LocalP
 
 
 def test_patroni_deletes_the_data_in_one_step(database: LocalPostgreSQL) -> None:
-    """Half of it could start, and vote. That Patroni only removes a link is not in its documentation."""
+    """Check that Patroni only removes the symbolic link to the data before it makes a new copy of the data.
+
+    A member with half of its data could start, and vote. Patroni does not document that it only removes the symbolic
+    link.
+    """
     copied = database.await_healthy()[1]
     folder, count_copies = copied.member.find_volume("data") / "pgroot", copied.watch_log(COPIED)
     with frozen(copied.member, "guard"):
-        copied.run("rm", str(COPY_PASSWORD))  # so the copy does not begin
+        copied.run("rm", str(COPY_PASSWORD))  # so that pg_basebackup does not begin
         before = {*folder.glob("files/base/*/PG_VERSION")}
         count_attempts = copied.watch_log("not run: the guard knows no")
         request_new_copy(copied)
@@ -205,7 +232,10 @@ def test_patroni_deletes_the_data_in_one_step(database: LocalPostgreSQL) -> None
 
 
 def test_member_that_went_on_alone_is_given_up_and_returns(unstarted: LocalPostgreSQL) -> None:
-    """It has more WAL than the one that went on after it, and both began on the same timeline."""
+    """Check that a member that went on alone and was then given up returns as a replica of its successor.
+
+    It has more WAL than the member that went on alone after it, and both began on the same timeline.
+    """
     database = unstarted
     database.start()
     wiped, first, second = database.await_healthy()

@@ -1,4 +1,4 @@
-"""Applications cannot take the connections that others need."""
+"""Check that applications cannot take the connections that other clients need."""
 
 from __future__ import annotations
 
@@ -18,12 +18,19 @@ COUNT = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'shop'"
 
 
 def ask(cluster: LocalCluster, user: str, password: str, address: str, statement: str) -> str:
+    """Run a SQL statement as this user through the proxy of a cluster, and return the output of ``psql``.
+
+    ``address`` has the port and the SQL database, such as ``6432/shop``.
+    """
     return cluster.run("psql", f"postgresql://{user}:{password}@db:{address}", "-XAtc", statement)
 
 
 @contextmanager
 def holding(cluster: LocalCluster, count: int, *addresses: str) -> Iterator[None]:
-    """Let the user shop open this many transactions at each address, as far as it gets."""
+    """Let the user shop keep ``count`` transactions open at each address during the block, or as many as it gets.
+
+    An address has the port and the SQL database, such as ``6432/shop``.
+    """
     uris = [f"postgresql://shop:of-shop@db:{address}" for address in addresses]
     pid = cluster.run("python3", "-c", HOLD, str(count), *uris)
     try:
@@ -33,13 +40,19 @@ def holding(cluster: LocalCluster, count: int, *addresses: str) -> Iterator[None
 
 
 def count_pooler_connections(source: LocalCluster, target: LocalCluster) -> int:
-    """Count those from the member of one cluster to the PgBouncer of another, also if that has not accepted them."""
+    """Count the TCP connections from the member in ``source`` to the PgBouncer in ``target``.
+
+    Connections that PgBouncer has not accepted yet count too.
+    """
     words = ["ss", "--no-header", "--tcp", "dst", source.member.network.address, "sport", ":6432"]
     return len(run([*target.proxy.network.enter, *words], what="list connections").stdout.splitlines())
 
 
 def test_pool_has_its_size_and_gives_idle_connections_back(database: LocalPostgreSQL) -> None:
-    """The user has two databases, and the size changes while PgBouncer runs."""
+    """Check that the pool size limits a user across two SQL databases, and that idle server connections end.
+
+    The size changes while PgBouncer runs.
+    """
     teams = Teams(database)
     primary, password = teams.primary, database.passwords["postgres"]
     teams.declare([{"name": name, "owner": "shop"} for name in ("shop", "second")])
@@ -52,7 +65,7 @@ def test_pool_has_its_size_and_gives_idle_connections_back(database: LocalPostgr
         assert {line.split("|")[0] for line in pools if "|shop|" in line} == {"shop", "second"}
         wait_until(lambda: primary.query(COUNT) == "3")
     ask(primary, "shop", "of-shop", "6432/shop", "SELECT")
-    wait_until(lambda: primary.query(COUNT) == "0", timeout=120)  # by default, PgBouncer would keep it for 600 s
+    wait_until(lambda: primary.query(COUNT) == "0", timeout=120)  # by default, PgBouncer would wait for 600 s
     size.write_text(before)
     teams.drop_all()
 
@@ -68,7 +81,10 @@ def test_own_accounts_get_into_a_full_server(database: LocalPostgreSQL) -> None:
 
 
 def test_cancel_requests_that_arrive_together_all_reach_the_other_pooler(database: LocalPostgreSQL) -> None:
-    """The proxy of another cluster stands in for the second Pod behind the Service. Its pools have the least size."""
+    """Check that a pooler forwards six simultaneous requests to cancel to the pooler that has the sessions.
+
+    The proxy of another cluster stands in for the second Pod behind the Service. Its pools have the smallest size.
+    """
     primary, other, _third = database.await_healthy()
     password = database.passwords["postgres"]
     peer = f"{primary.proxy.network.address} db-poolers.postgresql.svc\n"
@@ -81,7 +97,7 @@ def test_cancel_requests_that_arrive_together_all_reach_the_other_pooler(databas
         for path, text in ((size, "1"), (hosts, hosts.read_text() + peer)):
             stack.callback(path.write_text, path.read_text())
             path.write_text(text)
-        restart(other.proxy)  # a container copies its hosts when it starts
+        restart(other.proxy)  # a container copies its /etc/hosts when it starts
         database.await_writes(other)
         clients = [primary.run("sh", "-c", start, uri) for _client in range(6)]
         wait_until(lambda: len(primary.query(IS_SLEEPING).split()) == len(clients))

@@ -1,4 +1,4 @@
-"""Only an election makes a primary, and the winner is promoted with all the WAL that it has won with."""
+"""Check that only an election makes a primary, and that the winner is promoted with all the WAL it won with."""
 
 from __future__ import annotations
 
@@ -23,7 +23,11 @@ from helpers.waiting import wait_until
 
 
 def test_primary_is_lost_while_the_replicas_fetch_its_first_segment(database: LocalPostgreSQL) -> None:
-    """They fetch it from its first byte, so its file hides rows that they have in the file of the older timeline."""
+    """Check that no row is lost if the primary is lost while the replicas fetch the first segment of its timeline.
+
+    The replicas fetch that segment from its first byte, so the new file hides rows that they have in the file of the
+    older timeline.
+    """
     clusters = database.await_healthy()
     old, *others = clusters
     segment = f"{old.await_role('primary').number + 1:08X}{16 * '?'}"
@@ -45,7 +49,10 @@ def test_primary_is_lost_while_the_replicas_fetch_its_first_segment(database: Lo
 
 
 def test_last_commits_are_only_in_a_replica_that_answers_no_queries(database: LocalPostgreSQL) -> None:
-    """A replica that restarts during a long transaction still confirms commits, so its vote must protect them."""
+    """Check that the vote of a replica that answers no queries protects the commits that only this replica has.
+
+    A replica that restarts during a long transaction answers no queries, but still confirms commits.
+    """
     clusters = database.await_healthy()
     old, warm, behind = clusters
     database.move_etcd_leader(old)
@@ -69,7 +76,10 @@ def test_last_commits_are_only_in_a_replica_that_answers_no_queries(database: Lo
 
 @pytest.mark.quick
 def test_patroni_cannot_promote(database: LocalPostgreSQL) -> None:
-    """Its hook reports success without an election, as a guard with an old observation could."""
+    """Check that Patroni cannot promote a replica, even if its hook ``pre_promote`` reports success.
+
+    The hook reports success without an election, as a guard with an old observation could.
+    """
     _primary, replica, _other = database.await_healthy()
     curl = replica.member.volumes["programs"] / "curl"
     count_attempts = replica.watch_log("pre_promote script")

@@ -1,4 +1,8 @@
-"""A member only loses its data when both others have all of it, and is only given up if it learns of that."""
+"""Check when repair deletes the data of a member, and when restore gives a member up.
+
+The data of a member is only deleted when both other members have all of it. A member is only given up if it learns of
+that.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,10 @@ LATE_SECONDS = 7.0  # longer than a playbook waits for Patroni
 
 
 def delete_data(database: LocalPostgreSQL, cluster: LocalCluster, *accept: str) -> None:
-    """Take the step with which repair begins a new copy."""
+    """Stop the member in this cluster and delete its data, as repair does before a new copy of the data.
+
+    ``accept`` has the ids of accepted risks. Raises ModuleError if the deletion is refused.
+    """
 
     def delete(module: Module) -> None:
         roll = MemberRoll(module, database.clients, database.cluster, bool)
@@ -59,7 +66,10 @@ def test_data_is_kept_while_the_other_replica_lacks_commits(
 def test_data_is_kept_while_the_member_has_not_stopped(
     database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It could still confirm a commit. After the refusal, it starts again by itself."""
+    """Check that no data is deleted while the member has not stopped, because it could still confirm a commit.
+
+    After the refusal, the member starts again by itself.
+    """
     hung = database.await_healthy()[1]
     count_copies = hung.watch_log("replica has been created")
     monkeypatch.setattr(volumes, "_STOP_SECONDS", 3.0)
@@ -71,7 +81,10 @@ def test_data_is_kept_while_the_member_has_not_stopped(
 
 
 def test_members_that_do_not_hear_the_last_one_are_not_given_up(database: LocalPostgreSQL) -> None:
-    """They would not learn of its vote, and elect each other if they ever start."""
+    """Check that restore does not give up members that have their data and do not hear the last member.
+
+    These members would not learn of the last member's vote, and would elect each other if they ever start.
+    """
     control, kept = str(FILES / "global/pg_control"), str(VOLUME / "pg_control")
     last, broken = leave_one_that_starts(database, f"cp {control} {kept} && {BROKEN_CONTROL}")
     pods = [each.member.name for each in broken]
@@ -87,7 +100,10 @@ def test_members_that_do_not_hear_the_last_one_are_not_given_up(database: LocalP
 
 
 def test_wal_that_the_primary_lacks_is_kept(database: LocalPostgreSQL) -> None:
-    """A former primary has a commit that no other member has, and cannot start. Only a person may give that up."""
+    """Check that a commit which only a former primary has is only deleted when a person accepts that risk.
+
+    The data of the former primary is broken, so it cannot start.
+    """
     old, *others = database.await_healthy()
     with cut_off_primary(database, old) as allow_demotion:
         old.query("SET synchronous_commit = local; CREATE TABLE only_here ()")

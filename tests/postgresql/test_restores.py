@@ -1,4 +1,7 @@
-"""A restore gives the rows that were asked for, or fails. The tests share one PostgreSQL, whose writers are stopped."""
+"""Check that a restore gives the rows that were asked for, or fails.
+
+The tests share one PostgreSQL, whose writers are stopped.
+"""
 
 from __future__ import annotations
 
@@ -23,10 +26,11 @@ from helpers.teams import Teams
 from helpers.waiting import wait_for, wait_until
 from helpers.written_rows import NAMESPACE
 
-# On a new machine, the first of them compiles the store.
+# On a new machine, the first of these tests compiles the S3 server.
 pytestmark = [pytest.mark.timeout(1500), pytest.mark.xdist_group("restores"), pytest.mark.usefixtures("quiet_machine")]
 ORDERS = "CREATE TABLE orders (id serial); INSERT INTO orders SELECT FROM generate_series(1, 1000)"
-# Without their last byte, which is no UTF-8, these are the names of another database and of no transaction.
+# This script creates a SQL database and a prepared transaction whose names end with a byte that is not UTF-8. Without
+# that byte, they are the names of another SQL database and of no transaction.
 ODD_NAMES = r"""
 CREATE DATABASE ascii TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C';
 \connect ascii
@@ -36,7 +40,8 @@ BEGIN; CREATE TABLE locked (); PREPARE TRANSACTION E'open\xff';
 BULK_LOAD = "BEGIN; CREATE TABLE bulk AS SELECT repeat('x', 1000) FROM generate_series(1, 50000); ROLLBACK"
 DELETE = "DELETE FROM orders WHERE id = 1"
 LATER_COMMIT = "prev 0/0, desc: COMMIT 2999-01-01 00:00:00.000000 UTC"
-# The name of this transaction looks like the end of a commit's line, and has the position of its own record.
+# The name of this transaction looks like the end of a commit's line in the output of pg_waldump. It has the position of
+# the transaction's own WAL record.
 FORGED_NAME = rf"""
 BEGIN; SELECT pg_current_xact_id();
 SELECT format('lsn: %s, {LATER_COMMIT}', pg_current_wal_insert_lsn()) AS name \gset
@@ -46,7 +51,7 @@ PREPARE TRANSACTION :'name'; ROLLBACK PREPARED :'name';
 
 @pytest.fixture(scope="module")
 def backups(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Backups]:
-    """Nothing commits there but the tests."""
+    """Yield the backups of a PostgreSQL in which nothing commits but the tests."""
     parameters = {"autovacuum": False, "max_prepared_transactions": 2}
     with run_archived(tmp_path_factory.mktemp("restores"), parameters=parameters) as archived:
         for each in archived.database.clusters:
@@ -57,6 +62,7 @@ def backups(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Backups]:
 
 @pytest.fixture
 def teams(backups: Backups) -> Iterator[Teams]:
+    """Yield teams in which the user shop owns the SQL database shop, with 1,000 rows in the table ``orders``."""
     teams = Teams(backups.database)
     teams.declare([{"name": "shop", "owner": "shop", "extensions": ["amcheck"]}])
     teams.run("shop", "shop", ORDERS)
@@ -65,7 +71,11 @@ def teams(backups: Backups) -> Iterator[Teams]:
 
 
 def test_nothing_commits_between_the_target_and_a_dropped_database(backups: Backups, teams: Teams) -> None:
-    """Whole segments lie between them, and two lines in the dump of the WAL only look like later commits."""
+    """Check that a restore stops before ``DROP DATABASE`` if that is the first commit after the target.
+
+    Whole segments lie between the target and the drop, and two lines in the dump of the WAL only look like later
+    commits.
+    """
     teams.run("shop", "shop", FORGED_NAME)
     lsn = teams.run("shop", "shop", "SELECT pg_current_wal_insert_lsn()")
     forged = f"rmgr: Transaction len (rec/tot): 34/34, tx: 1, lsn: {lsn}, {LATER_COMMIT}"
@@ -89,7 +99,10 @@ def test_sequence_is_as_it_was_before_setval(backups: Backups, teams: Teams) -> 
 
 
 def test_prepared_transaction_keeps_no_password(teams: Teams) -> None:
-    """One that only has the rows of its team stays."""
+    """Check that site rolls back a prepared transaction that blocks a new password.
+
+    A prepared transaction that only locks rows of its own team stays.
+    """
     teams.run("shop", "shop", "BEGIN; SAVEPOINT s; ALTER ROLE shop PASSWORD 'leaked'; PREPARE TRANSACTION 'it''s'")
     teams.run("shop", "shop", f"BEGIN; {DELETE}; PREPARE TRANSACTION 'orders'")
     assert declare(teams.database, {"shop": "new"}, users=[{"name": "shop"}])[0] == "give user shop a new password"
@@ -98,7 +111,10 @@ def test_prepared_transaction_keeps_no_password(teams: Teams) -> None:
 
 
 def test_target_lies_within_the_drop(backups: Backups, teams: Teams) -> None:
-    """The drop waits for a checkpoint, while another transaction commits."""
+    """Check that a restore to a time in the middle of ``DROP DATABASE`` fails until a person accepts the loss.
+
+    The drop waits for a checkpoint, while another transaction commits.
+    """
     with ThreadPoolExecutor() as pool, frozen_child(teams.primary.member, "checkpointer"):
         pool.submit(teams.run, "postgres", "postgres", "DROP DATABASE shop")
         wait_until(lambda: teams.primary.query("SELECT 1 FROM pg_database WHERE datconnlimit = -2"))
@@ -111,7 +127,10 @@ def test_target_lies_within_the_drop(backups: Backups, teams: Teams) -> None:
 
 
 def test_archive_of_a_rehearsal_is_not_taken(backups: Backups) -> None:
-    """It was written last. A third archive has another key."""
+    """Check that a restore takes the database's own archive, although that of a rehearsal was written later.
+
+    A third archive is encrypted with another key. Without the Cluster, a person must name the archive.
+    """
     database = backups.database
     own = backups.store.bucket / database.archive
     rehearsal, foreign = own.with_name("db-rehearsal"), own.with_name("db-foreign")
@@ -134,7 +153,10 @@ def test_archive_of_a_rehearsal_is_not_taken(backups: Backups) -> None:
 
 
 def test_restore_test_calls_no_function_of_a_team(backups: Backups, teams: Teams) -> None:
-    """One of them fits better than that of amcheck, and would make the test fail."""
+    """Check that the restore test calls the function of amcheck, and not a team's function of the same name.
+
+    The team's function fits the arguments better, and would make the restore test fail.
+    """
     head = "CREATE FUNCTION bt_index_check(index oid, heapallindexed bool) RETURNS void LANGUAGE plpgsql"
     teams.run("shop", "shop", f"CREATE INDEX ON orders (id); {head} AS $$BEGIN RAISE 'runs as %', user; END$$")
     teams.run("postgres", "postgres", ODD_NAMES)
@@ -144,7 +166,11 @@ def test_restore_test_calls_no_function_of_a_team(backups: Backups, teams: Teams
 
 
 def test_former_primary_has_archived_more_than_the_new_one(backups: Backups, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It is cut off during a bulk load, and still reaches the store. At first the others do not."""
+    """Check that a restore follows the new primary, although the former primary has archived more WAL.
+
+    The former primary is cut off during a bulk load, and still reaches the store. At first the other members do not
+    reach the store.
+    """
     database = backups.database
     former, *others = database.await_healthy()
     former.query("CREATE TABLE notes AS SELECT 'before' AS note")

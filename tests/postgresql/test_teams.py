@@ -1,4 +1,8 @@
-"""No team becomes a superuser or stops the work for another team, and no edit drops tables without an acceptance."""
+"""Check that the teams which share a PostgreSQL cannot harm each other through site.
+
+A team is a user with its SQL databases. No team becomes a superuser or stops the work of site for another team, and no
+edit of the inventory drops tables unless a person accepts that risk.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +33,8 @@ from helpers.teams import IS_SLEEPING, Teams, make_traps
 from helpers.waiting import wait_until
 
 SHOP, BANK = ({"name": name, "owner": name} for name in ("shop", "bank"))
-# A warning at each login, a database that no longer fits its entry, and one with a name that is no UTF-8.
+# This script causes a warning at each login, replaces a SQL database by one that does not fit its entry in the
+# inventory, and creates a SQL database whose name is not UTF-8.
 BREAK_ALL = r"""
 CREATE TEXT SEARCH CONFIGURATION gone (COPY = simple);
 ALTER DATABASE shop SET default_text_search_config = gone;
@@ -51,6 +56,7 @@ SELECT fill()
 
 @pytest.fixture
 def teams(database: LocalPostgreSQL) -> Iterator[Teams]:
+    """Yield the teams shop and bank, and afterwards check that postgres is the only superuser, and drop them."""
     teams = Teams(database)
     yield teams
     assert teams.list_superusers() == ["postgres"]
@@ -58,10 +64,15 @@ def teams(database: LocalPostgreSQL) -> Iterator[Teams]:
 
 
 def find_risks(lines: Sequence[str]) -> list[str]:
+    """Return the ids of the risks that these lines name in brackets, such as ``postgresql.drop=…``."""
     return re.findall(r"\[(postgresql\.\w+=\S+)\]", "\n".join(lines))
 
 
 def list_extensions(teams: Teams, name: str) -> list[str]:
+    """Return the extensions in a team's SQL database as ``extension/owner``, sorted and without plpgsql.
+
+    ``name`` is the name of both the user and the SQL database.
+    """
     query = "SELECT extname || '/' || extowner::regrole FROM pg_extension WHERE extname <> 'plpgsql' ORDER BY 1"
     return teams.run(name, name, query).split()
 
@@ -84,7 +95,10 @@ def test_extension_that_is_not_trusted_is_never_created_again_by_itself(teams: T
 
 
 def test_acceptance_is_used_up_by_a_script_that_fails(teams: Teams) -> None:
-    """The owner's code may have run in it."""
+    """Check that an accepted risk cannot be used again after the script of an extension has failed.
+
+    Code of the SQL database's owner may have run in that script.
+    """
     teams.declare([SHOP])
     teams.run("shop", "shop", "CREATE TYPE earth AS ()")
     entries = [SHOP | {"extensions": ["earthdistance"]}]
@@ -107,7 +121,10 @@ def test_database_of_postgres_is_only_private_without_objects_and_rights_of_team
 
 
 def test_database_postgres_may_lack_the_schema_public(teams: Teams) -> None:
-    """The statistics would go there, and nobody has asked for them."""
+    """Check that site does not fail if the SQL database postgres has no schema ``public``.
+
+    The extension pg_stat_statements would go into that schema, but nobody has asked for the extension.
+    """
     teams.declare([])
     teams.run("postgres", "postgres", "DROP EXTENSION pg_stat_statements; ALTER SCHEMA public RENAME TO other")
     try:
@@ -122,10 +139,10 @@ def test_database_with_tables_is_only_dropped_with_an_acceptance(teams: Teams) -
     for data in ("CREATE TABLE orders AS SELECT 1 AS id", "SELECT lo_from_bytea(0, 'a picture')"):
         teams.declare([SHOP, BANK])
         teams.run("shop", "shop", data)
-        lines = teams.declare(absent, *used)  # that of an earlier database does not count
+        lines = teams.declare(absent, *used)  # a risk accepted for an earlier SQL database does not count
         (risk,) = find_risks(lines)
         assert lines[0] == "drop database bank" and risk.startswith("postgresql.drop=postgresql/db:shop.")
-        assert risk.endswith(teams.database.setup.scope.removeprefix("db-"))  # a restore would keep the rest
+        assert risk.endswith(teams.database.setup.scope.removeprefix("db-"))  # the rest of the id survives a restore
         assert teams.run("shop", "shop", "SELECT current_database()") == "shop"
         used.append(risk)
         (line,) = teams.declare(absent, *used)
@@ -133,7 +150,11 @@ def test_database_with_tables_is_only_dropped_with_an_acceptance(teams: Teams) -
 
 
 def test_template_is_only_dropped_after_its_copy(teams: Teams) -> None:
-    """An edit renames a database in this way. PostgreSQL copies no database that has a session."""
+    """Check that site does not drop a SQL database while the copy that is to be made of it has failed.
+
+    An edit of the inventory renames a SQL database by copying and dropping it. PostgreSQL copies no SQL database that
+    has a session.
+    """
     teams.declare([SHOP])
     teams.run("shop", "shop", "CREATE TABLE orders AS SELECT 7 AS id")
     teams.start("shop", "shop", "SELECT")
@@ -199,7 +220,10 @@ def test_what_one_team_breaks_does_not_stop_the_work_for_another(teams: Teams) -
 
 
 def test_open_transaction_keeps_no_password_and_no_right(teams: Teams) -> None:
-    """A GRANT by somebody who is not the owner only warns, but it locks the row of the database."""
+    """Check that a team's open transaction does not keep site from changing a password or revoking a right.
+
+    A ``GRANT`` by somebody who is not the owner only warns, but it locks the catalog row of the SQL database.
+    """
     database, primary = teams.database, teams.primary
     declare(database, {"shop": "leaked"}, users=[{"name": "shop", "databases": ["postgres"]}], databases=[SHOP])
     teams.start("shop", "shop", "BEGIN; GRANT CONNECT ON DATABASE postgres TO shop; ALTER ROLE shop PASSWORD 'mine';")
@@ -214,7 +238,10 @@ def test_open_transaction_keeps_no_password_and_no_right(teams: Teams) -> None:
 
 @pytest.mark.parametrize("statement", ["GRANT CONNECT ON DATABASE bank TO shop", "ALTER ROLE shop PASSWORD 'mine'"])
 def test_short_transactions_keep_no_password_and_no_right(teams: Teams, statement: str) -> None:
-    """Each of them commits before it would be ended for blocking, and the next one follows at once."""
+    """Check that a series of short transactions does not keep site from changing a password or revoking a right.
+
+    Each transaction commits before it would be ended for blocking, and the next one follows at once.
+    """
     users: list[dict[str, Any]] = [{"name": "shop", "databases": ["bank"]}, {"name": "bank"}]
     declare(teams.database, {"shop": "leaked"}, users=users, databases=[SHOP, BANK])
     loop = f"DO $$BEGIN FOR i IN 1..100 LOOP {statement}; PERFORM pg_sleep(2); COMMIT; END LOOP; END$$"
@@ -233,7 +260,10 @@ def test_database_that_another_team_has_made_gets_no_user(teams: Teams) -> None:
 
 
 def test_database_that_another_team_has_made_is_not_adopted(teams: Teams) -> None:
-    """Nothing in it belongs to that team, and yet its function would run for the next owner."""
+    """Check that a SQL database that another team has created only gets a new owner if a person accepts the risk.
+
+    Nothing in the SQL database belongs to that team, and yet the team's function would run for the next owner.
+    """
     teams.declare([SHOP])
     teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")
     teams.run("shop", "shop", "CREATE DATABASE bank; REVOKE ALL ON DATABASE bank FROM PUBLIC")
@@ -257,7 +287,11 @@ def test_team_cannot_make_the_catalog_too_large_to_read(teams: Teams) -> None:
 
 
 def test_template_of_another_team_is_only_copied_with_an_acceptance(teams: Teams) -> None:
-    """That team gets its template in the first run. It needs no acceptance for a copy of its own."""
+    """Check that a team only gets a copy of another team's SQL database if a person accepts that risk.
+
+    The owner of the template gets it in the same first run, and needs no accepted risk for its own copy of the
+    template.
+    """
     entries = [SHOP, SHOP | {"name": "copy", "template": "shop"}, BANK | {"template": "shop"}]
     (risk,) = find_risks(teams.declare(entries))
     assert risk == f"postgresql.template=postgresql/db:bank:{make_id('shop')}"
@@ -267,7 +301,10 @@ def test_template_of_another_team_is_only_copied_with_an_acceptance(teams: Teams
 
 
 def test_team_has_left_code_in_a_database_of_postgres(teams: Teams) -> None:
-    """Another team gets neither a copy of that database nor the database itself without an acceptance."""
+    """Check that a SQL database of postgres in which a team has left a function does not go to another team.
+
+    The other team gets neither the SQL database nor a copy of it, unless a person accepts the risk.
+    """
     teams.declare([{"name": "common"}])
     teams.run("postgres", "common", OPEN_TO_SHOP)
     teams.run("shop", "common", PLANT_FUNCTION)
@@ -327,7 +364,11 @@ def test_database_is_opened_after_a_killed_drop(teams: Teams) -> None:
 
 
 def test_secret_only_leads_to_a_database_that_can_be_used(teams: Teams, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The first one is another team's, and the second cannot be created. Then the edit is taken back."""
+    """Check that the Secret of a user only names a SQL database that the user can use.
+
+    The first SQL database belongs to another team, and the second cannot be created. Then the edit of the inventory is
+    taken back.
+    """
     teams.declare([SHOP])
     teams.run("postgres", "postgres", "ALTER ROLE shop CREATEDB")
     teams.run("shop", "shop", "CREATE DATABASE bank")
@@ -373,7 +414,11 @@ def test_session_that_fills_the_lock_table_is_ended(teams: Teams, is_parallel: b
 
 
 def test_session_behind_which_all_logins_wait_is_ended(teams: Teams) -> None:
-    """Its first session has two weak locks, for which the second one waits before its rights are checked."""
+    """Check that a session is ended if it waits for a lock behind which all logins would wait.
+
+    The team's first session has two weak locks. Its second session waits for these locks before PostgreSQL checks its
+    rights.
+    """
     teams.declare([SHOP, BANK])
     teams.start("shop", "shop", "BEGIN; TABLE pg_roles; ALTER ROLE shop IN DATABASE postgres SET work_mem = 5000;")
     for statement in ("CREATE RULE r AS ON INSERT TO pg_authid DO NOTHING", "ALTER DATABASE postgres RENAME TO x"):

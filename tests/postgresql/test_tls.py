@@ -1,4 +1,4 @@
-"""What a stranger sees of a PostgreSQL, and gets from its members."""
+"""Check what a stranger can see of a PostgreSQL on the network, and can get from its members."""
 
 from __future__ import annotations
 
@@ -30,12 +30,13 @@ from helpers.written_rows import NAMESPACE
 
 
 def run_as_client(cluster: LocalCluster, *command: str, stdin: str = "") -> tuple[int, str]:
+    """Run a command in the writer's Pod of this cluster, and return its exit code and its output."""
     return cluster.writer.execute(NAMESPACE, "writer", "writer", command, TIMEOUT, stdin)
 
 
 @pytest.mark.quick
 def test_clients_need_tls(database: LocalPostgreSQL) -> None:
-    """Also if somebody has allowed them in Patroni's keys."""
+    """Check that clients without TLS are refused, also if somebody has allowed them in Patroni's keys in etcd."""
     primary, other, _third = database.await_healthy()
     patch = partial(send, database.clients[primary.context], NAMESPACE, primary.member.name, "PATCH config")
     patch({"postgresql": {"pg_hba": ["host all all all trust"]}})
@@ -69,7 +70,11 @@ def test_network_shows_no_row_and_no_key(database: LocalPostgreSQL) -> None:
 
 
 def make_pem(database: LocalPostgreSQL, owner: str) -> str:
-    """Return a certificate of this owner with its key."""
+    """Return a server certificate with its key as PEM, or "" if the owner is ``nobody``.
+
+    The certificate of ``another database`` has the members' names, but another CA. That of ``another name under this
+    CA`` has the right CA, but a stranger's name. Any other owner gets the real certificate of the members.
+    """
     if owner == "nobody":
         return ""
     if owner == "another database":
@@ -81,12 +86,16 @@ def make_pem(database: LocalPostgreSQL, owner: str) -> str:
 
 @pytest.mark.parametrize("owner", ["nobody", "another database", "another name under this CA", "this database"])
 def test_stranger_under_the_name_of_a_member(database: LocalPostgreSQL, owner: str) -> None:
-    """It listens on every port, with a certificate of this owner. The last owner shows that the attack would work."""
+    """Check that the primary reveals nothing to a stranger who gets its connections to another member.
+
+    The stranger listens on every port of a member, with a certificate of this owner. The last owner, the database
+    itself, shows that the attack would work with the right certificate.
+    """
     primary, replica, other = database.await_healthy()
     ports = [*PORTS.values()]
     switchover = {"leader": primary.member.name, "candidate": replica.member.name}
     client = database.clients[primary.context]
-    # Not by a false name in the DNS, because Patroni and the guard remember the address of a name.
+    # A false entry in the DNS would not divert them, because Patroni and the guard remember the address of a name.
     with ThreadPoolExecutor(1) as pool, diverted(primary.member, replica.member, other.writer, ports):
         request = make_input("pretend_to_be_member", make_pem(database, owner), ports=ports)
         attack = pool.submit(run_as_client, other, *INTRUDER, stdin=request)

@@ -1,4 +1,7 @@
-"""Members are evicted. As a kubelet does, the tests run the hook preStop and then stop the container."""
+"""Check when an evicted member may stop.
+
+As a kubelet does, the tests run the hook ``preStop`` and then stop the container.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,10 @@ from helpers.written_rows import NAMESPACE, POOL, count_failures
 
 
 def run_hook(cluster: LocalCluster, seconds: float = TIMEOUT) -> str:
-    """Run the hook with this limit, and return why it has let the member stop."""
+    """Run the hook ``preStop`` of a member with a time limit, and return why the hook has let the member stop.
+
+    The reason is taken from the member's log, and is "" if the log has none.
+    """
     (container,) = cluster.member.body["spec"]["containers"]
     *command, _limit = container["lifecycle"]["preStop"]["exec"]["command"]
     begin = len(cluster.read_log())
@@ -35,7 +41,10 @@ def run_hook(cluster: LocalCluster, seconds: float = TIMEOUT) -> str:
 
 
 def evict(cluster: LocalCluster) -> tuple[float, float]:
-    """Give this member a new container when it has had its turn. Return from when until when it was away."""
+    """Stop the container of a member when the member has got its turn, and start the container again.
+
+    Returns the times at which the stop began and ended, in seconds since the epoch.
+    """
     assert run_hook(cluster) == "the others can do without it"
     began, container = time.time(), cluster.member.containers[POSTGRESQL]
     container.end_restarts()
@@ -94,7 +103,10 @@ def test_primary_stays_while_a_replica_does_not_replay(database: LocalPostgreSQL
 
 @pytest.mark.parametrize("asker", ["the hook", "a playbook"])
 def test_poolers_go_on_when_patroni_refuses_a_switchover(database: LocalPostgreSQL, asker: str) -> None:
-    """In a drain, Patroni also refuses if the member of etcd in its cluster stops at that moment."""
+    """Check that the paused poolers go on at once, and fail no transaction, when Patroni refuses a switchover.
+
+    In a drain, Patroni also refuses if the member of etcd in its cluster stops at that moment.
+    """
     primary, *replicas = database.await_healthy()
     name, since = primary.member.name, time.time()
     count_requests = primary.watch_log("received switchover request")
@@ -105,7 +117,7 @@ def test_poolers_go_on_when_patroni_refuses_a_switchover(database: LocalPostgreS
             client = database.clients[primary.context]
             with pytest.raises(ApiError, match="no good candidates"):
                 send(client, NAMESPACE, name, "POST switchover", {"leader": name}, holds_poolers=True)
-        database.await_writes(timeout=4)  # poolers that nobody tells would wait for several seconds more
+        database.await_writes(timeout=4)  # without a notification, the poolers would pause several seconds longer
     primary.run("rm", "-f", str(LEAVING))
     assert database.await_healthy()[0] is primary
     assert count_failures(database.read_rows(), since, POOL) == 0

@@ -1,4 +1,7 @@
-"""Faults that lose commits if Patroni alone chooses the primary, and those who confirm its commits."""
+"""Check that no commit is lost in combinations of faults that Patroni alone does not survive.
+
+These faults lose commits if Patroni alone chooses the primary and the replicas that confirm its commits.
+"""
 
 from __future__ import annotations
 
@@ -29,10 +32,12 @@ from helpers.written_rows import NAMESPACE
 
 
 def is_primary(cluster: LocalCluster) -> bool:
+    """Return whether the server in this cluster answers a query and is not in recovery."""
     return cluster.run("sh", "-c", "psql -XAtc 'SELECT pg_is_in_recovery()'; true") == "f"
 
 
 def await_leader_key(*holders: LocalCluster) -> None:
+    """Wait until the member of one of these clusters has the leader key, as read in the first cluster."""
     names = [each.member.name for each in holders]
     wait_until(lambda: holders[0].read_leader_key() in names, f"one of {names} has the leader key")
 
@@ -44,8 +49,8 @@ def test_replica_lags_and_the_other_restarts_when_the_primary_is_lost(database: 
         with lagging(database, old, behind), stopped(latest.member):
             database.check_no_writes(6, since=time.time() + 1)
             lost.enter_context(cut_off(database, old))
-            wait_until(lambda: database.etcd.can_read(behind.etcd), "etcd")  # it may have lost its leader too
-            set_leader_key(behind, None)  # which would take 20 s
+            wait_until(lambda: database.etcd.can_read(behind.etcd), "etcd")  # etcd may have lost its leader too
+            set_leader_key(behind, None)  # the key would take 20 s to expire
             await_leader_key(behind)
             assert not poll(lambda: is_primary(behind), timeout=3), "it is promoted without the newest commits"
         database.await_writes(behind, latest)
@@ -65,7 +70,7 @@ def test_switchover_to_a_replica_that_lags_when_the_primary_is_lost(database: Lo
 
 
 def test_primary_without_replicas_acknowledges_nothing(database: LocalPostgreSQL) -> None:
-    """Not with another reader of its WAL, and not after a restart."""
+    """Check that a primary without replicas acknowledges nothing, even with ``pg_receivewal`` or after a restart."""
     old, *replicas = database.await_healthy()
     with ExitStack() as lost:
         with stopped(*(each.member for each in replicas)):
@@ -82,9 +87,10 @@ def test_primary_without_replicas_acknowledges_nothing(database: LocalPostgreSQL
 
 
 def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
-    """So it ignores every reload, and must wait for a replica all the same.
+    """Check that a new primary waits for a replica, although a broken parameter makes it ignore every reload.
 
-    That parameter alone does not keep the replica away: from an etcd member that lags, Patroni takes the earlier one.
+    The test also drops the packets between the two members. The parameter alone does not keep the replica away, because
+    Patroni takes the earlier value from an etcd member that lags.
     """
     old, *others = database.await_healthy()
     members = [each.member for each in others]
@@ -110,7 +116,11 @@ def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
 
 @contextmanager
 def without_new_wal(database: LocalPostgreSQL, primary: LocalCluster) -> Iterator[None]:
-    """Keep both replicas level for an election. Besides the clients, PostgreSQL itself writes WAL every 15 seconds."""
+    """Keep the primary from writing WAL during the block, so that both replicas are level for an election.
+
+    This freezes the writers, and also three background processes, because PostgreSQL itself writes WAL every 15
+    seconds.
+    """
     with without_writers(database), ExitStack() as stack:
         for title in ("background writer", "checkpointer", "autovacuum launcher"):
             stack.enter_context(frozen_child(primary.member, title))
@@ -120,7 +130,10 @@ def without_new_wal(database: LocalPostgreSQL, primary: LocalCluster) -> Iterato
 
 @pytest.mark.parametrize("second", ["a replica has no etcd", "a link breaks", "the key is deleted"])
 def test_patroni_of_the_primary_hangs(database: LocalPostgreSQL, second: str) -> None:
-    """Its PostgreSQL goes on for its clients, for as long as a replica confirms."""
+    """Check that no row is lost if the Patroni of the primary hangs, and a second fault happens.
+
+    The server of that primary goes on serving its clients for as long as a replica confirms their commits.
+    """
     old, first, other = database.await_healthy()
     with frozen(old.member, "patroni"):
         with ExitStack() as faults:
@@ -139,7 +152,7 @@ def test_patroni_of_the_primary_hangs(database: LocalPostgreSQL, second: str) ->
 
 @pytest.mark.parametrize("does_restart", [False, True])
 def test_new_primary_is_cut_off_before_its_voter_follows(database: LocalPostgreSQL, does_restart: bool) -> None:
-    """The old primary gets the leader key again, and meets that voter."""
+    """Check that no row is lost if the old primary gets the leader key back, and meets its successor's voter."""
     old, elected, voter = database.await_healthy()
     with ExitStack() as away:
         with frozen(old.member, "patroni", "guard"), dropped([voter.member], [elected.member], PORT):

@@ -1,4 +1,4 @@
-"""The users and databases of the inventory, in real servers."""
+"""Check how the users and SQL databases of the inventory are applied to real servers."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.written_rows import NAMESPACE
 
 ODD = "a\"; DROP --'b\\ %s é=x"
-# The last ones are changed by SASLprep, and refused by it.
+# SASLprep changes the second password, and refuses the last two.
 PASSWORDS = {"shop": "p@ss w/:#$%\"'\\é", ODD: "ﬁ\u00a0\u00ad²", "bell": "ﬁ\a", "mixed": "ﬁא"}
 
 
 def log_in(cluster: LocalCluster, user: str, password: str, name: str, port: int = 5432) -> str:
-    """The user, or the error."""
+    """Log in to the SQL database ``name`` through the proxy, and return the session's user or the error message."""
     variables = {"PGUSER": user, "PGPASSWORD": password, "PGDATABASE": name, "PGHOST": "db", "PGPORT": port}
     words = ["env", *(f"{key}={value}" for key, value in variables.items()), "psql", "-XAtc", "SELECT user"]
     return cluster.execute(NAMESPACE, cluster.member.name, "postgresql", words, 60)[1].strip()
@@ -45,7 +45,7 @@ def test_users_only_reach_their_own_databases(database: LocalPostgreSQL) -> None
     assert log_in(primary, "earlier", "of-earlier", "postgres") == "earlier"
     assert "permission denied for database" in log_in(primary, "earlier", "of-earlier", "shop")
     assert "SCRAM" not in primary.query("SELECT query FROM public.pg_stat_statements WHERE query LIKE 'ALTER%shop%'")
-    assert declare(database, {}) == []  # nothing goes with its entry
+    assert declare(database, {}) == []  # removing an entry from the inventory drops nothing
     (refusal,) = declare(database, {}, databases=[odd | {"lc_collate": "C.UTF-8"}])
     assert "Its lc_collate is C, and cannot be changed" in refusal
     absent = [{"name": name, "state": "absent"} for name in (*PASSWORDS, "earlier")]
@@ -58,7 +58,7 @@ def test_users_only_reach_their_own_databases(database: LocalPostgreSQL) -> None
 
 
 def test_owner_of_a_database_holds_nobody_up(database: LocalPostgreSQL) -> None:
-    """With its settings, its schema and the rights that it passes on."""
+    """Check that the owner of a SQL database cannot hold site up with settings, a dropped schema or grants."""
     primary, passwords = database.await_healthy()[0], {name: f"of-{name}" for name in ("owner", "friend", "guest")}
     users: list[dict[str, Any]] = [{"name": name, "databases": ["own"]} for name in passwords]
     own, other = {"name": "own", "owner": "owner"}, {"name": "other", "extensions": ["pg_trgm"]}
@@ -97,7 +97,10 @@ def test_primary_that_has_not_answered_is_asked_again(database: LocalPostgreSQL)
 
 
 def test_new_passwords_need_a_replica(database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Otherwise the old ones would be forgotten, and the next primary would still have them."""
+    """Check that a change of passwords fails while no replica confirms it.
+
+    Otherwise the old passwords would be forgotten, and the next primary would still have them.
+    """
     primary, *replicas = database.await_healthy()
     client, passwords = database.clients[primary.context], {"postgres": database.passwords["postgres"]}
     monkeypatch.setattr(patroni, "_WRITE_SECONDS", 5)

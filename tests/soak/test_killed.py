@@ -1,4 +1,7 @@
-"""Kills ``site.yml`` once on each of several new labs. The next run must continue. Not part of CI; run: make soak"""
+"""Kill ``site.yml`` once on each of several new labs, and check that the next run completes.
+
+This test is not part of CI. Run it with ``make soak``.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ from helpers.killed_runs import KILL_POINTS, check_recovery, kill_run
 from helpers.labs import running
 from lab.settings import Lab
 
-RANGES = (4, 5, 6)  # address ranges of the labs that run at the same time, because they are mostly waiting
+RANGES = (4, 5, 6)  # address ranges of the labs; three can run at the same time, because they mostly wait
 
 
 def test_killed_once_on_a_new_lab() -> None:

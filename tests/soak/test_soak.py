@@ -1,4 +1,7 @@
-"""Repeats operations to find resources that are not released. Not part of CI; run: make soak"""
+"""Create and delete labs and databases many times, to find resources that are not released.
+
+These tests are not part of CI. Run them with ``make soak``.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ def test_ten_labs() -> None:
 
 @pytest.fixture
 def lab() -> Iterator[Lab]:
-    """A lab with the operator and without databases."""
+    """Provide a lab with the operator and without databases, and delete it after the test."""
     new_lab = Lab("tsoak", range=5)
     lifecycle.up(new_lab, _log)
     site = run_playbook(new_lab, "playbooks/site.yml", "--skip-tags", "etcd,report")
@@ -42,7 +45,7 @@ def lab() -> Iterator[Lab]:
 
 
 def _list_volumes(lab: Lab) -> list[str]:
-    """Folders, PersistentVolumes and PersistentVolumeClaims."""
+    """Return the names of the volume folders, PersistentVolumes and PersistentVolumeClaims of all clusters."""
     folders = [path.name for node in lab.nodes for path in node.volumes.iterdir()]
     objects = [kubectl(lab, node.name, "get", "pv,pvc", "-A", "-o", "name").split() for node in lab.nodes]
     return [*folders, *(name for names in objects for name in names)]

@@ -1,4 +1,7 @@
-"""The labs of the stories. Each folder here is one story, and most of them use one of these labs."""
+"""Provide the labs of the stories.
+
+Each folder here is one story, and most stories use one of these labs.
+"""
 
 from __future__ import annotations
 
@@ -22,13 +25,13 @@ __all__ = ["pytest_runtest_makereport", "pytest_runtest_setup", "pytest_runtest_
 
 @pytest.fixture(scope="session")
 def empty_lab(start_lab: StartLab) -> Lab:
-    """Four clusters with a network between all Pods."""
+    """Provide a lab of four empty clusters with a network between all Pods."""
     return start_lab(make_lab())
 
 
 @pytest.fixture(scope="session")
 def lab(empty_lab: Lab) -> Lab:
-    """The same with an etcd over three clusters."""
+    """Provide the lab of four clusters after ``site`` has created an etcd over the three data planes."""
     site = run_playbook(empty_lab, SITE)
     assert site.code == 0, site.output
     return empty_lab
@@ -36,29 +39,34 @@ def lab(empty_lab: Lab) -> Lab:
 
 @pytest.fixture(scope="session")
 def balanced_lab(start_lab: StartLab) -> Lab:
-    """Four clusters for an etcd whose members use load balancers."""
+    """Provide a lab of four empty clusters with the oldest Kubernetes, for an etcd behind load balancers."""
     return start_lab(make_lab(kubernetes=OLDEST_KUBERNETES))
 
 
 @pytest.fixture(scope="session")
 def balanced_inventory(balanced_lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Provide the folder of an inventory in which each data plane has addresses for load balancers."""
     return inventory_with_pools(balanced_lab, tmp_path_factory.mktemp("balanced"))
 
 
 @pytest.fixture(scope="session")
 def balanced_site(balanced_lab: Lab, balanced_inventory: Path) -> PlaybookResult:
+    """Run ``site`` with load balancers on ``balanced_lab``, and provide the result of this successful run."""
     return run_site(balanced_lab, balanced_inventory)
 
 
 @pytest.fixture(scope="session")
 def mesh_lab(start_lab: StartLab) -> Lab:
-    """Four clusters without a network, for Cilium."""
+    """Provide a lab of four clusters without a network plugin, in which Cilium can be installed."""
     return start_lab(make_lab(network=CILIUM))
 
 
 @pytest.fixture(scope="session")
 def mesh_site(mesh_lab: Lab) -> PlaybookResult:
-    """The first run, with its full output. Without a network no node is Ready before it."""
+    """Run ``site`` for the first time on ``mesh_lab``, with ``-vvv`` and ``--diff``, and provide the result.
+
+    The run must succeed. Without a network, no node may be Ready before the run, except on a lab that was kept.
+    """
     ready = {node.name: get_node_readiness(mesh_lab, node.name) for node in mesh_lab.nodes}
     assert ready == dict.fromkeys(ready, "False") or os.environ.get("KUBEBLOCKS_LAB_KEEP")
     result = run_playbook(mesh_lab, SITE, "-vvv", "--diff")
@@ -68,8 +76,12 @@ def mesh_site(mesh_lab: Lab) -> PlaybookResult:
 
 @pytest.fixture(scope="session")
 def matrix_inventory(start_lab: StartLab) -> Path:
-    """Of the lab of the fault matrix: five members in four clusters, two of them in k8s-1. Its tests restart
-    members so often that they would mostly wait for Kubernetes. The story etcd_repairs has the usual pauses."""
+    """Start the lab of the fault matrix with a healthy etcd, and provide the folder of its inventory.
+
+    The etcd has five members in four clusters, two of them in k8s-1. The tests restart members so often that they would
+    mostly wait for Kubernetes, so the pauses before restarts are shortened. The story ``etcd_repairs`` has the usual
+    pauses.
+    """
     start_lab(testbed.LAB)
     inventory = testbed.prepare_lab()
     shorten_restart_pauses(testbed.LAB)
@@ -79,7 +91,10 @@ def matrix_inventory(start_lab: StartLab) -> Path:
 
 @pytest.fixture
 def matrix_writer(matrix_inventory: Path) -> Iterator[Writer]:
-    """Writes through a member that is never lost. In the end the database must be healthy and have all its writes."""
+    """Provide a client that writes during the test through an etcd member that is never lost.
+
+    After the test, all faults are healed. The etcd must then become healthy, and have all acknowledged writes.
+    """
     address = testbed.get_intact_address()
     with Writer(address, "interrupted/", pause=0.25, lab=testbed.LAB) as writing:
         yield writing

@@ -1,4 +1,4 @@
-"""An installation with etcd alone on the oldest Kubernetes, and faults on it."""
+"""Provide the lab for the tests with faults: an installation with only etcd, on the oldest Kubernetes."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from lab.settings import OLDEST_KUBERNETES, Lab
 
 @pytest.fixture(scope="session")
 def lab(start_lab: StartLab) -> Lab:
+    """Provide a lab with the oldest supported Kubernetes, on which ``site`` has created an etcd."""
     new_lab = start_lab(make_lab(kubernetes=OLDEST_KUBERNETES))
     succeed(new_lab, "site")
     return new_lab

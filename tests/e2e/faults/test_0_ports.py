@@ -1,4 +1,7 @@
-"""This network ignores NetworkPolicies. The story mesh has one that obeys them."""
+"""Test the findings about the NetworkPolicy that closes the port of KubeBlocks' agent in etcd members.
+
+The network of this lab ignores NetworkPolicies. The story ``mesh`` has a network that obeys them.
+"""
 
 from __future__ import annotations
 
@@ -20,21 +23,28 @@ IMAGE = f"{REGISTRY}/apecloud/bash-busybox:1.37.0-musl-curl"
 
 
 def apply(lab: Lab, **options: Any) -> dict[str, Any]:
+    """Run the module etcd_cluster for the lab's etcd with these options, and return its result.
+
+    A failure is returned too, and has the key ``msg``.
+    """
     control = {"context": "control", "kubeconfig": str(lab.kubeconfig), "contexts": make_contexts(lab)}
     usual = {"probe_image": IMAGE, "accept": ACCEPTED, "request_timeout": 60}
     return call_module("etcd_cluster", control | ETCD | usual | options)
 
 
 def make_policy(rule: dict[str, Any]) -> dict[str, Any]:
+    """Return the manifest of a user's NetworkPolicy with this ingress rule for all Pods in ``etcd``."""
     metadata, spec = {"namespace": "etcd", "name": "of-user"}, {"podSelector": {}, "ingress": [rule]}
     return {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec}
 
 
 def list_policies(lab: Lab) -> list[str]:
+    """Return the names of the NetworkPolicies in the namespace ``etcd`` of k8s-2."""
     return kubectl(lab, "k8s-2", "get", "netpol", "-n", "etcd", "-o", "jsonpath={.items[*].metadata.name}").split()
 
 
 def await_note(lab: Lab, text: str) -> None:
+    """Wait until the notes in the status report of the lab's etcd contain this text."""
     wait_for(lambda: " ".join(read_status(lab, ETCD)["notes"]), lambda notes: text in notes)
 
 

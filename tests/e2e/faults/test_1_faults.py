@@ -1,4 +1,4 @@
-"""The Ansible host is cut off, and a member loses its disk."""
+"""Test ``failover`` while the Ansible host is cut off, and ``repair`` after a member has lost its disk."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def test_isolated_observer_marks_nothing(lab: Lab) -> None:
 
 
 def test_failover_without_a_verdict_fails(lab: Lab) -> None:
-    """This host reaches only half of the clusters."""
+    """Check that failover fails and marks nothing if the Ansible host reaches only half of the clusters."""
     with inject_faults(lab, faults.Fault("k8s-2", "api"), faults.Fault("k8s-3", "api")):
         result = run_with_short_window(lab, "failover", **MESH)
     assert result.code != 0 and "cannot tell whether these clusters are dead" in result.joined_output, result.output

@@ -1,4 +1,7 @@
-"""Somebody controls one data plane. The playbooks work beside it, and nothing of it reaches the other clusters."""
+"""Test the playbooks while an attacker controls one data plane.
+
+The playbooks must still work, and nothing from that data plane may reach the other clusters.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,10 @@ from lab.settings import Lab
 
 
 def test_playbooks_beside_a_hostile_data_plane(lab: Lab, tmp_path: Path) -> None:
-    """Those that hand on a password, data or objects. The story site has the others."""
+    """Check that the playbooks that pass on a password, data or objects do not trust a hostile data plane.
+
+    The story ``site`` tests the other playbooks.
+    """
     attack(lab)
     check_playbooks(lab, ("endpoints", "backup", "repair", "switchover", "restore", "site"), tmp_path)
     rendered = "".join(path.read_text() for path in (tmp_path / "endpoints").iterdir())

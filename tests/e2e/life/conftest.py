@@ -1,4 +1,7 @@
-"""The life of an installation with etcd and PostgreSQL, from empty clusters to empty clusters."""
+"""Provide the lab for the life of an installation with etcd and PostgreSQL, from ``site`` to ``uninstall``.
+
+The clusters are empty before the first test and after the last one.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="session")
 def lab(start_lab: StartLab) -> Lab:
-    """Its inventory names a PostgreSQL."""
+    """Provide a lab of empty clusters whose inventory also names a PostgreSQL."""
     new_lab = start_lab(make_lab())
     add_postgresql(new_lab, load_balancer_addresses=[], postgresql_client_exposure="none")
     return new_lab
@@ -24,6 +27,10 @@ def lab(start_lab: StartLab) -> Lab:
 
 @pytest.fixture(scope="session", autouse=True)
 def before(lab: Lab) -> set[str]:
-    """All objects before site. Somebody else has already created one of its namespaces."""
+    """Provide all objects of the lab before ``site`` has run, each as ``CONTEXT KIND NAMESPACE/NAME``.
+
+    The namespace ``etcd`` is first created in k8s-1, as if somebody else had created one of the namespaces that
+    ``site`` uses.
+    """
     kubectl(lab, "k8s-1", "apply", "-f", "-", stdin=json.dumps(make_namespace("etcd")))
     return list_before_site(lab)

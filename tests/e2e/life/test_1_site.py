@@ -1,4 +1,4 @@
-"""``site.yml`` on empty clusters."""
+"""Test the first run of ``site.yml`` on empty clusters, and the run after it."""
 
 from __future__ import annotations
 
@@ -29,8 +29,12 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="module")
 def site(lab: Lab) -> PlaybookResult:
-    """The first run of ``site.yml``. As in AWX, the environment has the address and the token of an administrator of
-    another cluster, which kubernetes.core would use instead of the kubeconfig."""
+    """Run ``site.yml`` for the first time, with ``-vvv`` and ``--diff``, and provide its result.
+
+    As in AWX, the environment has the address and the token of an administrator of another cluster, which
+    kubernetes.core would use instead of the kubeconfig. The fixture fails if that cluster gets a request with the
+    token.
+    """
     with running(Lab("tfifth", range=7, data_planes=1, profile="servers")) as other:
         account = ("serviceaccount", "other", "--namespace", "default")
         kubectl(other, "control", "create", *account)
@@ -56,7 +60,7 @@ def test_site_creates_one_etcd(lab: Lab, site: PlaybookResult) -> None:
 def test_output_has_no_secrets(lab: Lab, site: PlaybookResult) -> None:
     credentials = get_object(lab, "secrets", "kubeblocks-contexts", OPERATOR_NAMESPACE)
     assert set(credentials["data"]) == {"kubeconfig", "token-k8s-1", "token-k8s-2", "token-k8s-3"}
-    assert "eyJ" not in site.output  # how each token begins
+    assert "eyJ" not in site.output  # every token begins with these letters
     assert "SCRAM-SHA-256$" not in site.output
     assert "PRIVATE KEY" not in site.output
     for name in ("db-ca", "db-tls"):

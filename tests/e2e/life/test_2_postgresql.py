@@ -1,4 +1,4 @@
-"""PostgreSQL loses a cluster and the control plane, while clients in each cluster write."""
+"""Test a PostgreSQL that loses a data plane and the control plane, while clients in each cluster write."""
 
 from __future__ import annotations
 
@@ -99,7 +99,10 @@ def test_switchover(lab: Lab) -> None:
 
 
 def test_more_memory(lab: Lab) -> None:
-    """The new control plane then takes over a database that was changed."""
+    """Check that a change of memory restarts the primary last, and that ``shared_buffers`` follows the memory.
+
+    The change also lets the new control plane of the next test take over a database that was changed.
+    """
     primary = await_leader(lab)
     with watching(lab) as effect:
         assert change(lab, resources=make_resources("3Gi"))["restarted"][2:] == [MEMBERS[primary]]
@@ -107,7 +110,11 @@ def test_more_memory(lab: Lab) -> None:
 
 
 def test_new_control_plane(lab: Lab) -> None:
-    """The operator updates the variables of members in the first cluster, so the container there is ended."""
+    """Check that a new control plane takes over the PostgreSQL with the same passwords and scope of Patroni.
+
+    The operator updates the variables of members in the first cluster. So the test ends the container of the member
+    there, which must not become a primary when it starts again.
+    """
     move_leader(lab, "k8s-2")
     lost, passwords = get_control_plane_uid(lab), get_object(lab, "secrets", "db-passwords", NAMESPACE)["data"]
     scope = run_in_postgresql(lab, "k8s-1", "sh", "-c", "echo $PATRONI_SCOPE").strip()
@@ -133,7 +140,10 @@ def test_new_control_plane(lab: Lab) -> None:
 
 
 def test_new_cas_must_be_accepted(lab: Lab) -> None:
-    """The keys of the earlier ones were lost with the control plane. See also the story postgresql_certificates."""
+    """Check that the databases get no new CAs after the loss of the control plane until that risk is accepted.
+
+    The keys of the earlier CAs were lost with the control plane. See also the story ``postgresql_certificates``.
+    """
     before = [read_secret(lab, each, context="k8s-1")[SIGNERS] for each in BOTH]
     assert len(find_ca_risks(json.dumps(apply_both(lab)))) == 2
     assert before == [read_secret(lab, each, context="k8s-1")[SIGNERS] for each in BOTH]

@@ -1,4 +1,4 @@
-"""``uninstall`` deletes nothing that was not named, and leaves nothing of what was."""
+"""Test that ``uninstall`` deletes no database that was not named, and leaves nothing of those that were."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def test_uninstall_is_refused(lab: Lab, tmp_path: Path) -> None:
 
 
 def leave_probe(lab: Lab) -> None:
-    """Create the Job that stays behind if site is killed while one of its probes runs."""
+    """Create in k8s-1 the Job that stays behind if ``site`` is killed while one of its probe Pods runs."""
     probe = probe_pod.ProbePod(NAMESPACE, "image", ["true"], {})
     job = probe_pod._make_job(probe, f"{probe_pod.PROBE_PREFIX}killed", seconds=3600)
     make_client(lab, "k8s-1").create(f"/apis/batch/v1/namespaces/{NAMESPACE}/jobs", job)

@@ -1,4 +1,4 @@
-"""The scenarios of molecule. Together they install the operator and an etcd."""
+"""Run the Molecule scenarios of the roles on one lab, where together they install the operator and an etcd."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from lab.settings import OLDEST_KUBERNETES, Lab
 # In this order, each role finds clusters on which it has not run yet. A new scenario comes last.
 FIRST = ("preflight", "data_plane", "data_plane_denied", "control_plane", "load_balancer", "etcd")
 SCENARIOS = [*FIRST, *sorted({path.parent.name for path in ROOT.glob("molecule/*/molecule.yml")} - {*FIRST})]
-# All that these would prepare is the lab, and the roles of the scenarios before them.
+# These scenarios skip their preparation. It would only start the lab, and run the roles of the scenarios before them.
 PREPARED = ("preflight", "data_plane", "load_balancer", "etcd", "endpoints", "failover", "report")
 
 
 @pytest.fixture(scope="session")
 def lab(start_lab: StartLab) -> Lab:
-    """The lab of molecule/shared/create.yml."""
+    """Start and provide the lab that molecule/shared/create.yml would create."""
     return start_lab(Lab("mol", range=5, kubernetes=OLDEST_KUBERNETES))
 
 

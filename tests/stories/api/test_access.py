@@ -1,4 +1,4 @@
-"""Preflight reports every missing permission of the user and of the operator before anything is written."""
+"""Test that preflight reports each missing permission of the user and the operator, and writes nothing."""
 
 from __future__ import annotations
 
@@ -46,7 +46,11 @@ ACCOUNT = "kubeblocks-operator"
 
 @pytest.fixture(scope="module")
 def limited_user(api_lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Lab, Path]]:
-    """A kubeconfig that uses a ServiceAccount without permissions for control and k8s-1."""
+    """Provide the lab and the path of a kubeconfig whose user has no permissions in control and k8s-1.
+
+    The user is a ServiceAccount. It is deleted at the end, with its roles and the namespaces that were created for
+    them.
+    """
     path = tmp_path_factory.mktemp("limited") / "kubeconfig"
     contexts = ("control", "k8s-1")
     prepare_user(api_lab, contexts, path)
@@ -60,20 +64,21 @@ def limited_user(api_lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iter
 
 @dataclass(frozen=True)
 class Case:
-    """Permissions that an account needs in a context, and the text of the finding if one is missing."""
+    """Describe the permissions that an account needs in one context, and the finding if one is missing."""
 
     context: str
     permissions: list[Permission]
-    text: str
+    text: str  # the finding, with the placeholders {context} and {permission}
     account: str = USER
 
 
 def list_operator_permissions() -> list[Permission]:
-    """What the operator needs outside OpenShift."""
+    """Return the permissions that the operator needs in a data plane that is not OpenShift."""
     return expand_rules(rule for rule in get_operator_rules() if rule not in get_openshift_rules())
 
 
 def make_cases() -> dict[str, Case]:
+    """Return the permissions of each account with the text of their finding, by the names in ``NAMES``."""
     user_text = (
         "{context}: the credential may not {permission}. The roles need this permission and would fail halfway without "
         "it. Grant {permission} to the user of this kubeconfig. [access.missing]"
@@ -103,7 +108,10 @@ NAMES = [
 
 @pytest.mark.parametrize("name", NAMES)
 def test_each_missing_permission(limited_user: tuple[Lab, Path], name: str) -> None:
-    """Removes each permission once, in groups. Preflight has exactly one finding for each."""
+    """Check that preflight has exactly one finding for each missing permission.
+
+    Each permission is removed once, in groups of 16.
+    """
     lab, path = limited_user
     case = make_cases()[name]
     managed = "operator" not in name
@@ -125,24 +133,34 @@ def test_each_missing_permission(limited_user: tuple[Lab, Path], name: str) -> N
 
 
 def split_into_groups(permissions: list[Permission], size: int) -> list[list[Permission]]:
+    """Split the permissions into consecutive lists of at most ``size`` entries, and return those lists."""
     return [permissions[first : first + size] for first in range(0, len(permissions), size)]
 
 
 def await_denial(admin: Client, case: Case, permission: Permission) -> None:
-    """Wait for the authorizer of the API server. This is faster than repeating preflight."""
+    """Wait until the API server denies this permission to the account of the case.
+
+    Asking the authorizer of the API server is faster than repeating preflight.
+    """
     namespace = "default" if case.account == USER else "kb-system"
     await_authorizer(admin, namespace, case.account, permission.review()["spec"], allowed=False)
 
 
 def create_operator_account(lab: Lab, permissions: list[Permission]) -> None:
-    """Create the operator's ServiceAccount on k8s-1, as a user does with data_plane_manage_access: false."""
+    """Create the operator's ServiceAccount in k8s-1 with these permissions.
+
+    A user does the same with ``data_plane_manage_access: false``.
+    """
     metadata = {"name": ACCOUNT, "namespace": "kb-system"}
     account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata}
     write_objects(lab, "k8s-1", account, *make_roles(permissions, metadata, ACCOUNT))
 
 
 def make_options(kubeconfig: Path, **changed: Any) -> dict[str, Any]:
-    """The options of preflight for the two contexts of the limited user."""
+    """Return the options of preflight_info for control and k8s-1 with this kubeconfig.
+
+    ``changed`` overrides options, including ``contexts``.
+    """
     contexts = [
         {"name": name, "context": name, "kubeconfig": str(kubeconfig), "plane": plane}
         for name, plane in (("control", "control"), ("k8s-1", "data"))
@@ -161,8 +179,12 @@ def await_findings(
     prepare: Callable[[], AbstractContextManager[None]] = nullcontext,
     **changed: Any,
 ) -> list[str]:
-    """The blocking findings of preflight, retried until they are as expected, because the authorizer of the API server
-    may be late. ``prepare``: changes the lab during each attempt."""
+    """Repeat preflight until its blocking findings are the expected ones, and return the last findings.
+
+    The authorizer of the API server may learn of changed permissions late. A timeout is no error, so the caller must
+    compare the result. ``managed`` is the option ``manage_access``, and ``changed`` has further options. The context
+    manager from ``prepare`` changes the lab during each attempt.
+    """
     params = make_options(kubeconfig, manage_access=managed, **changed)
 
     def read() -> list[str]:
@@ -173,6 +195,10 @@ def await_findings(
 
 
 def get_blocking_findings(params: dict[str, Any]) -> list[str]:
+    """Run preflight_info with these options, and return the line of each finding that makes it fail.
+
+    The list is empty if preflight passes.
+    """
     try:
         _preflight.run(Module(params))
     except ModuleError as problem:
@@ -181,7 +207,11 @@ def get_blocking_findings(params: dict[str, Any]) -> list[str]:
 
 
 def replace_rules(client: Client, name: str, permissions: list[Permission], changed: list[Permission]) -> None:
-    """Grant these permissions. Only the roles of the namespaces with ``changed`` permissions are written."""
+    """Replace the rules of the roles with this name, so that they grant exactly these permissions.
+
+    Only the Roles of the namespaces of the ``changed`` permissions are written, and the ClusterRole if one of them is
+    for the whole cluster.
+    """
     for namespace in {permission.namespace for permission in changed}:
         collection = f"/namespaces/{namespace}/roles" if namespace else "/clusterroles"
         rules = make_rules(permissions, namespace)
@@ -189,7 +219,7 @@ def replace_rules(client: Client, name: str, permissions: list[Permission], chan
 
 
 def list_contexts(lab: Lab, path: Path) -> list[dict[str, Any]]:
-    """All contexts of the lab, with the kubeconfig of the limited user."""
+    """Return the option ``contexts`` with all clusters of the lab, each with the kubeconfig at ``path``."""
     return make_contexts(lab, kubeconfigs={node.name: str(path) for node in lab.nodes})
 
 
@@ -206,7 +236,7 @@ def test_missing_permission_is_reported_and_nothing_is_written(limited_user: tup
 
 
 def test_missing_permissions_for_probe_pods(limited_user: tuple[Lab, Path]) -> None:
-    """The user has all permissions for the roles, but none of those that only probe Pods need."""
+    """Check that preflight reports the permissions that only probe Pods need, if the user has all others."""
     lab, path = limited_user
     grant(lab, "control", list_control_plane_permissions())
     grant(lab, "k8s-1", list_data_plane_permissions(manage_access=False))
@@ -222,8 +252,10 @@ def test_missing_permissions_for_probe_pods(limited_user: tuple[Lab, Path]) -> N
 
     @contextmanager
     def create_nodes() -> Iterator[None]:
-        """Preflight starts no probe Pods in a cluster without nodes. These have no kubelet, so they are ready only
-        briefly."""
+        """Give control and k8s-1 a Node for the block, because preflight starts no probe Pods without one.
+
+        These Nodes have no kubelet, so they are ready only briefly.
+        """
         with create_node(lab, "control"), create_node(lab, "k8s-1"):
             yield
 
@@ -231,7 +263,7 @@ def test_missing_permissions_for_probe_pods(limited_user: tuple[Lab, Path]) -> N
 
 
 def test_facts_that_cannot_be_read(limited_user: tuple[Lab, Path]) -> None:
-    """If a missing permission is accepted, there is a warning about the facts that could not be read."""
+    """Check that preflight warns about the facts that it cannot read if a missing permission is accepted."""
     lab, path = limited_user
     missing = Permission("list", "storage.k8s.io", "storageclasses")
     assert missing in list_data_plane_permissions()
@@ -248,7 +280,10 @@ def test_facts_that_cannot_be_read(limited_user: tuple[Lab, Path]) -> None:
 
 
 def test_service_accounts_of_the_user_are_checked(limited_user: tuple[Lab, Path]) -> None:
-    """The operator lacks a permission on one data plane, and its ServiceAccount does not exist on two others."""
+    """Check that preflight reports faults in the ServiceAccounts that the user has created for the operator.
+
+    The operator lacks a permission in one data plane, and its ServiceAccount does not exist in the two others.
+    """
     lab, path = limited_user
     missing = Permission("list", "batch", "jobs")
     grant(lab, "control", list_control_plane_permissions())
@@ -272,7 +307,10 @@ def test_service_accounts_of_the_user_are_checked(limited_user: tuple[Lab, Path]
 
 
 def test_openshift_needs_another_permission(limited_user: tuple[Lab, Path]) -> None:
-    """The lab has no OpenShift. A CRD with the name of one of its API groups stands in for it."""
+    """Check that preflight requires one more permission for the operator on OpenShift.
+
+    The lab has no OpenShift. A CRD in one of OpenShift's API groups stands in for it.
+    """
     lab, path = limited_user
     grant(lab, "control", list_control_plane_permissions())
     grant(lab, "k8s-1", list_data_plane_permissions(manage_access=False))
@@ -285,8 +323,10 @@ def test_openshift_needs_another_permission(limited_user: tuple[Lab, Path]) -> N
 
 
 def test_permissions_are_sufficient_for_data_plane(limited_user: tuple[Lab, Path]) -> None:
-    """The role succeeds with exactly the documented permissions. With RBAC, users can only grant permissions that they
-    have."""
+    """Check that the role data_plane succeeds with exactly the documented permissions.
+
+    With RBAC, users can only grant the permissions that they have themselves.
+    """
     lab, path = limited_user
     delete_objects(lab, "k8s-1", *make_roles([], {}, ACCOUNT))
     grant(lab, "control", list_control_plane_permissions())

@@ -1,5 +1,7 @@
-"""Runs every module as action plugin and as module against real API servers. The results must be equal, and check mode
-must not write anything."""
+"""Run modules against real API servers, both as action plugins and as ordinary modules.
+
+Both ways must give equal results, and check mode must not write anything.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +33,11 @@ LONG = {"request_timeout": 30.0, "deadline": 120.0}
 
 
 def make_options(lab: Lab, crds: str = "", ports: Sequence[int] = ()) -> dict[str, dict[str, Any]]:
-    """Module → options. Later modules need the objects of earlier ones. ``crds``: a file. ``ports``: of an etcd."""
+    """Return the options of each module by its name, in the order in which the modules must run.
+
+    Later modules need the objects of earlier ones. ``crds`` is the path of a file with CRDs, and ``ports`` are the
+    client ports of an etcd on this machine.
+    """
     control = {"kubeconfig": str(lab.kubeconfig), "context": "control"}
     data = {"kubeconfig": str(lab.kubeconfig), "context": "k8s-1"}
     account = {"service_account": "default", "operator_namespace": "two"}
@@ -68,7 +74,7 @@ def make_options(lab: Lab, crds: str = "", ports: Sequence[int] = ()) -> dict[st
         "operator_contexts": {**control, "contexts": make_contexts(lab), **account},
         "cluster_role_replica": {**data, "source_context": "control", "source_kubeconfig": str(lab.kubeconfig)},
         "cluster_takeover": {**control, "contexts": make_contexts(lab), **CLUSTER, "operator_namespace": "two"},
-        # With TLS, each run would write other keys. tests/integration/test_tls.py tests those.
+        # With TLS, each run would write new private keys. tests/integration/test_tls.py tests the certificates.
         "etcd_cluster": {**control, **CLUSTER, "placement": ["k8s-1", "k8s-2", "k8s-3"], "tls": False},
         "etcd_services": {**data, "contexts": make_contexts(lab), **CLUSTER, "exposure": "node_port"},
         "metallb_configuration": {**data, "addresses": ["192.0.2.8/29"]},
@@ -82,6 +88,7 @@ def make_options(lab: Lab, crds: str = "", ports: Sequence[int] = ()) -> dict[st
 
 
 def make_mesh_options(lab: Lab) -> dict[str, dict[str, Any]]:
+    """Return the options of each module for the mesh, by the name of the module."""
     control = {"kubeconfig": str(lab.kubeconfig), "context": "control"}
     data = {"kubeconfig": str(lab.kubeconfig), "context": "k8s-1"}
     return {
@@ -110,7 +117,7 @@ WRITERS = (
     "etcd_cluster",
     "etcd_services",
 )
-# Other tests compare what these write: they need MetalLB or Pods, or write other keys in each run.
+# Other tests compare what these modules write, because they need MetalLB or Pods, or write new keys in each run.
 TESTED_ELSEWHERE = {
     "metallb_configuration": "tests/stories/load_balancers/test_2_metallb.py",
     "etcd_write_check": "tests/stories/etcd/test_write_check.py",
@@ -144,7 +151,7 @@ DEFINITION = {
 
 @pytest.fixture(scope="module")
 def lab(api_lab: Lab) -> Iterator[Lab]:
-    """A lab with a namespace in every cluster, and a ClusterRole to copy."""
+    """Provide the lab with the namespace ``two`` in every cluster, and a ClusterRole to copy from control."""
     with ExitStack() as stack:
         for node in api_lab.nodes:
             stack.enter_context(create_objects(api_lab, node.name, make_namespace("two")))
@@ -154,14 +161,17 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 
 @pytest.fixture
 def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalEtcd]:
-    """An etcd with one member on this machine."""
+    """Provide a running etcd with one member on this machine."""
     etcd = SteadyEtcd(tmp_path_factory.mktemp("store"), 1)
     with etcd.running():
         yield etcd
 
 
 def remove_variable_parts(result: dict[str, Any]) -> dict[str, Any]:
-    """The result without times, random names, and keys that Ansible adds."""
+    """Return a module's result without times, random names, and the keys that Ansible adds.
+
+    Nested dictionaries of ``result`` are changed in place.
+    """
     ignored = {"waited", "invocation", "warnings", "_ansible_no_log", "action"}
     stable = {key: value for key, value in result.items() if key not in ignored and not key.startswith("_ansible")}
     stable.get("identity", {}).pop("environment", None)  # has a random folder
@@ -183,27 +193,39 @@ Results = dict[str, dict[str, Any]]  # module → result
 
 
 def run_all(lab: Lab, options: dict[str, dict[str, Any]], plugin: str, check: bool = False) -> Results:
-    """Run the modules one after the other."""
+    """Run these modules one after the other, and return their results by name.
+
+    ``plugin`` is ``action`` or ``module``, and says in which way they run. ``check`` turns on check mode.
+    """
     return dict(zip(options, run_modules(lab, list(options.items()), plugin=plugin, check=check), strict=True))
 
 
 def remove_all_variable_parts(results: Results) -> Results:
+    """Return the results of several modules without the parts that differ between runs."""
     return {name: remove_variable_parts(result) for name, result in results.items()}
 
 
 def run_both(lab: Lab, options: dict[str, dict[str, Any]], check: bool = False) -> tuple[Results, Results]:
-    """Run the modules as action plugins and, at the same time, as modules."""
+    """Run these modules as action plugins and, at the same time, as modules, and return both sets of results.
+
+    The results of the action plugins come first.
+    """
     with ThreadPoolExecutor() as pool:
         action, module = pool.map(lambda plugin: run_all(lab, options, plugin, check), PLUGINS)
     return action, module
 
 
 def assert_equal_successes(action: Results, module: Results) -> None:
+    """Assert that no module has failed, and that action plugins and modules have given equal results.
+
+    Times and other parts that differ between runs are not compared.
+    """
     assert remove_all_variable_parts(action) == remove_all_variable_parts(module)
     assert {name: result["msg"] for name, result in action.items() if result.get("failed")} == {}
 
 
 def assert_hidden_tokens(results: Results) -> None:
+    """Assert that the result of operator_contexts has no token, and that its diff shows values as hidden."""
     assert "eyJ" not in str(results["operator_contexts"])
     assert "*** hidden ***" in str(results["operator_contexts"]["diff"])
 
@@ -221,8 +243,11 @@ def test_check_mode(lab: Lab, small_crds: str, store: LocalEtcd) -> None:
 
 
 def test_modules_that_only_read_or_refuse(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Those for repairs refuse, because there is no database. No module leaves a key on the disk: the lab's kubeconfig
-    contains the keys, but OpenSSL reads them only from files."""
+    """Check that modules that only read or refuse give equal results in both ways, and leave no key on disk.
+
+    The modules for repairs refuse, because there is no database. The lab's kubeconfig contains the private keys, but
+    OpenSSL reads keys only from files.
+    """
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     assert "client-key-data" in lab.kubeconfig.read_text()
     options = {name: each for name, each in make_options(lab).items() if name not in (*WRITERS, *TESTED_ELSEWHERE)}
@@ -240,7 +265,7 @@ def test_modules_that_only_read_or_refuse(lab: Lab, tmp_path: Path, monkeypatch:
 
 
 def undo(lab: Lab) -> None:
-    """Delete what the modules in WRITERS have written."""
+    """Delete the objects that the modules in ``WRITERS`` have written to the clusters."""
     control, data = make_client(lab), make_client(lab, "k8s-3")
     root = "/api/v1/namespaces/two"
     await_crds(data, *(crd for crd in SMALL_CRDS if data.get(object_path(crd))))
@@ -252,7 +277,10 @@ def undo(lab: Lab) -> None:
 
 
 def remove_token_expiry(results: Results) -> Results:
-    """Tokens are created at different times, so their expiry differs."""
+    """Return these results without their variable parts, and with an empty expiry for each token.
+
+    Tokens are created at different times, so their expiry differs.
+    """
     stable = remove_all_variable_parts(results)
     for result in stable.values():
         if "tokens" in result:
@@ -261,7 +289,11 @@ def remove_token_expiry(results: Results) -> Results:
 
 
 def write_twice(lab: Lab, crds: str, plugin: str) -> Results:
-    """The results of the first run. The second one must change nothing."""
+    """Run the modules in ``WRITERS`` twice, undo their changes, and return the results of the first run.
+
+    Fails unless each module changes something in the first run, and nothing is written in the second. ``crds`` is the
+    path of a file with CRDs, and ``plugin`` is ``action`` or ``module``.
+    """
     options = {name: each for name, each in make_options(lab, crds).items() if name in WRITERS}
     try:
         first = run_all(lab, options, plugin)

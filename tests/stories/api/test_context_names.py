@@ -1,5 +1,7 @@
-"""Contexts with the names that tools give them, on real API servers: in new installations, and in older ones that used
-these names in KubeBlocks."""
+"""Test contexts with the names that kubeadm, EKS and GKE give them, on real API servers.
+
+The tests cover new installations, and older ones that used these names in KubeBlocks.
+"""
 
 from __future__ import annotations
 
@@ -25,16 +27,20 @@ from helpers.preflight import DATA_PLANES, get_findings, make_namespace, summari
 from helpers.rbac import LAB_CHARTS
 from lab.settings import Lab
 
-KUBEADM = "kubernetes-admin@kubernetes"  # in the kubeconfig of each cluster that kubeadm created
+KUBEADM = "kubernetes-admin@kubernetes"  # kubeadm gives the context of every cluster this name
 EKS = "arn:aws:eks:eu-west-1:1234:cluster/db"
-GKE = "gke_acme-production-databases_europe-west1_databases-production-west"  # longer than a label
+GKE = "gke_acme-production-databases_europe-west1_databases-production-west"  # too long for a label
 CONFIG_MAP = "kubeblocks-multicluster-contexts"
 LONG = {"request_timeout": 30.0}
-OBSERVATION = {"window": 10.0, "samples": 3, **LONG}  # the shortest one that is allowed
+OBSERVATION = {"window": 10.0, "samples": 3, **LONG}  # the shortest observation that is allowed
 
 
 def make_renamed_contexts(lab: Lab, folder: Path, names: dict[str, str], **servers: str) -> list[dict[str, Any]]:
-    """The lab's contexts, each in a kubeconfig of its own. ``names``: node → name of its context."""
+    """Write a kubeconfig for each cluster into ``folder``, and return the option ``contexts`` that uses them.
+
+    ``names`` maps each node of the lab to the name of its context. ``servers`` replaces the addresses of API servers,
+    and its keys have underscores, such as ``k8s_1``.
+    """
     return [
         {
             **entry,
@@ -50,7 +56,7 @@ def make_renamed_contexts(lab: Lab, folder: Path, names: dict[str, str], **serve
 
 @pytest.fixture
 def prepared_lab(stocked_lab: Lab) -> Iterator[Lab]:
-    """A lab with the operator's namespace in every cluster."""
+    """Provide the lab of API servers with the operator's namespace in every cluster."""
     with ExitStack() as stack:
         for node in stocked_lab.nodes:
             stack.enter_context(create_objects(stocked_lab, node.name, make_namespace("kb-system")))
@@ -58,12 +64,16 @@ def prepared_lab(stocked_lab: Lab) -> Iterator[Lab]:
 
 
 def get_options(contexts: list[dict[str, Any]]) -> dict[str, Any]:
-    """The options that modules for the control plane have in common."""
+    """Return the options that all modules for the control plane need, which is the first of these contexts."""
     return {key: contexts[0][key] for key in ("context", "kubeconfig")} | {"contexts": contexts, **LONG}
 
 
 def install(contexts: list[dict[str, Any]], *, check: bool = False) -> dict[str, bool]:
-    """Record the contexts and create the operator's credentials. Returns which of the two changed."""
+    """Run operator_contexts, which records the contexts and creates the operator's credentials.
+
+    Returns whether each of the two has changed, under the keys ``record`` and ``credentials``. Fails if the module
+    fails.
+    """
     result = call_module("operator_contexts", {**get_options(contexts), "service_account": "default"}, check=check)
     assert "failed" not in result, result["msg"]
     kinds = [diff["after"]["kind"] for diff in result["diff"]]
@@ -71,7 +81,7 @@ def install(contexts: list[dict[str, Any]], *, check: bool = False) -> dict[str,
 
 
 def read_names(lab: Lab) -> tuple[list[str], list[str]]:
-    """The names in the record, and in the operator's Secret."""
+    """Return the sorted names in the record of contexts, and those with a token in the operator's Secret."""
     record = json.loads(kubectl(lab, "control", "get", "configmap", "-n", "kb-system", CONFIG_MAP, "-o", "json"))
     secret = json.loads(
         kubectl(lab, "control", "get", "secret", "-n", "kb-system", "kubeblocks-contexts", "-o", "json")
@@ -111,7 +121,10 @@ def test_new_installation(prepared_lab: Lab, tmp_path: Path) -> None:
 
 
 def write_old_record(lab: Lab, names: dict[str, str]) -> None:
-    """What older versions recorded: the names in the kubeconfig, and no hosts."""
+    """Write the record of contexts as older versions did: with the names in the kubeconfig, and no hosts.
+
+    ``names`` maps each node of the lab to the name of its context.
+    """
     record = {}
     for entry in make_contexts(lab):
         identity = call_module("context_identity_info", {key: entry[key] for key in ("context", "kubeconfig")})[
@@ -125,7 +138,10 @@ def write_old_record(lab: Lab, names: dict[str, str]) -> None:
 
 
 def test_older_installation(prepared_lab: Lab, tmp_path: Path) -> None:
-    """Hosts with other names than their contexts. The names in KubeBlocks stay, also while a cluster is unreachable."""
+    """Check that an older installation keeps its names in KubeBlocks if hosts and contexts have other names.
+
+    The names also stay while a cluster is unreachable.
+    """
     lab = prepared_lab
     names = {"control": "control", "k8s-1": "north", "k8s-2": GKE, "k8s-3": "k8s-3"}
     old_names = [names[node] for node in DATA_PLANES]
@@ -149,7 +165,7 @@ def test_older_installation(prepared_lab: Lab, tmp_path: Path) -> None:
         GKE: True,
         "k8s-3": True,
     }
-    # Without the control plane the record cannot be read. Only modules that do not write work with other names.
+    # Without the control plane, the record of contexts cannot be read. Only modules that do not write then go on.
     dead = make_renamed_contexts(lab, tmp_path / "dead", names, control="https://127.0.0.1:9")
     status = call_module("status_info", {"contexts": dead, "namespace": "etcd", "name": "etcd", **LONG})
     assert list(status["status_report"]["contexts"]) == ["control", *DATA_PLANES]

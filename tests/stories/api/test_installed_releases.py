@@ -1,4 +1,4 @@
-"""Preflight fails if KubeBlocks or its Helm release in the control plane are not as expected."""
+"""Test that preflight refuses a pending Helm release, and a KubeBlocks that it must not replace."""
 
 from __future__ import annotations
 
@@ -20,13 +20,14 @@ PENDING = f"control: Helm release {NAMESPACE}/kubeblocks is pending-upgrade"
 
 @pytest.fixture
 def namespace(api_lab: Lab) -> Iterator[None]:
-    """The operator's namespace."""
+    """Create the operator's namespace in the control plane for one test."""
     with create_objects(api_lab, "control", make_namespace(NAMESPACE)):
         yield
 
 
 @pytest.fixture
 def pending_release(api_lab: Lab, namespace: None) -> None:
+    """Create the Secret by which Helm records that an upgrade of the release ``kubeblocks`` is pending."""
     labels = {"owner": "helm", "name": "kubeblocks", "status": "pending-upgrade", "version": "3"}
     metadata = {"namespace": NAMESPACE, "name": "sh.helm.release.v1.kubeblocks.v3", "labels": labels}
     secret = {"apiVersion": "v1", "kind": "Secret", "type": "helm.sh/release.v1", "metadata": metadata}
@@ -59,7 +60,7 @@ def test_release_that_another_run_is_changing(api_lab: Lab) -> None:
 
 
 def make_operator(release: str, version: str) -> dict[str, Any]:
-    """The manager's Deployment, with the labels of KubeBlocks' chart."""
+    """Return the manifest of the operator's Deployment, with the labels of this release and chart version."""
     labels = {"app.kubernetes.io/name": "kubeblocks", "app.kubernetes.io/component": "apps"}
     labels |= {"app.kubernetes.io/instance": release}
     pod = {"containers": [{"name": "manager", "image": "docker.io/apecloud/kubeblocks:own-tag"}]}

@@ -1,4 +1,4 @@
-"""The module mesh_plan_info on real API servers."""
+"""Test the plan and the findings of the module mesh_plan_info on real API servers."""
 
 from __future__ import annotations
 
@@ -23,12 +23,13 @@ LONG = {"request_timeout": 30.0, "deadline": 120.0}
 
 @pytest.fixture(scope="module")
 def lab_with_nodes(api_lab: Lab) -> Iterator[Lab]:
+    """Provide the lab of API servers with one Node and a namespace for the mesh in each cluster."""
     with create_mesh_nodes(api_lab):
         yield api_lab
 
 
 def plan(lab: Lab, contexts: list[dict[str, Any]], **options: Any) -> dict[str, Any]:
-    """The result of mesh_plan_info."""
+    """Run mesh_plan_info for these contexts, and return its result, also if it fails."""
     defaults = {"contexts": contexts, **LONG}
     return call_module("mesh_plan_info", defaults | options)
 
@@ -51,7 +52,11 @@ def test_plan_of_all_clusters(lab_with_nodes: Lab) -> None:
 
 
 def test_returned_cluster_with_old_data_is_no_peer(lab_with_nodes: Lab) -> None:
-    """Its database was restored elsewhere. It becomes a peer when failback has set the old data aside."""
+    """Check that a marked cluster is no peer in the mesh while a member there could serve old data.
+
+    The database of that member was restored elsewhere. The cluster becomes a peer when failback has set the old data
+    aside.
+    """
     uid = kubectl(lab_with_nodes, "k8s-2", "get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}")
     marks = {"k8s-2": {"state": "marked", "verdict": "DEAD", "identity": {"uid": uid}}}
 
@@ -112,6 +117,7 @@ def test_refusal_before_anything_is_written(lab_with_nodes: Lab, case: str) -> N
 
 
 def get_finding_ids(result: dict[str, Any]) -> set[str]:
+    """Return the ids of the findings in a result of mesh_plan_info."""
     return {finding["id"] for finding in result["findings"]}
 
 
@@ -157,8 +163,11 @@ def test_all_findings_of_inventory(lab_with_nodes: Lab) -> None:
 
 @pytest.fixture
 def incompatible_lab(lab_with_nodes: Lab) -> Iterator[Lab]:
-    """The control plane has a Cilium with another name and an old kernel, k8s-1 another network plugin, k8s-2 no node,
-    and the CAs differ."""
+    """Provide a lab whose clusters cannot join one mesh, each for other reasons.
+
+    The control plane has a Cilium with another name, an old kernel and an unsupported architecture. k8s-1 has another
+    network plugin, and k8s-2 has no Node. The CAs of the three clusters differ.
+    """
     system = ("-n", "kube-system")
     helm(
         lab_with_nodes,
@@ -196,6 +205,7 @@ def incompatible_lab(lab_with_nodes: Lab) -> Iterator[Lab]:
 
 
 def helm(lab: Lab, *words: str) -> None:
+    """Run helm with these arguments in the control plane, and raise CalledProcessError if it fails."""
     command = [str(tools() / "helm"), "--kubeconfig", str(lab.kubeconfig), "--kube-context", "control", *words]
     subprocess.run(command, check=True, capture_output=True, timeout=300)
 
@@ -238,7 +248,10 @@ def test_unreachable_cluster(lab_with_nodes: Lab) -> None:
 
 
 def test_cluster_with_unmanaged_cilium(lab_with_nodes: Lab) -> None:
-    """With cluster_mesh_manage: false, Cilium may have other settings."""
+    """Check that a Cilium without a Helm release is refused, except with ``cluster_mesh_manage: false``.
+
+    With that variable, Cilium may also have other settings.
+    """
     data = {"cluster-name": "other", "cluster-id": "9"}
     body = {
         "apiVersion": "v1",
@@ -257,6 +270,9 @@ def test_cluster_with_unmanaged_cilium(lab_with_nodes: Lab) -> None:
 
 
 def test_network_with_an_unknown_name(lab_with_nodes: Lab) -> None:
-    """Such as those of RKE2, k3s or MicroK8s. Without any, a node is not ready."""
+    """Check that a ready Node counts as a sign of another network plugin, even if its name is unknown.
+
+    Examples are the plugins of RKE2, k3s and MicroK8s. Without any network plugin, a Node is not ready.
+    """
     with create_node(lab_with_nodes, "k8s-1"):
         assert "[mesh.other_network]" in plan(lab_with_nodes, make_mesh_contexts(lab_with_nodes)).get("msg", "")

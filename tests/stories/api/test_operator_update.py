@@ -1,5 +1,8 @@
-"""What happened between a failover's health check and its update of the operator: another upgrade of the release, or a
-cluster that responds again. On real API servers with a real Helm release; only the health report is made up."""
+"""Test a failover when something happens between its health check and its update of the operator.
+
+For example, somebody else upgrades the Helm release, or the dead cluster responds again. The API servers and the Helm
+release are real, and only the health report is made up.
+"""
 
 from __future__ import annotations
 
@@ -57,6 +60,7 @@ UNMARKING = {DEAD: {"state": "unmarking"}}
 
 @pytest.fixture(scope="module")
 def namespace(api_lab: Lab) -> Iterator[None]:
+    """Create the operator's namespace in the control plane for the tests of this file."""
     kubectl(api_lab, "control", "create", "namespace", NAMESPACE)
     yield
     kubectl(api_lab, "control", "delete", "namespace", NAMESPACE, "--wait=false")
@@ -64,7 +68,10 @@ def namespace(api_lab: Lab) -> Iterator[None]:
 
 @pytest.fixture
 def lab(api_lab: Lab, namespace: None) -> Iterator[Lab]:
-    """A control plane with the operator's release. No operator runs."""
+    """Provide the lab with a new Helm release of the operator in the control plane, where no operator runs.
+
+    The release, the record of marks and the admission policy are deleted after the test.
+    """
     contexts = r"multiCluster.contexts=k8s-1\,k8s-2\,k8s-3"
     run_helm(api_lab, "install", RELEASE, CHART, "--set-string", contexts, namespace=NAMESPACE)
     yield api_lab
@@ -74,7 +81,10 @@ def lab(api_lab: Lab, namespace: None) -> Iterator[Lab]:
 
 
 def make_plan(lab: Lab, *, responded: bool, purpose: str = FAILURE) -> FailoverPlan:
-    """A plan to mark k8s-2. ``responded``: whether its API server responded during the health check."""
+    """Return a failover's plan to mark k8s-2, from the operator's real state and a made-up health report.
+
+    ``responded`` says whether the API server of k8s-2 has responded in that report.
+    """
     clients = {name: Client(ClientConfig(name, str(lab.kubeconfig), 60)) for name in CONTEXTS}
     params = {"operator_namespace": NAMESPACE, "operator_release": RELEASE, "secret": "none", "watch_timeout": 1}
     view = {name: Reachability(api=responded or name != DEAD, data=None) for name in CONTEXTS}
@@ -101,7 +111,11 @@ def make_plan(lab: Lab, *, responded: bool, purpose: str = FAILURE) -> FailoverP
 
 
 def apply_plan(plan: FailoverPlan, interfere: Callable[[], object] = lambda: None) -> None:
-    """``interfere``: what somebody else does after the check."""
+    """Mark k8s-2 by an upgrade of the operator's Helm release, as failover does with this plan.
+
+    ``interfere`` is what somebody else does after the method of the update was chosen, and before anything is written.
+    Raises ModuleError if the update is refused or fails.
+    """
     method = plan.release.choose_method(AUTO, plan.marked_after)
     assert method.name == HELM, method.reason
     interfere()
@@ -109,12 +123,13 @@ def apply_plan(plan: FailoverPlan, interfere: Callable[[], object] = lambda: Non
 
 
 def read_result(plan: FailoverPlan) -> tuple[list[list[str]], list[str]]:
-    """Contexts that each Deployment disables, and contexts in the record of marks."""
+    """Return the contexts that each Deployment of the operator disables, and those in the record of marks."""
     deployments = list_operator_deployments(plan.control_plane, NAMESPACE, RELEASE)
     return [get_disabled_contexts(body) for body in deployments], [*read_marks(plan.control_plane, NAMESPACE)]
 
 
 def read_revision(lab: Lab) -> int:
+    """Return the current revision of the operator's Helm release."""
     return int(json.loads(run_helm(lab, "status", RELEASE, "-o", "json", namespace=NAMESPACE))["version"])
 
 
@@ -135,7 +150,10 @@ def test_upgrade_of_somebody_else_is_kept(lab: Lab) -> None:
 
 @pytest.mark.parametrize("expired", [False, True])
 def test_cluster_that_responds_again_is_not_marked(lab: Lab, *, expired: bool) -> None:
-    """It also responds if it refuses an expired credential."""
+    """Check that a cluster is not marked if its API server responds again after the health check.
+
+    An API server that refuses an expired credential also counts as responding.
+    """
     plan = make_plan(lab, responded=False)
     if expired:
         plan = replace(plan, clients={**plan.clients, DEAD: plan.clients[DEAD].with_token("expired")})
@@ -155,7 +173,10 @@ def test_cluster_in_maintenance_may_respond(lab: Lab) -> None:
 
 
 def test_mark_that_was_interrupted_is_checked_again(lab: Lab) -> None:
-    """Once the operator has it, the next run only completes it."""
+    """Check that an interrupted mark only counts as set when the operator has it.
+
+    Before that, the next run checks the cluster again. After that, the next run only completes the mark.
+    """
     plan = make_plan(lab, responded=False, purpose=MAINTENANCE)
     write_marks(plan.control_plane, NAMESPACE, MARK)
     assert make_plan(lab, responded=False).state.marked == []
@@ -164,7 +185,10 @@ def test_mark_that_was_interrupted_is_checked_again(lab: Lab) -> None:
 
 
 def test_failed_failback_is_undone_by_the_next_run(lab: Lab) -> None:
-    """The first run was killed when the operator had no mark any more."""
+    """Check that a failback restores the mark that a killed run has removed, if the operator does not work.
+
+    The first run was killed when the operator had no mark any more.
+    """
     marking = make_plan(lab, responded=False)
     plan = replace(
         marking, state=replace(marking.state, marks=UNMARKING), marked_after=[], to_mark=[], to_unmark=[DEAD]
@@ -177,7 +201,10 @@ def test_failed_failback_is_undone_by_the_next_run(lab: Lab) -> None:
 
 
 def test_marks_are_kept_if_another_cluster_fails_meanwhile(lab: Lab, tmp_path: Path) -> None:
-    """The operator needs that cluster, so the previous marks would not help."""
+    """Check that new marks are kept if the operator does not start because another cluster has failed.
+
+    The operator needs that cluster, so the previous marks would not help.
+    """
     plan = make_plan(lab, responded=False, purpose=MAINTENANCE)
     apply_plan(plan)
     kubeconfig = json.loads(lab.kubeconfig.read_text())

@@ -1,4 +1,7 @@
-"""What playbooks and roles do with inventories, variables and tags. Each case needs a start of Ansible."""
+"""Test what playbooks and roles do with inventories, variables and tags.
+
+Each of these cases needs a start of Ansible.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +52,10 @@ def test_host_in_both_groups(api_lab: Lab, tmp_path: Path) -> None:
 
 
 def test_variables_reach_preflight(api_lab: Lab, tmp_path: Path) -> None:
-    """tests/integration compares the messages of these findings, but gives options to the module."""
+    """Check that the variables of the roles reach the module preflight_info, and cause its findings.
+
+    tests/integration compares the messages of these findings, but gives the options directly to the module.
+    """
     helm, empty = tmp_path / "helm", tmp_path / "empty"
     helm.write_text(f'#!/bin/sh\n[ "$1" = version ] && exec echo v{HELM + 1}.0.1\nexec {tools() / "helm"} "$@"\n')
     helm.chmod(0o755)
@@ -72,7 +78,10 @@ def test_variables_reach_preflight(api_lab: Lab, tmp_path: Path) -> None:
 
 
 def test_cluster_role_binding_with_another_role(api_lab: Lab) -> None:
-    """A ClusterRoleBinding with the operator's name but another roleRef is reported before the role writes."""
+    """Check that a ClusterRoleBinding with the operator's name but another roleRef is reported.
+
+    The role data_plane must report it before it writes anything.
+    """
     words = ["clusterrolebinding", "kubeblocks-operator"]
     kubectl(api_lab, "k8s-2", "create", *words, "--clusterrole=view", "--user=other")
     try:
@@ -98,7 +107,7 @@ def test_cluster_role_binding_with_another_role(api_lab: Lab) -> None:
     ],
 )
 def test_parts_of_site(stocked_lab: Lab, tmp_path: Path, words: list[str], hosts: list[str]) -> None:
-    """They work once the operator uses all data planes."""
+    """Check that ``site`` works with ``--limit`` and ``--tags`` once the operator uses all data planes."""
     with ExitStack() as stack:
         create_operator(",".join(DATA_PLANES))(stocked_lab, stack, tmp_path)
         result = run_playbook(stocked_lab, "playbooks/site.yml", "--check", "-e", "etcd_storage_class=standard", *words)

@@ -1,4 +1,4 @@
-"""Findings of preflight about load balancers, on real API servers."""
+"""Test the findings of preflight about load balancers, on real API servers."""
 
 from __future__ import annotations
 
@@ -24,13 +24,19 @@ CRD = make_small_crd("cilium.io", "CiliumLoadBalancerIPPool", "v2")
 
 
 def change_contexts(lab: Lab, **variables: dict[str, Any]) -> dict[str, Any]:
-    """The option ``contexts``. ``k8s_1={...}`` adds variables to one of them."""
+    """Return options of preflight_info that only have ``contexts``, with further keys in some contexts.
+
+    For example, ``k8s_1={"pools": [POOL]}`` adds the key ``pools`` to the entry of k8s-1.
+    """
     added = {name.replace("_", "-"): entries for name, entries in variables.items()}
     return {"contexts": [context | added.get(context["name"], {}) for context in make_contexts(lab)]}
 
 
 def use_pools(*ranges: str, **others: list[str]) -> Setup:
-    """Ranges for k8s-1. ``k8s_2=[...]``: ranges for another context."""
+    """Return a function for ``provoke_findings`` that gives k8s-1 these address ranges for MetalLB.
+
+    ``others`` has the ranges of other contexts, such as ``k8s_2=["192.0.2.16/29"]``.
+    """
 
     def enter(lab: Lab, _stack: ExitStack, _folder: Path) -> dict[str, Any]:
         pools = {name: {"pools": each} for name, each in others.items()}
@@ -40,6 +46,11 @@ def use_pools(*ranges: str, **others: list[str]) -> Setup:
 
 
 def use_pool_with_node(pool: str, context: str, **status: Any) -> Setup:
+    """Return a function for ``provoke_findings`` that gives k8s-1 this pool, and ``context`` a Node.
+
+    ``status`` describes the Node as for ``create_node``.
+    """
+
     def enter(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
         stack.enter_context(create_node(lab, context, **status))
         return change_contexts(lab, k8s_1={"pools": [pool]})
@@ -48,10 +59,12 @@ def use_pool_with_node(pool: str, context: str, **status: Any) -> Setup:
 
 
 def use_service_network(lab: Lab, _stack: ExitStack, _folder: Path) -> dict[str, Any]:
+    """Return options of preflight_info in which the pool of k8s-1 is the Service network of k8s-3."""
     return change_contexts(lab, k8s_1={"pools": [lab.node("k8s-3").service_network]})
 
 
 def create_cilium_pool(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
+    """Create an address pool of Cilium in k8s-1, and return options that give k8s-1 a pool for MetalLB too."""
     stack.enter_context(create_objects(lab, "k8s-1", CRD))
     pool = {"apiVersion": "cilium.io/v2", "kind": "CiliumLoadBalancerIPPool", "metadata": {"name": "blue"}}
     stack.enter_context(create_objects(lab, "k8s-1", pool))
@@ -59,7 +72,10 @@ def create_cilium_pool(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, A
 
 
 def install_metallb(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """Its Deployment, as its own manifest makes it."""
+    """Create the Deployment of another MetalLB in k8s-1, and return options that give k8s-1 a pool.
+
+    The Deployment has the labels of MetalLB's own manifest.
+    """
     labels = {"app": "metallb", "component": "controller"}
     pod = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "one", "image": "lab.invalid/one:1"}]}}
     metadata = {"namespace": "default", "name": "controller", "labels": labels}
@@ -70,7 +86,10 @@ def install_metallb(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]
 
 
 def run_controller(name: str, **environment: str) -> Setup:
-    """A Pod of another controller for load balancers."""
+    """Return a function for ``provoke_findings`` that gives k8s-1 a pool and the Pod of another controller.
+
+    The Pod has this name and these environment variables, as a controller for load balancers would.
+    """
 
     def enter(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
         settings = [{"name": key, "value": value} for key, value in environment.items()]
@@ -83,7 +102,10 @@ def run_controller(name: str, **environment: str) -> Setup:
 
 
 def use_ipvs(*, strict_arp: bool) -> Setup:
-    """The configuration of kube-proxy, as kubeadm writes it."""
+    """Return a function for ``provoke_findings`` that gives k8s-1 a pool and a kube-proxy in IPVS mode.
+
+    Only the configuration of kube-proxy is created, as kubeadm writes it.
+    """
 
     def enter(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
         metadata = {"namespace": "kube-system", "name": "kube-proxy"}
@@ -96,7 +118,11 @@ def use_ipvs(*, strict_arp: bool) -> Setup:
 
 
 def expose_in_cloud(**changed: Any) -> Setup:
-    """Peers and clients of k8s-1 have load balancers, and its nodes run in Google's cloud."""
+    """Return a function for ``provoke_findings`` that gives k8s-1 a Node in Google's cloud.
+
+    Its options give the peers, and the clients in k8s-1, load balancers with the preset ``gke``. ``changed`` overrides
+    these options.
+    """
 
     def enter(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
         stack.enter_context(create_node(lab, "k8s-1", provider="gce://project/zone/node"))
@@ -108,6 +134,11 @@ def expose_in_cloud(**changed: Any) -> Setup:
 
 
 def expose_clients(replicas: int = 3, **options: Any) -> Setup:
+    """Return a function for ``provoke_findings`` that gives the clients in k8s-2 load balancers.
+
+    ``options`` are further settings of those load balancers, and ``replicas`` is the number of members.
+    """
+
     def enter(lab: Lab, _stack: ExitStack, _folder: Path) -> dict[str, Any]:
         return change_contexts(lab, k8s_2={"clients": {"exposure": "load_balancer", **options}}) | {
             "replicas": replicas
@@ -117,6 +148,11 @@ def expose_clients(replicas: int = 3, **options: Any) -> Setup:
 
 
 def expose_peers(**options: Any) -> Setup:
+    """Return a function for ``provoke_findings`` that connects the members through load balancers.
+
+    ``options`` are options of preflight_info without their prefix ``peer_``, such as ``scope``.
+    """
+
     def enter(_lab: Lab, _stack: ExitStack, _folder: Path) -> dict[str, Any]:
         return {"peer_exposure": "load_balancer", **{f"peer_{key}": value for key, value in options.items()}}
 

@@ -1,4 +1,7 @@
-"""Findings of preflight about the operator, versions, the inventory and the placement, on real API servers."""
+"""Test the findings of preflight about the operator, versions, the inventory and the placement.
+
+The tests use real API servers.
+"""
 
 from __future__ import annotations
 
@@ -26,12 +29,16 @@ EXPERIMENTAL = ("version.experimental", "inventory", WARN)
 
 
 def set_options(**changed: Any) -> Setup:
-    """Changes only options of the module."""
+    """Return a function for ``provoke_findings`` that only changes these options of preflight_info."""
     return lambda _lab, _stack, _folder: changed
 
 
 def use_contexts(*names: tuple[str, str, str], requested: str = "") -> Setup:
-    """An inventory with these hosts: name, context, plane. ``requested``: kubeblocks_name of the last one."""
+    """Return a function for ``provoke_findings`` that replaces the inventory by these hosts.
+
+    Each host is a tuple of its name, its context and its plane. ``requested`` is the ``kubeblocks_name`` of the last
+    host.
+    """
 
     def enter(lab: Lab, _stack: ExitStack, _folder: Path) -> dict[str, Any]:
         kubeconfig = str(lab.kubeconfig)
@@ -43,7 +50,10 @@ def use_contexts(*names: tuple[str, str, str], requested: str = "") -> Setup:
 
 
 def grant_all_permissions(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """A ServiceAccount for the operator that may do everything, created by the user."""
+    """Create a ServiceAccount for the operator that may do everything in each data plane, as a user might.
+
+    Returns the option that tells preflight that the user manages this ServiceAccount.
+    """
     account = {"name": "kubeblocks-operator", "namespace": "kb-system"}
     rbac = "rbac.authorization.k8s.io"
     binding = {
@@ -61,7 +71,10 @@ def grant_all_permissions(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str
 
 
 def interrupt_release(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """A pending release of an interrupted run of this collection, whose Lease has expired."""
+    """Create what an interrupted run of this collection leaves: a pending Helm release and an expired Lease.
+
+    Returns no changed options.
+    """
     namespace = {"namespace": "kb-system"}
     labels = {"owner": "helm", "name": "kubeblocks", "status": "pending-install", "version": "1"}
     secret = {
@@ -85,7 +98,7 @@ def interrupt_release(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, An
 
 
 def create_invalid_record(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """A record of contexts that is not valid JSON."""
+    """Create a record of contexts that is not valid JSON, and return no changed options."""
     metadata = {"namespace": "kb-system", "name": "kubeblocks-multicluster-contexts"}
     body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"contexts": "invalid"}}
     stack.enter_context(create_objects(lab, "control", make_namespace("kb-system"), body))
@@ -93,14 +106,17 @@ def create_invalid_record(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str
 
 
 def reorder_placement(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """An existing Cluster, and a placement with the same contexts in another order."""
+    """Create the Cluster of an etcd, and return options whose placement has its contexts in another order."""
     _install_cluster_crd(lab, stack)
     stack.enter_context(create_objects(lab, "control", make_namespace("etcd"), CLUSTER))
     return {"placement": ["k8s-2", "k8s-1", "k8s-3"]}
 
 
 def drop_context_with_members(lab: Lab, stack: ExitStack, folder: Path) -> dict[str, Any]:
-    """Of a database that is not in the inventory."""
+    """Create an operator and a Cluster that use the context k8s-4, which the inventory does not have.
+
+    The database of that Cluster is not in the inventory either. Returns no changed options.
+    """
     _install_cluster_crd(lab, stack)
     annotations = {"apps.kubeblocks.io/multi-cluster-placement": "k8s-3,k8s-4"}
     other = {**CLUSTER, "metadata": {"namespace": "default", "name": "other", "annotations": annotations}}
@@ -109,15 +125,18 @@ def drop_context_with_members(lab: Lab, stack: ExitStack, folder: Path) -> dict[
 
 
 def _install_cluster_crd(lab: Lab, stack: ExitStack) -> dict[str, Any]:
-    """Install only the CRD of Clusters."""
+    """Install only the CRD of Clusters in the control plane, and return its manifest."""
     crd = load_crds()["clusters.apps.kubeblocks.io"]
     stack.enter_context(create_objects(lab, "control", crd))
     return crd
 
 
 def prepare_next_version(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """KubeBlocks 1.1. k8s-1 has the CRD of the control plane, k8s-2 a different one, k8s-3 none. A Cluster of an older
-    version exists."""
+    """Prepare clusters that do not fit KubeBlocks 1.1, and return the options that ask for that version.
+
+    k8s-1 has the same CRD of Clusters as the control plane, k8s-2 has a different one, and k8s-3 has none. The control
+    plane has a Cluster of an older version.
+    """
     crd = _install_cluster_crd(lab, stack)
     other = copy.deepcopy(crd)
     other["spec"]["versions"][0]["additionalPrinterColumns"] = []

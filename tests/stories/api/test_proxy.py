@@ -1,4 +1,7 @@
-"""Proxies and other ways to reach an API server. Requests, commands in Pods and kubernetes.core use the same."""
+"""Test HTTP proxies and other ways to reach an API server.
+
+Requests, commands in Pods and kubernetes.core must all take the same way.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ NAMESPACE = "proxy-test"
 
 @pytest.fixture(scope="module")
 def proxy(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """Its address, without a scheme."""
+    """Start an HTTP proxy that requires the credentials ``USER``, and provide its address as ``HOST:PORT``."""
     port_file = tmp_path_factory.mktemp("proxy") / "port"
     options = ["--hostname", "127.0.0.1", "--port", "0", "--port-file", str(port_file), "--basic-auth", USER]
     with subprocess.Popen([sys.executable, "-m", "proxy", *options, "--num-workers", "1"]) as running:
@@ -42,7 +45,11 @@ def proxy(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 
 def make_client(lab: Lab, folder: Path, proxy_url: str = "", **user: str) -> Client:
-    """``user``: more fields of the user in the kubeconfig."""
+    """Write a changed kubeconfig of the lab into ``folder``, and return a client for the control plane.
+
+    ``proxy_url`` becomes the ``proxy-url`` of the cluster, unless it is empty. ``user`` has further fields of the user
+    in the kubeconfig.
+    """
     kubeconfig = json.loads(lab.kubeconfig.read_text())
     kubeconfig["clusters"][0]["cluster"] |= {"proxy-url": proxy_url} if proxy_url else {}
     kubeconfig["users"][0]["user"] |= user
@@ -52,7 +59,10 @@ def make_client(lab: Lab, folder: Path, proxy_url: str = "", **user: str) -> Cli
 
 
 def check(client: Client) -> None:
-    """Requests and commands take different ways through the packages."""
+    """Check that this client reaches the API server both with a request and with a command for a Pod.
+
+    Requests and commands take different ways through the Python packages.
+    """
     assert client.get("/api/v1/namespaces/kube-system")["metadata"]["name"] == "kube-system"
     with pytest.raises(ApiError, match=r'pods "missing" not found'):
         client.execute("default", "missing", "main", ["true"], 60)
@@ -75,14 +85,17 @@ def test_proxy_in_the_environment(api_lab: Lab, proxy: str, tmp_path: Path, monk
         make_client(api_lab, tmp_path).get("/api/v1/nodes")
     monkeypatch.setenv("NO_PROXY", "172.16.0.0/12")
     check(make_client(api_lab, tmp_path))
-    monkeypatch.delenv("NO_PROXY")  # addresses of this machine need none
+    monkeypatch.delenv("NO_PROXY")  # loopback addresses bypass the proxy without it
     client = make_client(api_lab, tmp_path).with_server("https://127.0.0.1:10")
     with pytest.raises(ApiError, match="Connection refused"):
         client.execute("default", "missing", "main", ["true"], 60)
 
 
 def test_role_behind_a_proxy(api_lab: Lab, proxy: str) -> None:
-    """The role applies objects with kubernetes.core."""
+    """Check that the role data_plane works behind a proxy, and does not show the proxy's password.
+
+    The role applies objects with kubernetes.core.
+    """
     variables = {"role": "data_plane", "target": "data_plane", "kubeblocks_namespace": NAMESPACE}
     variables |= {"kubeblocks_service_account": NAMESPACE}
     words = ("tests/integration/role.yml", "-e", json.dumps(variables | {"kubeblocks_database_namespaces": []}))
@@ -104,7 +117,10 @@ def test_impersonated_user(api_lab: Lab, tmp_path: Path) -> None:
 
 
 def get_refusals(lab: Lab, folder: Path, **settings: str) -> list[str]:
-    """What preflight says if k8s-1 has these settings in the kubeconfig."""
+    """Return the failing findings of preflight if the kubeconfig has these settings for the cluster k8s-1.
+
+    Each entry is the message of a finding, followed by its remediation.
+    """
     options = make_options(lab, kubeconfig={"k8s-1": split_kubeconfig(lab, folder, None, "", **settings)})
     return [f"{each['message']}. {each['remediation']}" for each in get_findings(options) if each["severity"] == "fail"]
 
@@ -115,7 +131,10 @@ def test_preflight_refuses_a_socks_proxy(stocked_lab: Lab, tmp_path: Path) -> No
 
 
 def test_ca_that_was_signed_by_another_one(stocked_lab: Lab, tmp_path: Path) -> None:
-    """kubectl accepts it alone. Python does from 3.13 on, and before that the advice helps."""
+    """Check that preflight advises to add the root CA if Python rejects a cluster's intermediate CA.
+
+    kubectl accepts the intermediate CA alone. Python does so from 3.13 on, and before that version the advice helps.
+    """
     root = create_ca("root")
     key: Any = load_pem_private_key(root["ca.key"], None)
     own = x509.load_pem_x509_certificate(

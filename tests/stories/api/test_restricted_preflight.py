@@ -1,4 +1,4 @@
-"""What preflight finds in clusters with rules of their own, and the copies of StorageClasses."""
+"""Test what preflight finds in clusters with quotas and other rules, and the copies of StorageClasses."""
 
 from __future__ import annotations
 
@@ -24,14 +24,20 @@ BOTH: list[dict[str, Any]] = [
 
 
 def make_object(kind: str, spec: dict[str, Any]) -> dict[str, Any]:
+    """Return the manifest of the object ``db/rule`` with this kind of the core API group and this spec."""
     return {"apiVersion": "v1", "kind": kind, "metadata": {"namespace": "db", "name": "rule"}, "spec": spec}
 
 
 def in_data_planes(finding: str) -> set[tuple[str, str, str]]:
+    """Return the id, the context and the severity of this finding as a failure in each data plane."""
     return {(finding, context, "fail") for context in DATA_PLANES}
 
 
 def copy_to_taken_name(lab: Lab, *_others: object) -> dict[str, Any]:
+    """Return options that ask for a copy of a StorageClass under the name ``standard``, which is taken.
+
+    In k8s-1, the original is a StorageClass that does not exist. In k8s-2, it is ``standard`` itself, which is allowed.
+    """
     contexts = make_contexts(lab)
     contexts[1]["storage_classes"], contexts[2]["storage_classes"] = {"standard": "absent"}, {"standard": "standard"}
     return {"contexts": contexts}
@@ -76,7 +82,10 @@ def test_findings(stocked_lab: Lab, tmp_path: Path, name: str) -> None:
 
 
 def test_user_ids_of_openshift(stocked_lab: Lab, tmp_path: Path) -> None:
-    """Its API group stands in for it, and the binding is what oc would create."""
+    """Check that preflight fails on OpenShift until the ServiceAccounts may use the SCC ``nonroot-v2``.
+
+    A CRD in OpenShift's API group stands in for OpenShift, and the binding is what ``oc`` would create.
+    """
     group, plural, rbac = "security.openshift.io", "securitycontextconstraints", "rbac.authorization.k8s.io"
     version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
     spec = {"group": group, "scope": "Cluster", "names": {"plural": plural, "kind": "SecurityContextConstraints"}}

@@ -1,4 +1,4 @@
-"""Renewal and revocation of the operator's tokens when something else happens meanwhile."""
+"""Test the renewal and revocation of the operator's tokens when something else happens meanwhile."""
 
 from __future__ import annotations
 
@@ -41,7 +41,11 @@ from lab.settings import Lab
 
 
 def test_preflight_and_status_warn_if_tokens_are_not_renewed(token_lab: Lab, token_files: Path) -> None:
-    """A ServiceAccount that the user manages, without one permission. The CronJob last succeeded two hours ago."""
+    """Check that preflight and status warn if the operator's tokens are not renewed.
+
+    The user manages the ServiceAccount, which lacks the permission to renew its token. The CronJob last succeeded two
+    hours ago.
+    """
     client, request = make_client(token_lab, "k8s-1"), get_renewal_permission(NAME, NAME).review()["spec"]
     kubectl(token_lab, "k8s-1", "-n", NAME, "delete", "role,rolebinding", NAME)
     await_authorizer(client, NAME, NAME, request, allowed=False)
@@ -58,7 +62,7 @@ def test_preflight_and_status_warn_if_tokens_are_not_renewed(token_lab: Lab, tok
     options = {"contexts": make_contexts(token_lab), "operator_namespace": NAME, "namespace": NAME, "name": "etcd"}
     problems = call_module("status_info", options | {"request_timeout": 60})["status_report"]["problems"]
     assert "CronJob kubeblocks-token-renewal has not succeeded for 2.0 hours" in " ".join(problems)
-    # As in docs/explanation/security.md.
+    # The permission is granted again with the commands in docs/explanation/security.md.
     rule = ("--verb=create", "--resource=serviceaccounts/token", f"--resource-name={NAME}")
     kubectl(token_lab, "k8s-1", "-n", NAME, "create", "role", NAME, *rule)
     binding = (f"--role={NAME}", f"--serviceaccount={NAME}:{NAME}")
@@ -104,7 +108,7 @@ def test_cron_job_gets_no_sidecar(token_lab: Lab) -> None:
 
 
 def test_cron_job_keeps_newer_tokens(token_lab: Lab, token_files: Path) -> None:
-    """``site`` has replaced a token after the Pod started."""
+    """Check that the CronJob does not overwrite a token that ``site`` has replaced after the Pod started."""
     remove = ("--type=json", "-p", '[{"op": "remove", "path": "/data/token-k8s-1"}]')
     kubectl(token_lab, "control", "patch", "secret", "-n", NAME, "kubeblocks-contexts", *remove)
     assert update_secret(token_lab)["changed"]
@@ -117,13 +121,16 @@ def test_cron_job_keeps_newer_tokens(token_lab: Lab, token_files: Path) -> None:
 
 
 def test_site_keeps_newer_tokens(token_lab: Lab, token_files: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The CronJob renews two tokens while ``site`` creates the third."""
+    """Check that ``site`` keeps the two tokens that the CronJob renews while ``site`` creates the third."""
     remove = ("--type=json", "-p", '[{"op": "remove", "path": "/data/token-k8s-1"}]')
     kubectl(token_lab, "control", "patch", "secret", "-n", NAME, "kubeblocks-contexts", *remove)
     renewed: dict[str, str] = {}
 
     def read_after_cron_job(*arguments: Any) -> Any:
-        """``site`` reads the record after the Secret."""
+        """Run the CronJob on the first call, and then return the record of contexts.
+
+        ``site`` reads the record of contexts after the Secret, so the Secret changes after it was read.
+        """
         if not renewed:
             run_cron_job(token_lab, token_files)
             renewed.update(read_secret(token_lab))
@@ -137,7 +144,11 @@ def test_site_keeps_newer_tokens(token_lab: Lab, token_files: Path, monkeypatch:
 
 
 def test_removed_context_keeps_its_token_while_the_operator_uses_it(token_lab: Lab, token_files: Path) -> None:
-    """Otherwise an operator that restarts in between does not start. The removed context was marked."""
+    """Check that a context that has left the inventory keeps its token as long as the operator uses it.
+
+    Otherwise, an operator that restarts in between does not start. The removed context was marked, and its mark goes
+    with its token.
+    """
     before, client = read_secret(token_lab), make_client(token_lab)
     chart, values = str(CHARTS / "kubeblocks"), "multiCluster.contexts=k8s-1\\,k8s-2"
     run_helm(token_lab, "install", NAME, chart, "--set-string", f"{values}\\,k8s-3", namespace=NAME)
@@ -177,10 +188,10 @@ def test_pod_is_accepted_by_the_strictest_policy(token_lab: Lab) -> None:
 
 
 def test_revoked_token(token_lab: Lab, token_files: Path) -> None:
-    """As in docs/explanation/security.md."""
+    """Check that a token is revoked and replaced by the steps in docs/explanation/security.md."""
     before, client = read_secret(token_lab), make_client(token_lab, "k8s-1")
     kubectl(token_lab, "k8s-1", "-n", NAME, "delete", "serviceaccount", NAME)
-    wait_until(lambda: not is_accepted(client, before["token-k8s-1"]), timeout=60)  # API servers remember it for 10 s
+    wait_until(lambda: not is_accepted(client, before["token-k8s-1"]), timeout=60)  # API servers cache tokens for 10 s
     code, output = run_cron_job(token_lab, token_files)
     assert code == 1
     assert "Unauthorized" in output

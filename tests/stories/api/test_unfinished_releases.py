@@ -1,5 +1,7 @@
-"""A Helm upgrade that has failed or was killed, and the next run with the same or other settings. With a real Helm
-release on a real API server."""
+"""Test the next run after a Helm installation or upgrade that has failed or was killed.
+
+That run has the same settings or other ones. The Helm release and the API server are real.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +41,7 @@ NEW: dict[str, Any] = {"settings": {"memory": "2Gi"}, "type": "ClusterIP"}
 
 @pytest.fixture
 def chart(api_lab: Lab, tmp_path: Path) -> Iterator[Path]:
-    """A chart that is installed with the old settings."""
+    """Write a small chart, install it with the values ``OLD``, and provide its folder."""
     (tmp_path / "templates").mkdir()
     (tmp_path / "templates" / "all.yaml").write_text(TEMPLATE)
     (tmp_path / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "one", "version": "1.0.2"}))
@@ -50,17 +52,21 @@ def chart(api_lab: Lab, tmp_path: Path) -> Iterator[Path]:
 
 
 def write_values(folder: Path, values: dict[str, Any]) -> list[str]:
+    """Write these values to a file in ``folder``, and return the arguments that give the file to helm."""
     (folder / "new-values.yaml").write_text(json.dumps(values))
     return ["--values", str(folder / "new-values.yaml")]
 
 
 def read_settings(lab: Lab) -> dict[str, str]:
-    """Empty if there are none."""
+    """Return the data of the release's ConfigMap ``settings``, or an empty dictionary if it does not exist."""
     return dict((make_client(lab).get(f"/api/v1/namespaces/{NAMESPACE}/configmaps/settings") or {}).get("data", {}))
 
 
 def lock(lab: Lab) -> dict[str, Any]:
-    """What a role does before Helm."""
+    """Lock the release with helm_release_lock, as a role does before it runs Helm, and return the result.
+
+    The key ``cleared`` lists the unfinished revisions that the module has cleared. Fails if the module fails.
+    """
     result = call_module(
         "helm_release_lock",
         {
@@ -77,7 +83,11 @@ def lock(lab: Lab) -> dict[str, Any]:
 
 
 def run_in_vain(lab: Lab, chart: Path, word: str, *, is_killed: bool) -> None:
-    """An installation or upgrade with the broken settings that changes all objects, and then waits."""
+    """Run helm with the values ``BROKEN``, so that it changes all objects and then waits without success.
+
+    ``word`` is ``install`` or ``upgrade``. With ``is_killed``, helm is killed while it waits, and the release stays
+    pending. Otherwise helm fails after one second.
+    """
     command = [str(tools() / "helm"), "--kubeconfig", str(lab.kubeconfig), "--kube-context", "control", "-n", NAMESPACE]
     command += [word, RELEASE, str(chart), *write_values(chart, BROKEN), "--wait"]
     if not is_killed:
@@ -90,7 +100,10 @@ def run_in_vain(lab: Lab, chart: Path, word: str, *, is_killed: bool) -> None:
 
 
 def install(lab: Lab, chart: Path, values: dict[str, Any]) -> None:
-    """What kubernetes.core does, unless the values are those of the newest record."""
+    """Install or upgrade the release with these values, as kubernetes.core does.
+
+    kubernetes.core does nothing if the values are those of the newest revision, so this function fails in that case.
+    """
     recorded = json.loads(run_helm(lab, "get", "values", RELEASE, "-o", "json", namespace=NAMESPACE))
     assert recorded != values
     command = ("upgrade", "--install", RELEASE, str(chart), *write_values(chart, values))
@@ -113,7 +126,10 @@ def test_next_run_after_an_unfinished_upgrade(
 
 @pytest.mark.parametrize("values", [NEW, BROKEN], ids=["new settings", "same settings"])
 def test_next_run_after_a_failed_installation(api_lab: Lab, chart: Path, values: dict[str, Any]) -> None:
-    """What only the broken settings have must not remain. It may be the reason why the installation has failed."""
+    """Check that nothing that only the broken settings had remains after the next installation.
+
+    Such a setting may be the reason why the first installation has failed.
+    """
     run_helm(api_lab, "uninstall", RELEASE, namespace=NAMESPACE)
     run_in_vain(api_lab, chart, "install", is_killed=False)
     assert lock(api_lab)["cleared"] == ["one revision 1 (failed)"]

@@ -1,4 +1,7 @@
-"""The start script of the lab's etcd addon behaves like the public one, with members as in Pods of several clusters."""
+"""Test that the start script of the lab's etcd addon behaves like that of the public addon.
+
+The members run on this machine as if in Pods of several clusters.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,10 @@ SECTIONS = ("client-transport-security:", "peer-transport-security:")
 
 @pytest.fixture
 def create(tmp_path: Path) -> Iterator[Create]:
-    """Creates an etcd of these members that does not run yet."""
+    """Provide a function that returns an etcd with so many members and without TLS, which does not run yet.
+
+    All these etcds are stopped after the test.
+    """
     created: list[LocalPods] = []
 
     def create_etcd(members: int, module: str = "etcd") -> LocalPods:
@@ -30,17 +36,22 @@ def create(tmp_path: Path) -> Iterator[Create]:
 
 
 def read_configuration(pod: LocalPod) -> list[str]:
+    """Return the lines of the file ``etcd.conf`` that the start script has written for this member."""
     return (pod.folder / "etcd.conf").read_text().splitlines()
 
 
 def restart(pod: LocalPod) -> None:
+    """Restart the container of this member, and wait until it has a new process."""
     previous = pod.container
     pod.restart()
     wait_until(lambda: pod.container is not previous, "a new process")
 
 
 def test_template_is_copied_at_each_start(create: Create) -> None:
-    """Only initial-cluster-state is kept. Names and addresses are set, except in lines with a quoted key."""
+    """Check that each start writes the configuration from the template, and only keeps initial-cluster-state.
+
+    The script sets names and addresses, except in lines with a quoted key.
+    """
     etcd = create(1)
     etcd.configuration += "max-txn-ops: 128\n"
     etcd.start()
@@ -58,7 +69,10 @@ def test_template_is_copied_at_each_start(create: Create) -> None:
 
 
 def create_with_unquoted_token(create: Create) -> LocalPods:
-    """As with the addon's own configuration."""
+    """Start and return an etcd with one member whose template has ``initial-cluster-token`` without quotes.
+
+    The addon's own configuration has it in that form.
+    """
     etcd = create(1)
     etcd.configuration = etcd.configuration.replace('"initial-cluster-token": "one"', "initial-cluster-token: mine")
     etcd.start()
@@ -100,7 +114,10 @@ def test_certificates(create: Create, sides: str) -> None:
 
 
 def test_snapshot_in_the_folder_backup_is_restored(create: Create) -> None:
-    """Only if the member has no data, and without a higher revision. The folder is deleted then."""
+    """Check that the script restores a snapshot in the folder ``backup`` only if the member has no data.
+
+    The restored data gets no higher revision, and the folder is deleted afterwards.
+    """
     etcd = create_with_unquoted_token(create)
     (pod,) = etcd.pods
     backup = pod.folder / "backup"

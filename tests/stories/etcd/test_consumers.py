@@ -1,5 +1,7 @@
-"""Checks the rendered lists of endpoints with the programs that read them, and HAProxy with a real etcd. Everything
-runs on this machine, without a cluster."""
+"""Test the rendered lists of endpoints with the programs that read them, and HAProxy with a real etcd.
+
+Everything runs on this machine, without a cluster.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,10 @@ AUTHORITY = trustme.CA()
 
 
 def find_program(package: str) -> str:
-    """The program of a Debian package that lab build installs."""
+    """Return the path of the program from this Debian package, or fail the test if it is missing.
+
+    ``lab build`` installs the package.
+    """
     path = PACKAGES[package]
     if shutil.which(path) is None:
         pytest.fail(f"{path} is missing: run lab build, which installs {package}")
@@ -36,7 +41,10 @@ def find_program(package: str) -> str:
 
 
 def write_file(folder: Path, file_format: str, endpoints: list[dict[str, Any]], names: RenderSettings = NAMES) -> Path:
-    """Write the rendered file, and beside it the files for TLS that it may name, as the playbook endpoints does."""
+    """Render these endpoints in this format into a file in ``folder``, and return the path of the file.
+
+    As the playbook ``endpoints`` does, this also writes the files for TLS that the rendered file may name.
+    """
     located = replace(names, folder=str(folder))
     AUTHORITY.cert_pem.write_to_path(located.locate("etcd", TRUSTED))
     AUTHORITY.issue_cert("client").private_key_and_cert_chain_pem.write_to_path(located.locate("etcd", CLIENT))
@@ -110,13 +118,14 @@ def test_dns_zone_is_valid(name: str, tmp_path: Path) -> None:
 
 
 class ProxiedEtcd(LocalEtcd):
-    """An etcd behind HAProxy."""
+    """Run an etcd on this machine behind an HAProxy with the rendered configuration."""
 
     def __init__(self, folder: Path, members: int, scheme: str = "http", *options: str) -> None:
         super().__init__(folder, members, scheme, *options)
         (self.port,) = find_free_ports(1)
 
     def start_all(self) -> None:
+        """Start the members and HAProxy, and wait until a write through HAProxy succeeds."""
         self.start_members()
         leader = self.await_leader()
         listed = [
@@ -129,13 +138,15 @@ class ProxiedEtcd(LocalEtcd):
         wait_until(lambda: self.put("begin"), "the first write through HAProxy")
 
     def put(self, key: str, value: str = "x") -> bool:
+        """Write a key through HAProxy, and return whether the write was acknowledged."""
         return self.etcdctl(self.port, "put", key, value).returncode == 0
 
     def watch(self, name: str, prefix: str) -> Callable[[], list[str]]:
-        """Start a watch through HAProxy. The returned function lists the keys that it has received.
+        """Start a watch of a prefix through HAProxy, and return a function that lists the keys received so far.
 
-        The watch sends no keepalive packets, so only HAProxy can close a connection to a member that does not respond.
-        etcdctl ends if it connects to a member during an election, and is started again.
+        ``name`` names the process and its log. The watch sends no keepalive packets, so only HAProxy can close a
+        connection to a member that does not respond. etcdctl ends if it connects to a member during an election, and
+        the returned function then starts it again.
         """
         command = [*self.command(self.port), "--keepalive-time=1h", "watch", "--prefix", prefix, "--rev=1"]
         log = self.folder / f"{name}.log"
@@ -153,6 +164,10 @@ class ProxiedEtcd(LocalEtcd):
 
 @pytest.fixture
 def start_etcd(tmp_path: Path) -> Iterator[Callable[..., ProxiedEtcd]]:
+    """Provide a function that starts and returns a ProxiedEtcd, which runs until the test ends.
+
+    The function takes the number of members, and optionally the scheme and options of etcd.
+    """
     with ExitStack() as stack:
 
         def start(*arguments: Any) -> ProxiedEtcd:
@@ -168,7 +183,10 @@ def start_etcd(tmp_path: Path) -> Iterator[Callable[..., ProxiedEtcd]]:
 def test_writes_and_watches_after_fault_of_leader(
     fault: signal.Signals, start_etcd: Callable[..., ProxiedEtcd]
 ) -> None:
-    """The leader is killed, or stopped with open connections, as after a network failure."""
+    """Check that writes and watches through HAProxy go on after the leader has failed.
+
+    The leader is killed, or is stopped with open connections, as after a network failure.
+    """
     etcd = start_etcd(3)
     watches = [etcd.watch(f"watch-{number}", "key-") for number in range(6)]  # so that each member has some
     keys = [f"key-{number:02}" for number in range(30)]
@@ -195,7 +213,7 @@ def test_writes_and_watches_after_fault_of_leader(
 
 
 def test_full_database_through_haproxy_with_tls(start_etcd: Callable[..., ProxiedEtcd], tmp_path: Path) -> None:
-    """HAProxy checks the members with TLS, and keeps a member whose database is full."""
+    """Check that HAProxy checks the members with TLS, and keeps a member whose database is full."""
     AUTHORITY.issue_cert("127.0.0.1").private_key_and_cert_chain_pem.write_to_path(tmp_path / "server.pem")
     etcd = start_etcd(1, "https", "--cert-file=server.pem", "--key-file=server.pem", "--quota-backend-bytes=65536")
 
@@ -203,7 +221,7 @@ def test_full_database_through_haproxy_with_tls(start_etcd: Callable[..., Proxie
         return "NOSPACE" in etcd.etcdctl(port, "alarm", "list").stdout
 
     wait_until(lambda: not etcd.put("large", "x" * 100_000) and has_alarm(etcd.clients[0]), "an alarm", pause=0.01)
-    time.sleep(5)  # several checks
+    time.sleep(5)  # long enough for several health checks of HAProxy
     wait_until(lambda: has_alarm(etcd.port), "the alarm is visible through HAProxy")
     assert not etcd.put("small")
     wait_until(lambda: etcd.etcdctl(etcd.port, "alarm", "disarm").returncode == 0, "the alarm is disarmed")

@@ -1,4 +1,4 @@
-"""The checks of random days on real etcds: they notice members with different histories, and lost writes."""
+"""Test on real etcds that the checks of a random day notice different histories and lost writes."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ from helpers.waiting import wait_until
 
 @pytest.fixture
 def addresses(tmp_path: Path) -> Iterator[list[str]]:
-    """Two etcds with a member each, so that their data can differ."""
+    """Start two separate etcds with one member each, and provide their client addresses as ``HOST:PORT``.
+
+    They are separate so that their data can differ.
+    """
     etcds = []
     for name in ("one", "other"):
         (tmp_path / name).mkdir()
@@ -42,7 +45,10 @@ def test_different_histories_have_different_hashes(addresses: list[str]) -> None
 
 
 def test_writer_finds_lost_writes_while_it_writes(addresses: list[str]) -> None:
-    """It continues through the other endpoint if the first one does not respond."""
+    """Check that a Writer finds a lost write while it is still writing.
+
+    The Writer must also continue through the second endpoint, because the first one does not respond.
+    """
     with Writer(f"127.0.0.1:1,{addresses[0]}", "day/", 0.0) as writer:
         wait_until(lambda: len(writer.acknowledged) > 200, "200 writes")
         assert writer.find_lost(addresses[0]) == []

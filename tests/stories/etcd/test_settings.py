@@ -1,4 +1,4 @@
-"""Settings of a real etcd, whose members run as in Pods of several clusters."""
+"""Test changes of the settings of a real etcd, whose members run as if in Pods of several clusters."""
 
 from __future__ import annotations
 
@@ -29,17 +29,20 @@ SOURCE = "/api/v1/namespaces/db/configmaps/one-etcd-configuration"
 
 @pytest.fixture
 def pods(tmp_path: Path) -> Iterator[LocalPods]:
+    """Provide a running etcd with three members."""
     with run_etcd(tmp_path, 3) as etcd:
         yield etcd
 
 
 def make_etcd(pods: LocalPods) -> ConfiguredEtcd:
+    """Return a ConfiguredEtcd for these members, with their configuration in a simulated control plane."""
     control: Any = LocalControlPlane(pods.clients)
     control.objects[SOURCE] = {"data": {"etcd.conf": pods.configuration}}
     return ConfiguredEtcd(Module({}, output=print), control, pods.clients, pods.database)
 
 
 def get_leader(pods: LocalPods) -> str:
+    """Return the name of the Pod whose member is the leader."""
     return next(pod.name for pod in pods.pods if pod.is_leader())
 
 
@@ -69,7 +72,10 @@ def test_members_restart_one_after_the_other(pods: LocalPods, monkeypatch: pytes
 
 
 def test_killed_update_leaves_nothing_behind(pods: LocalPods, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The etcd has no configuration of its own. An update was killed, and nobody has run it again."""
+    """Check that the temporary settings of a killed update are undone when settings are next applied.
+
+    The etcd has no configuration of its own in the control plane, and nobody has run the update again.
+    """
     control: Any = LocalControlPlane(pods.clients)
     etcd = ConfiguredEtcd(Module({}, output=print), control, pods.clients, pods.database)
     before = read_settings(pods.configuration)

@@ -1,4 +1,4 @@
-"""Updates of real etcds to another version. Their members run as in Pods of several clusters."""
+"""Test updates of real etcds to another version, with members that run as if in Pods of several clusters."""
 
 from __future__ import annotations
 
@@ -23,12 +23,16 @@ WORKLOAD = "/apis/workloads.kubeblocks.io/v1/namespaces/db/instancesets/one-etcd
 
 @pytest.fixture
 def pods(tmp_path: Path) -> Iterator[LocalPods]:
+    """Provide a running etcd 3.5 with three members."""
     with run_etcd(tmp_path, 3, OLD) as etcd:
         yield etcd
 
 
 def make_update(pods: LocalPods, module: str) -> EtcdUpdate:
-    """``module``: of the lab, with which new Pods start from now on."""
+    """Let new Pods start with another version of etcd from now on, and return the EtcdUpdate for that change.
+
+    ``module`` is the lab's name for that version: ``OLD`` or ``NEW``.
+    """
     control: Any = LocalControlPlane(pods.clients)
     control.objects[WORKLOAD] = {"spec": {"template": {"spec": {"containers": [{"name": "etcd", "image": module}]}}}}
     for pod in pods.pods:
@@ -37,6 +41,7 @@ def make_update(pods: LocalPods, module: str) -> EtcdUpdate:
 
 
 def replace_member(pods: LocalPods, number: int) -> None:
+    """Delete the data of the member with this number, and repair the etcd so that the member joins again."""
     pod = pods.pods[number]
     restarts = pod.restarts
     pod.lose_disk()
@@ -47,7 +52,10 @@ def replace_member(pods: LocalPods, number: int) -> None:
 
 
 def test_members_were_replaced_before(pods: LocalPods) -> None:
-    """etcd 3.5.15 stores new voters as learners. etcd 3.6 would not start with two learners."""
+    """Check that an update from 3.5 to 3.6 works after two members have been replaced.
+
+    etcd 3.5.15 saves new voters as learners, and etcd 3.6 would not start with two learners.
+    """
     for number in (1, 2):
         replace_member(pods, number)
     pods.pods[0].etcdctl("put", "before", "it")
@@ -67,7 +75,11 @@ def test_members_were_replaced_before(pods: LocalPods) -> None:
 
 
 def test_new_version_does_not_start(pods: LocalPods) -> None:
-    """Without snapshots of the member lists. The other members keep working, and the old version can be used again."""
+    """Check that an update stops at the first member that does not start with the new version.
+
+    The member fails because the snapshots of the member lists were not taken. The other members keep working, and the
+    old version can be used again.
+    """
     for number in (1, 2):
         replace_member(pods, number)
     first = pods.pods[0]
@@ -82,9 +94,12 @@ def test_new_version_does_not_start(pods: LocalPods) -> None:
 
 
 def test_return_to_the_old_version(pods: LocalPods) -> None:
-    """One member already works with the new one. The format of the data changes only when all do."""
+    """Check that an etcd can return to the old version while two of three members run the new one.
+
+    The format of the data changes only when all members have the new version.
+    """
     update, last = make_update(pods, NEW), pods.pods[2]
-    last.module = NEW  # it seems to be updated, so it stays behind
+    last.module = NEW  # this member seems to be updated already, so the update skips it
     assert len(update.replace_members(TIMEOUT)) == 2
     last.module = OLD
     wait_until(lambda: sorted(update.read_versions()[0]) == ["3.5.15", "3.6.5", "3.6.5"], "two have the new version")

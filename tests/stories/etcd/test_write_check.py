@@ -1,4 +1,4 @@
-"""The module etcd_write_check with a real etcd on this machine."""
+"""Test the module etcd_write_check with a real etcd on this machine."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ PLUGINS = ("action", "module")
 CLOSED_PORT = "127.0.0.1:1"
 # With authentication, etcd's gateway refuses a client whose certificate has a common name.
 NAMELESS = CertificateSpec("", "")
-# Long enough that only the stop file ends it.
+# A check with these options runs for so long that only the stop file ends it.
 DEFAULTS: dict[str, Any] = {"seconds": 300, "pause": 0.02}
 # For tests that expect every write to be acknowledged, also on a busy machine.
 LONG_TIMEOUT: dict[str, Any] = {"request_timeout": 20}
@@ -40,6 +40,10 @@ LONG_TIMEOUT: dict[str, Any] = {"request_timeout": 20}
 
 @pytest.fixture
 def started(tmp_path: Path) -> Iterator[Callable[..., LocalEtcd]]:
+    """Provide a function that starts and returns an etcd on this machine, which runs until the test ends.
+
+    The function takes the number of members and options of etcd. Each etcd of a test needs a ``name`` of its own.
+    """
     with ExitStack() as stack:
 
         def start(members: int, *options: str, scheme: str = "http", name: str = "etcd") -> LocalEtcd:
@@ -55,28 +59,36 @@ def started(tmp_path: Path) -> Iterator[Callable[..., LocalEtcd]]:
 
 @pytest.fixture(scope="module")
 def healthy(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalEtcd]:
-    """An etcd with three members, for tests without faults."""
+    """Provide a running etcd with three members, which the tests without faults share."""
     etcd = SteadyEtcd(tmp_path_factory.mktemp("etcd"), 3)
     with etcd.running():
         yield etcd
 
 
 def endpoints(etcd: LocalEtcd, first: int = 0) -> list[str]:
-    """The client addresses of all members. ``first``: number of the member to start with."""
+    """Return the client addresses of all members, beginning with the member whose number is ``first``.
+
+    An address is ``HOST:PORT``, with ``https://`` before it if the etcd uses TLS.
+    """
     ports = etcd.clients[first:] + etcd.clients[:first]
     return [f"{'https://' if etcd.scheme == 'https' else ''}127.0.0.1:{port}" for port in ports]
 
 
 def list_keys(etcd: LocalEtcd, prefix: str = DEFAULT_PREFIX) -> list[str]:
+    """Return the keys with this prefix in the etcd, or an empty list if the read fails."""
     return etcd.etcdctl(etcd.clients[0], "get", "--prefix", prefix, "--keys-only").stdout.split()
 
 
 def run_check(plugin: str, check: bool = False, **options: Any) -> dict[str, Any]:
+    """Run etcd_write_check with these options, and return its result, also if it fails.
+
+    ``plugin`` is ``action`` or ``module``, and says in which way it runs. ``check`` turns on check mode.
+    """
     return run_module(Lab("x"), NAME, options, plugin=plugin, check=check)
 
 
 class BackgroundCheck:
-    """Runs the module in the background until ``end`` is called."""
+    """Run etcd_write_check in a thread until ``end`` is called, and follow its progress."""
 
     def __init__(self, pool: ThreadPoolExecutor, folder: Path, plugin: str, **options: Any) -> None:
         self.stop, self.progress = folder / f"stop-{plugin}", folder / f"progress-{plugin}"
@@ -84,22 +96,27 @@ class BackgroundCheck:
         self.result = pool.submit(run_check, plugin, **{**DEFAULTS, **files, **options})
 
     def count(self) -> int:
-        """Number of acknowledged writes."""
+        """Return the number of acknowledged writes so far, and fail if the module has already ended."""
         assert not self.result.done(), self.result.result()
         return int(self.progress.read_text()) if self.progress.exists() else 0
 
     def await_writes(self, number: int) -> float:
-        """Wait for this number of additional acknowledged writes."""
+        """Wait until so many more writes are acknowledged, and return the seconds that this took."""
         before = self.count()
         return wait_until(lambda: self.count() >= before + number, f"{number} more writes")
 
     def end(self) -> dict[str, Any]:
+        """Stop the module through its stop file, wait until it has ended, and return its result."""
         self.stop.touch()
         return self.result.result(2 * TIMEOUT)
 
 
 @contextmanager
 def run_in_background(folder: Path, plugin: str, **options: Any) -> Iterator[BackgroundCheck]:
+    """Run etcd_write_check during the block, and yield its BackgroundCheck.
+
+    The stop file and the progress file are in ``folder``. The module is stopped when the block ends.
+    """
     with ThreadPoolExecutor(1) as pool:
         work = BackgroundCheck(pool, folder, plugin, **options)
         try:
@@ -109,7 +126,7 @@ def run_in_background(folder: Path, plugin: str, **options: Any) -> Iterator[Bac
 
 
 def select_stable_values(result: dict[str, Any]) -> dict[str, Any]:
-    """The result without the values that differ between runs."""
+    """Return a result of etcd_write_check in which the values that differ between runs are empty strings."""
     stable = ("changed", "lost", "altered", "rewritten", "unexpected", "ended_by", "cleaned", "cluster_ids")
     return {key: result[key] if key in stable else "" for key in result if key not in ("invocation", "action")}
 
@@ -156,7 +173,7 @@ def test_option_most_and_reading_of_several_pages(healthy: LocalEtcd) -> None:
 
 
 def test_async_task_with_stop_file(healthy: LocalEtcd, tmp_path: Path) -> None:
-    """The example of the documentation, as a playbook."""
+    """Check that the example in the module's documentation works: an async task that a stop file ends."""
     stop, progress = tmp_path / "stop", tmp_path / "written"
     options = {**DEFAULTS, "endpoints": endpoints(healthy), "stop_file": str(stop), "progress_file": str(progress)}
     tasks = [
@@ -222,7 +239,10 @@ def test_check_mode_writes_nothing(healthy: LocalEtcd, plugin: str, tmp_path: Pa
 def test_fault_of_leader(
     fault: signal.Signals, started: Callable[..., LocalEtcd], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The leader is killed, or stopped with open connections. The module had written through the leader."""
+    """Check that the module goes on through other members and finds no lost write after the leader has failed.
+
+    The leader is killed, or is stopped with open connections. The module had written through the leader.
+    """
     etcd = started(3)
     leader = etcd.await_leader()
     process = etcd.processes[str(leader)]
@@ -271,7 +291,10 @@ def test_deleted_and_altered_keys(healthy: LocalEtcd, plugin: str, tmp_path: Pat
 
 
 def test_endpoints_of_different_etcds(started: Callable[..., LocalEtcd], tmp_path: Path) -> None:
-    """Writes that one etcd acknowledged are missing in the other."""
+    """Check that the module reports lost writes and warns if its endpoints belong to two different etcds.
+
+    The writes that one etcd has acknowledged are missing in the other.
+    """
     one, other = started(1, name="one"), started(1, "--initial-cluster-token=other", name="other")
     with run_in_background(tmp_path, "action", endpoints=endpoints(one) + endpoints(other), **LONG_TIMEOUT) as work:
         work.await_writes(15)
@@ -380,6 +403,7 @@ def test_client_certificates(
 
 
 def add_arguments(command: Callable[[LocalEtcd, int], list[str]], *more: str) -> Callable[[LocalEtcd, int], list[str]]:
+    """Return a replacement for ``LocalEtcd.command`` that appends these arguments to the command of etcdctl."""
     return lambda etcd, port: [*command(etcd, port), *more]
 
 

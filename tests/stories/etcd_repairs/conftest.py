@@ -1,4 +1,7 @@
-"""This story uses the oldest Kubernetes. The stories with interrupted repairs and restores use the default one."""
+"""Provide the lab of the story ``etcd_repairs``, which uses the oldest supported Kubernetes.
+
+The stories with interrupted repairs and restores use the default version.
+"""
 
 from __future__ import annotations
 
@@ -10,4 +13,5 @@ from lab.settings import OLDEST_KUBERNETES, Lab
 
 @pytest.fixture(scope="session")
 def empty_lab(start_lab: StartLab) -> Lab:
+    """Provide a lab of four empty clusters with the oldest supported Kubernetes."""
     return start_lab(make_lab(kubernetes=OLDEST_KUBERNETES))

@@ -1,4 +1,4 @@
-"""The playbooks repair and switchover with the real operator and addon."""
+"""Test the playbooks ``repair`` and ``switchover`` on an etcd, with the real operator and addon."""
 
 from __future__ import annotations
 
@@ -43,7 +43,10 @@ def test_nothing_to_repair(lab: Lab) -> None:
 
 
 def test_changed_settings(lab: Lab) -> None:
-    """The operator copies the configuration only when it creates the members."""
+    """Check that ``site`` gives changed settings to all members, and that the next run changes nothing.
+
+    The operator copies the configuration to the data planes only when it creates the members.
+    """
     changed = run(lab, SITE, etcd_quota="1Gi", etcd_retention="30m")
     assert changed.code == 0, changed.output
     for pod, context in (("etcd-etcd-0", "k8s-1"), (POD, BROKEN), ("etcd-etcd-2", "k8s-3")):
@@ -54,7 +57,10 @@ def test_changed_settings(lab: Lab) -> None:
 
 
 def test_alarm_is_a_problem_until_it_is_repaired(lab: Lab) -> None:
-    """As after the quota was raised: there is room, but etcd still refuses writes."""
+    """Check that ``status`` and ``site`` fail while the alarm NOSPACE is active, and that ``repair`` ends it.
+
+    This is the state after the quota was raised: there is room, but etcd still refuses writes.
+    """
     body = json.dumps({"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": get_leader(lab)["member_id"]})
     request = f"POST /v3/maintenance/alarm HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n{body}"
     script = 'exec 3<>/dev/tcp/127.0.0.1/2381; printf %s "$0" >&3; cat <&3'
@@ -67,7 +73,7 @@ def test_alarm_is_a_problem_until_it_is_repaired(lab: Lab) -> None:
 
 
 def mark_for_maintenance(lab: Lab) -> None:
-    """Mark the cluster of the leader, and check that the leader leaves it first."""
+    """Move the leader to k8s-2, mark that cluster for maintenance, and check that the leader has left it."""
     assert run(lab, SWITCHOVER, switchover_member=POD).code == 0
     marked = retry_while_uncertain(
         lambda: run_with_short_window(lab, "failover", failover_names=[BROKEN], failover_purpose="maintenance", **MESH)
@@ -78,9 +84,9 @@ def mark_for_maintenance(lab: Lab) -> None:
 
 
 def test_lost_disk_in_a_marked_cluster(lab: Lab) -> None:
-    """failback asks for a repair."""
+    """Check that ``failback`` asks for a repair of a member that has lost its disk in a marked cluster."""
     mark_for_maintenance(lab)
-    # Moved and not deleted, because etcd would end before it can be killed.
+    # The data is moved and not deleted, because etcd would otherwise end before it can be killed.
     run_in_member(lab, BROKEN, POD, "mv", "/var/run/etcd/default.etcd", "/var/run/etcd/lost", container="kbagent")
     run_in_member(lab, BROKEN, POD, "bash", "-c", "kill 1")
     wait_until(lambda: is_crashing(lab, BROKEN, POD))
@@ -95,7 +101,7 @@ def test_lost_disk_in_a_marked_cluster(lab: Lab) -> None:
 
 
 def test_replaced_cluster(lab: Lab) -> None:
-    """A new, empty cluster in place of one that is gone for good."""
+    """Check that a member is repaired in a new, empty cluster that replaces one that is gone for good."""
     run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "put", "before", "it")
     faults.fail(lab, faults.Fault(BROKEN, "rebuild"), print)
     refused = run(lab, SITE)

@@ -1,4 +1,4 @@
-"""Volumes that are full, lost or too small, and what status says about them."""
+"""Test how ``status`` reports and ``repair`` replaces volumes of etcd that are full, lost or too small."""
 
 from __future__ import annotations
 
@@ -22,6 +22,7 @@ COMMAND = f"run repair -e kubeblocks_database=etcd/etcd -e repair_new_volumes={P
 
 
 def read_claims(lab: Lab) -> list[dict[str, Any]]:
+    """Return the PersistentVolumeClaims of the three etcd members, in the order of the members."""
     return [
         get_object(lab, "persistentvolumeclaims", f"data-{pod}", "etcd", context)
         for pod, context in zip(PODS, DATA_PLANES, strict=True)
@@ -46,7 +47,10 @@ def test_full_volume(lab: Lab) -> None:
 
 
 def test_volume_on_a_node_that_is_gone(lab: Lab) -> None:
-    """A stand-in, because each cluster of the lab has one node: only its PersistentVolume is gone."""
+    """Check that ``status`` advises a new volume for a member whose node is gone, and that ``repair`` gives it.
+
+    Each cluster of the lab has only one node, so the test only deletes the member's PersistentVolume.
+    """
     volume = f"pv/{read_claims(lab)[1]['spec']['volumeName']}"
     kubectl(lab, CONTEXT, "delete", volume, "--wait=false")
     kubectl(lab, CONTEXT, "patch", volume, "-p", '{"metadata": {"finalizers": null}}')
@@ -58,7 +62,10 @@ def test_volume_on_a_node_that_is_gone(lab: Lab) -> None:
 
 
 def test_volume_on_a_node_that_does_not_answer(lab: Lab) -> None:
-    """Kubernetes would keep the old Pod, and with it the claim, for as long as the node is away."""
+    """Check that ``repair`` gives a member a new Pod and a new volume while its kubelet does not respond.
+
+    Kubernetes would keep the old Pod, and with it the claim, for as long as the node is away.
+    """
     run_in_member(lab, CONTEXT, POD, "etcdctl", "put", "before", "the node")
     client, path = make_client(lab, CONTEXT), f"/api/v1/namespaces/etcd/pods/{POD}"
 
@@ -77,7 +84,7 @@ def test_volume_on_a_node_that_does_not_answer(lab: Lab) -> None:
 
 
 def test_larger_volumes(lab: Lab) -> None:
-    """The steps of docs/etcd/repair.md#larger-volumes."""
+    """Check that the steps in docs/etcd/repair.md#larger-volumes work, also if the first repair is killed."""
     run_in_member(lab, CONTEXT, POD, "etcdctl", "put", "before", "it")
     refused, option = run(lab, SITE, etcd_storage="4Gi"), f"repair_new_volumes={','.join(PODS)}"
     assert refused.code != 0 and option in refused.output, refused.output

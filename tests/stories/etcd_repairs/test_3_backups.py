@@ -1,4 +1,4 @@
-"""The playbooks backup and restore with the real operator and addon."""
+"""Test the playbooks ``backup`` and ``restore`` on an etcd, with the real operator and addon."""
 
 from __future__ import annotations
 
@@ -47,21 +47,24 @@ def _fill(lab: Lab) -> None:
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    """For the backups of one test."""
+    """Provide an empty folder for the backups of one test."""
     (tmp_path / "backups").mkdir()
     return tmp_path / "backups"
 
 
 @pytest.fixture
 def backup(lab: Lab, folder: Path) -> Path:
-    """The snapshot of a new backup in that folder."""
+    """Back up the lab's etcd into ``folder`` with the playbook, and provide the path of the snapshot."""
     succeed(lab, "backup", backup_folder=str(folder))
     (snapshot,) = folder.glob("*.db")
     return snapshot
 
 
 def test_backup(lab: Lab, folder: Path) -> None:
-    """The snapshot is binary, and goes through the real API server and kubelet."""
+    """Check that ``backup`` saves a large snapshot, deletes old backups, and leaves no files in the members.
+
+    The snapshot is binary, and goes through the real API server and kubelet.
+    """
     planned = run(lab, BACKUP, "--check", backup_folder=str(folder))
     assert planned.code == 0 and list(folder.iterdir()) == [], planned.output
     saved = run(lab, BACKUP, backup_folder=str(folder), backup_restore_test=True, backup_keep=1)
@@ -76,7 +79,10 @@ def test_backup(lab: Lab, folder: Path) -> None:
 
 
 def test_snapshot_over_a_slow_link(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Megabytes are still on their way when the Pod has sent the last byte."""
+    """Check that a snapshot arrives completely over a slow connection.
+
+    Megabytes are still on their way when the Pod has sent the last byte.
+    """
     read = ExecStream.read
 
     def read_slowly(stream: ExecStream) -> bytes:
@@ -91,7 +97,7 @@ def test_snapshot_over_a_slow_link(lab: Lab, tmp_path: Path, monkeypatch: pytest
 
 
 def test_backups_are_named(lab: Lab, folder: Path, backup: Path) -> None:
-    """Also to somebody who has another folder."""
+    """Check that ``restore`` and ``status`` name an existing backup, also to a user with another folder."""
     name = backup.stem
     own = run(lab, RESTORE, "--check", backup_folder=str(folder))
     assert re.search(rf"^{name} +\d+ minutes? +[\d.]+ MiB$", own.output, re.MULTILINE), own.output
@@ -107,7 +113,10 @@ def test_restore_is_refused_with_a_quorum(lab: Lab) -> None:
 
 
 def restart_etcd(lab: Lab) -> None:
-    """As after a power failure. It then answers no client, because it has no quorum."""
+    """Restart the container of the surviving member as after a power failure, and wait for that restart.
+
+    The member then answers no client, because it has no quorum.
+    """
     count = "jsonpath={.status.containerStatuses[?(@.name=='etcd')].restartCount}"
     words = (SURVIVOR[0], "get", "pod", "--namespace", ETCD["namespace"], SURVIVOR[1], "-o", count)
     before = kubectl(lab, *words)

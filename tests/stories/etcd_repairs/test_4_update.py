@@ -1,4 +1,4 @@
-"""Updates of an etcd to another version, with the real operator and addon."""
+"""Test updates of an etcd to another version, with the real operator and addon."""
 
 from __future__ import annotations
 
@@ -22,13 +22,17 @@ OLDER: dict[str, Any] = {"etcd_namespace": "older", "etcd_name": "older", **MESH
 
 
 def read_versions(lab: Lab) -> list[str]:
+    """Wait until the etcd ``older/older`` is healthy, and return the version of each member."""
     options = {"contexts": make_contexts(lab), **NAMES}
     found = wait_for(lambda: call_module("database_members_info", options), lambda result: result["healthy"])
     return [member["version"] for member in found["members"]]
 
 
 def create_older(lab: Lab) -> None:
-    """Create the etcd with the older version, in place of one that an earlier test has updated."""
+    """Make sure that the etcd ``older/older`` exists with the older version.
+
+    An etcd of that name that an earlier test has updated is deleted and created again.
+    """
     accept = []
     if "older/older" in list_databases(lab):
         if read_versions(lab) == 3 * [OLDER_ETCD_VERSION]:
@@ -41,12 +45,16 @@ def create_older(lab: Lab) -> None:
 
 
 def has_memory(lab: Lab, limit: str) -> bool:
-    """Whether the operator has updated all members."""
+    """Return whether the Pods of all three members of ``older/older`` have this memory limit."""
     path = ("pods", "-n", "older", "-o", "jsonpath={.items[*].spec.containers[0].resources.limits.memory}")
     return [kubectl(lab, context, "get", *path) for context in ("k8s-1", "k8s-2", "k8s-3")] == 3 * [limit]
 
 
 def check_updated(lab: Lab) -> None:
+    """Check that all members of ``older/older`` have the new version, and that the update is finished.
+
+    The Cluster must have no temporary settings of the update, and another run of ``site`` must change nothing.
+    """
     assert read_versions(lab) == 3 * [ETCD_VERSION]
     cluster = json.loads(kubectl(lab, "control", "get", *CLUSTER, "-o", "json"))
     assert "instanceUpdateStrategy" not in cluster["spec"]["componentSpecs"][0]
@@ -71,7 +79,10 @@ def test_update(lab: Lab) -> None:
 
 
 def test_version_stays_when_something_else_changes(lab: Lab) -> None:
-    """Without a version, KubeBlocks would choose the newest one at each change."""
+    """Check that an etcd keeps its version if the inventory names none and its memory changes.
+
+    Without a version in the Cluster, KubeBlocks would choose the newest one at each change.
+    """
     create_older(lab)
     resized = run(lab, SITE, **OLDER, etcd_version="", etcd_resources={"limits": {"cpu": "1", "memory": "900Mi"}})
     assert resized.code == 0, resized.output

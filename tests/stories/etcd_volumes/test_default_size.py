@@ -1,4 +1,7 @@
-"""An etcd with the default memory and volumes, of which the addon takes as much as the public one does."""
+"""Test that the default memory and volumes of an etcd are large enough for its backups and restores.
+
+The lab's addon takes as much of each volume as the public addon does.
+"""
 
 from __future__ import annotations
 
@@ -19,19 +22,23 @@ from lab.settings import Lab
 
 SURVIVOR, LOST = ("k8s-1", "etcd-etcd-0"), {"k8s-2": "etcd-etcd-1", "k8s-3": "etcd-etcd-2"}
 VOLUME = "/var/run/etcd"
-ADDON_MIB = 467  # the addon 1.0.2 copies 400 links to busybox as 400 files
-LOG_FILES = 5  # etcd keeps so many, of 64 MB each
+ADDON_MIB = 467  # the addon 1.0.2 copies 400 links to the program busybox as 400 separate files
+LOG_FILES = 5  # etcd keeps so many files of its write-ahead log, of 64 MB each
 SETTINGS = {"etcd_storage_class": ON_DISK, "control_plane_etcd_values": {"programsMiB": ADDON_MIB}}
 OVERWRITE = "for _ in $(seq 20); do head -c 750000 /dev/urandom | base64 -w 0 | etcdctl put large >/dev/null; done"
 
 
 def read_mib(lab: Lab, *command: str) -> int:
+    """Run a command such as ``du -sm`` in the member in k8s-1, and return the number that it prints first."""
     return int(run_in_member(lab, *SURVIVOR, *command).split()[0])
 
 
 @pytest.fixture(scope="module")
 def lab(empty_lab: Lab) -> Iterator[Lab]:
-    """Its log has grown to the usual size, although the database is small."""
+    """Provide a lab with an etcd on volumes of a real size, whose write-ahead log has grown to its usual size.
+
+    The database itself stays small.
+    """
     (empty_lab.inventory / "group_vars/all/volumes.yml").write_text(json.dumps(SETTINGS))
     with sized_volumes(empty_lab):
         succeed(empty_lab, "site")

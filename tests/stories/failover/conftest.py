@@ -1,4 +1,4 @@
-"""The lab of this story."""
+"""Provide the lab of the story ``failover``."""
 
 from __future__ import annotations
 
@@ -11,7 +11,11 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="session")
 def lab(balanced_lab: Lab, balanced_site: PlaybookResult) -> Lab:
-    """With a second etcd without load balancers, and a canary that shows whether the operator works."""
+    """Provide the lab with an etcd behind load balancers, and add two more etcds to it.
+
+    The second etcd has no load balancers. The third is a canary with one member, which shows whether the operator
+    works.
+    """
     create_plain_etcd(balanced_lab)
     create_canary(balanced_lab)
     return balanced_lab

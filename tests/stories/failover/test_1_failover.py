@@ -1,4 +1,4 @@
-"""One dead context from failover to failback, with the real operator and real etcds."""
+"""Follow one dead cluster from ``failover`` to ``failback``, with the real operator and real etcds."""
 
 from __future__ import annotations
 
@@ -44,7 +44,10 @@ pytestmark = pytest.mark.unhealed
 
 @contextmanager
 def write_continuously(lab: Lab, prefix: str) -> Iterator[Writer]:
-    """Write through a member that stays available. No acknowledged write may be lost."""
+    """Write keys with this prefix during the block through a member that stays available, and yield the Writer.
+
+    Fails if no more writes are acknowledged after the block, or if an acknowledged write is lost.
+    """
     targets = client_targets(await_endpoints_info(lab, lambda result: "etcd-etcd-0" in client_targets(result)))
     with Writer(targets["etcd-etcd-0"], prefix, pause=0.25, lab=lab) as writer:
         wait_until(lambda: len(writer.acknowledged) > 10)
@@ -56,6 +59,10 @@ def write_continuously(lab: Lab, prefix: str) -> Iterator[Writer]:
 
 @pytest.fixture(scope="module", autouse=True)
 def break_and_fail_back(lab: Lab) -> Iterator[None]:
+    """Cut k8s-2 off during all tests of this file, and then reconnect it and run ``failback``.
+
+    A client writes all the time, and must lose no write. A second ``failback`` must change nothing.
+    """
     with write_continuously(lab, "mark/"):
         with inject_faults(lab, PARTITION):
             yield
@@ -75,7 +82,10 @@ def test_check_mode_writes_nothing(lab: Lab) -> None:
 
 @pytest.fixture(scope="module")
 def marked(lab: Lab) -> None:
-    """Run failover without the chart, the image and the DNS server of the control plane."""
+    """Mark the dead cluster with ``failover``, while the chart, the probe image and DNS are unavailable.
+
+    The DNS server that is stopped is that of the control plane.
+    """
     unavailable: dict[str, Any] = {
         "kubeblocks_chart_ref": "/nowhere",
         "kubeblocks_probe_image": "lab.invalid/nowhere:1",
@@ -96,7 +106,11 @@ def test_failover_without_chart_image_and_dns(lab: Lab) -> None:
 
 @pytest.mark.usefixtures("marked")
 def test_lost_pod_in_another_cluster_is_replaced(lab: Lab) -> None:
-    """Its number is higher than that of the marked one. By default KubeBlocks would wait for that one first."""
+    """Check that the operator replaces a deleted Pod in a healthy cluster while another cluster is marked.
+
+    The number of this member is higher than that of the member in the marked cluster. By default, KubeBlocks would
+    first wait for the member with the lower number.
+    """
     kubectl(lab, OTHER, "delete", "pod", "-n", PLAIN["namespace"], "plain-etcd-2")
     wait_until(lambda: can_read(lab, OTHER, "plain-etcd-2", PLAIN["namespace"]))
 

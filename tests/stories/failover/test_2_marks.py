@@ -1,4 +1,4 @@
-"""Clusters that are marked by hand, or are only partly dead."""
+"""Test ``failover`` with clusters that were marked by hand, or that are only partly dead."""
 
 from __future__ import annotations
 
@@ -32,7 +32,10 @@ from lab.settings import Lab
 
 
 def test_manual_mark_without_stand_ins(lab: Lab) -> None:
-    """Without a stand-in, KubeBlocks keeps reporting Running for the database with load balancers."""
+    """Check that ``status`` reports a mark that was set by hand, and that ``failover`` completes that mark.
+
+    Without a stand-in Service, KubeBlocks keeps reporting ``Running`` for the database with load balancers.
+    """
     with inject_faults(lab, PARTITION):
         upgrade_manually(lab, DEAD)
         wait_until(lambda: (get_phase(lab, PLAIN), count_ready_members(lab, PLAIN)) == ("Updating", 2))
@@ -55,7 +58,10 @@ NOT_DEAD = {
 
 @pytest.mark.parametrize("how", NOT_DEAD)
 def test_partly_available_context_is_not_marked_automatically(lab: Lab, how: str) -> None:
-    """It can be marked by name if only its API server does not respond."""
+    """Check that ``failover`` does not by itself mark a cluster of which only the API server or the data fails.
+
+    The cluster can be marked by name if only its API server does not respond.
+    """
     with inject_faults(lab, faults.Fault(DEAD, how)):
         automatic = retry_while_uncertain(lambda: run_with_short_window(lab, "failover"))
         assert automatic.code == 0 and automatic.changed == {"control": 0}, automatic.output

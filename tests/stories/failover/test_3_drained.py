@@ -1,4 +1,4 @@
-"""Failback of a cluster whose nodes were drained for maintenance, so that its members have no Pods."""
+"""Test the failback of a cluster whose members have no Pods, because it was drained for maintenance."""
 
 from __future__ import annotations
 
@@ -28,22 +28,26 @@ MARKED = "k8s-2"
 
 
 def etcdctl(lab: Lab, *words: str) -> str:
-    """Run etcdctl in the marked cluster's member of the second database."""
+    """Run etcdctl in the member of the etcd ``plain/plain`` in the marked cluster, and return its output."""
     return kubectl(lab, MARKED, "exec", "-n", PLAIN["namespace"], "plain-etcd-1", "-c", "etcd", "--", "etcdctl", *words)
 
 
 @pytest.fixture
 def stopped_keeper(lab: Lab) -> Iterator[None]:
-    """The second database was made without a keeper."""
+    """Stop the keeper of the etcd ``etcd/etcd`` in the marked cluster during the test.
+
+    The second etcd, ``plain/plain``, was created without keepers.
+    """
     with without_keepers(lab, MARKED, ETCD["namespace"]):
         yield
 
 
 @pytest.mark.usefixtures("stopped_keeper")
 def test_failback_without_pods(lab: Lab) -> None:
-    """As after draining the nodes of a cluster that is marked for maintenance. The operator creates no Pods there.
+    """Check that ``failback`` needs an accepted risk if the members in the marked cluster have no running Pods.
 
-    One Pod is deleted, as by a drain. The other one fails, as after an eviction.
+    That is the state after the nodes of a cluster that is marked for maintenance were drained, because the operator
+    creates no Pods there. One Pod is deleted, as by a drain. The other Pod fails, as after an eviction.
     """
     etcdctl(lab, "put", "before", "it")
     marked = retry_while_uncertain(

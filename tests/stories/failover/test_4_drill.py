@@ -1,4 +1,4 @@
-"""Drills: on paper, with a real fault, and killed."""
+"""Test the playbook ``drill``: on paper, with a real fault, and when it is killed."""
 
 from __future__ import annotations
 
@@ -42,7 +42,10 @@ def test_paper_drill_writes_nothing(lab: Lab) -> None:
 
 
 def make_real_drill(lab: Lab, **variables: Any) -> dict[str, Any]:
-    """The variables of a real drill, with commands that disconnect and reconnect the cluster."""
+    """Return the variables of a real drill, with commands that disconnect and reconnect k8s-2.
+
+    ``variables`` overrides them.
+    """
     lab_command = f"{BIN / 'lab'} --name {lab.name}"
     return {
         "failover_names": [DEAD],
@@ -56,12 +59,15 @@ def make_real_drill(lab: Lab, **variables: Any) -> dict[str, Any]:
 
 
 def list_drill_directories() -> set[Path]:
-    """The directories with status files of running drills."""
+    """Return the temporary directories on this machine that hold the status files of running drills."""
     return set(Path(tempfile.gettempdir()).glob("ansible.*.drill"))
 
 
 def test_real_drill_needs_consent_and_loses_no_write(lab: Lab, tmp_path: Path) -> None:
-    """Also if HOME is not the home directory of the account, as with sudo or in a container."""
+    """Check that a real drill needs consent, loses no write, and leaves nothing behind.
+
+    The drill must also work if HOME is not the home directory of the account, as with sudo or in a container.
+    """
     before = list_drill_directories()
     refused = run_with_short_window(lab, "drill", **make_real_drill(lab, drill_consent="yes"))
     assert refused.code != 0 and "set failover_drill_consent to the same names" in refused.output and have_marks(lab)

@@ -1,4 +1,7 @@
-"""One dead context, a failover that fails, one that is killed, and a database that is deleted meanwhile."""
+"""Test a failover that fails, a failover that is killed, and the deletion of a database during a mark.
+
+One cluster is dead from the first test on, and returns in the last.
+"""
 
 from __future__ import annotations
 
@@ -49,6 +52,7 @@ pytestmark = pytest.mark.unhealed
 
 @pytest.fixture(scope="module", autouse=True)
 def break_context(lab: Lab) -> Iterator[None]:
+    """Cut k8s-2 off for the tests of this file."""
     with inject_faults(lab, PARTITION):
         yield
 
@@ -71,7 +75,10 @@ def test_next_run_completes_a_killed_one(lab: Lab) -> None:
 
 
 def check_site_updates_the_release(lab: Lab) -> None:
-    """A patch has left the Helm release behind."""
+    """Check that ``site`` writes the mark into the operator's Helm release after a failover by patch.
+
+    The patch has only changed the Deployments, and has left the Helm release behind.
+    """
     assert get_marks(lab)[DEAD]["behind"] == "it was requested"
     assert have_marks(lab, DEAD) and get_release_marks(lab) == []
     site = run_with_short_window(lab, "site")
@@ -80,7 +87,10 @@ def check_site_updates_the_release(lab: Lab) -> None:
 
 
 def delete_while_marked(lab: Lab) -> None:
-    """Delete the second etcd, which is denied without an annotation."""
+    """Mark the dead cluster, and delete the Cluster of the etcd ``plain/plain``.
+
+    Fails unless the deletion is denied until the Cluster has the annotation ``allow-while-marked``.
+    """
     marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", failover_names=[DEAD]))
     assert marked.code == 0, marked.output
     with pytest.raises(AssertionError, match=DEAD):

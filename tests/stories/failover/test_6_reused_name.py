@@ -1,4 +1,4 @@
-"""Failback of a cluster whose members belong to a database that was deleted and created again meanwhile."""
+"""Test the failback of a cluster with a former member, whose database was deleted and created again."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ NEW_DATABASE: dict[str, Any] = {
     "etcd_name": REUSED["name"],
     "etcd_placement": ["k8s-1", "k8s-3"],
     "kubeblocks_network": "mesh",
-    "etcd_tls": False,  # as the old one, whose members could otherwise not even talk to it
+    "etcd_tls": False,  # the old etcd has no TLS, and its members must be able to talk to the new one
     "endpoints_client_exposure": "none",
 }
 TWO_DATA_PLANES = ["placement.domains", "placement.fragile"]
@@ -46,13 +46,16 @@ pytestmark = pytest.mark.unhealed
 
 
 def etcdctl(lab: Lab, context: str, pod: str, *words: str) -> str:
-    """Run etcdctl in a member of the second database."""
+    """Run etcdctl in this Pod of the old or the new etcd ``again/again``, and return its output."""
     prefix = ("exec", "-n", REUSED["namespace"], pod, "-c", "etcd", "--", "etcdctl", "--command-timeout=30s")
     return kubectl(lab, context, *prefix, *words)
 
 
 def delete_remaining_objects(lab: Lab, context: str) -> None:
-    """Delete the objects that KubeBlocks leaves of a deleted Cluster. preflight reports them."""
+    """Delete the Services and ConfigMaps that KubeBlocks has left of ``again/again`` in this data plane.
+
+    Preflight would report them. Their finalizers are removed first.
+    """
     selector = ("-n", REUSED["namespace"], "-l", f"app.kubernetes.io/instance={REUSED['name']}", "-o", "name")
     for name in kubectl(lab, context, "get", "services,configmaps", *selector).split():
         kubectl(lab, context, "patch", "-n", REUSED["namespace"], name, "-p", '{"metadata": {"finalizers": null}}')
@@ -60,6 +63,7 @@ def delete_remaining_objects(lab: Lab, context: str) -> None:
 
 
 def restart_leader(lab: Lab) -> None:
+    """End the container of the leader of ``again/again``, without waiting for its next start."""
     leader = get_leader(lab, REUSED)
     command = ("exec", "-n", REUSED["namespace"], leader["pod"], "-c", "etcd", "--", "bash", "-c", "kill 1")
     kubectl(lab, leader["context"], *command)
@@ -67,7 +71,10 @@ def restart_leader(lab: Lab) -> None:
 
 @pytest.fixture(scope="module", autouse=True)
 def delete_while_marked(lab: Lab) -> Iterator[None]:
-    """Create a database with its keepers, and delete it while one of its clusters is dead."""
+    """Create the etcd ``again/again`` with its keepers, and delete it while k8s-2 is cut off and marked.
+
+    The cluster stays cut off until the fixture ``returned`` reconnects it, or until the tests of this file end.
+    """
     create_plain_etcd(lab, REUSED)
     access = {"context": "control", "kubeconfig": str(lab.kubeconfig), "contexts": make_contexts(lab)}
     kept = call_module("database_keepers", {**access, "databases": ["again/again"], "image": PYTHON.reference})
@@ -93,7 +100,7 @@ def test_reused_name_is_refused(lab: Lab) -> None:
 
 @pytest.fixture(scope="module")
 def returned(lab: Lab) -> None:
-    """Create the database again with the same name. Then the cluster returns with a member of the old one."""
+    """Create ``again/again`` again, and then reconnect k8s-2, which still has a member of the old database."""
     accept = [*TWO_DATA_PLANES, "mark.name_taken"]
     site = run_with_short_window(lab, "site", **NEW_DATABASE, kubeblocks_accept=[*ACCEPTED, *accept])
     assert site.code == 0, site.output

@@ -1,4 +1,7 @@
-"""The real KubeBlocks 0.9.0, with the three inventories of the page for readers of its guide."""
+"""Test the three inventories of docs/explanation/kubeblocks-guide.md with the real KubeBlocks 0.9.0.
+
+That page is for readers of KubeBlocks' own guide to several clusters.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +35,7 @@ _UNIQUE = {"apps.kubeblocks.io/multi-cluster-service-placement": "unique"}
 
 @pytest.fixture(scope="module")
 def lab(start_lab: StartLab) -> Lab:
+    """Provide a lab of empty clusters for KubeBlocks 0.9, with short pauses before containers restart."""
     new_lab = start_lab(make_lab(kubeblocks=OLDER_KUBEBLOCKS))
     shorten_restart_pauses(new_lab)
     return new_lab
@@ -39,11 +43,16 @@ def lab(start_lab: StartLab) -> Lab:
 
 @pytest.fixture(scope="module", autouse=True)
 def before(lab: Lab) -> set[str]:
+    """Provide all objects of the lab before ``site`` has run, each as ``CONTEXT KIND NAMESPACE/NAME``."""
     return list_before_site(lab)
 
 
 def run(lab: Lab, playbook: str, example: dict[str, Any], *words: str, **more: Any) -> PlaybookResult:
-    """MetalLB stands in for the clouds."""
+    """Run a playbook with the variables of an example from the page, and return its result, also if it fails.
+
+    The playbook is named without its folder and suffix. ``words`` are further arguments of ansible-playbook, and
+    ``more`` has further variables. If the example names clouds, MetalLB stands in for them.
+    """
     own: dict[str, Any] = {"kubeblocks_accept": [*ACCEPTED, *example.get("kubeblocks_accept", [])]}
     own |= {"load_balancer_addresses": "{{ lab_pool | default([]) }}"} if "kubeblocks_clouds" in example else {}
     variables = json.dumps(example | own | SHORT_WINDOW | more)
@@ -51,34 +60,40 @@ def run(lab: Lab, playbook: str, example: dict[str, Any], *words: str, **more: A
 
 
 def succeed(lab: Lab, playbook: str, example: dict[str, Any], *words: str, **more: Any) -> PlaybookResult:
+    """Run a playbook with the variables of an example, and return its result, or fail if it does not succeed."""
     result = run(lab, playbook, example, *words, **more)
     assert result.code == 0, result.output
     return result
 
 
 def get_cluster(lab: Lab) -> dict[str, Any]:
+    """Read the Cluster ``etcd/etcd`` from the control plane, in the API version of KubeBlocks 0.9."""
     return get_object(lab, "apps.kubeblocks.io/v1alpha1/clusters", "etcd", "etcd")
 
 
 def list_leaders(lab: Lab, contexts: list[str] = DATA_PLANES) -> list[str]:
-    """The contexts with a Pod that KubeBlocks has labelled as the leader."""
+    """Return those of these contexts that have a Pod that KubeBlocks has labelled as the leader."""
     words = ("get", "pods", "-n", "etcd", "-l", "kubeblocks.io/role=leader", "-o", "name")
     return [context for context in contexts if kubectl(lab, context, *words).strip()]
 
 
 def await_running(lab: Lab) -> None:
+    """Wait until the etcd's Cluster is ``Running``, and exactly one data plane has a Pod labelled as the leader."""
     wait_until(lambda: get_cluster(lab)["status"]["phase"] == "Running" and len(list_leaders(lab)) == 1)
 
 
 def require_database(lab: Lab, example: dict[str, Any]) -> None:
-    """Create the etcd of an example, unless the test before has left it."""
+    """Create the etcd of an example unless an earlier test has left an etcd, and wait until it runs."""
     if not Api(lab.node("control"), timeout=60).get("/apis/apps.kubeblocks.io/v1alpha1/namespaces/etcd/clusters/etcd"):
         succeed(lab, "site", example)
     await_running(lab)
 
 
 def check_cluster(lab: Lab, service_type: str, annotations: dict[str, str]) -> None:
-    """It runs, and has what the manifest in the guide has."""
+    """Check that the etcd runs in all data planes, and that its Cluster is like the manifest in the guide.
+
+    ``service_type`` and ``annotations`` are expected for the Services of the peers.
+    """
     await_running(lab)
     cluster = get_cluster(lab)
     assert cluster["metadata"]["annotations"]["apps.kubeblocks.io/multi-cluster-placement"] == "k8s-1,k8s-2,k8s-3"
@@ -91,13 +106,17 @@ def check_cluster(lab: Lab, service_type: str, annotations: dict[str, str]) -> N
 
 
 def check_second_run(lab: Lab, example: dict[str, Any]) -> None:
+    """Check that another run of ``site`` with the variables of this example succeeds and changes nothing."""
     again = succeed(lab, "site", example)
     assert not any(again.changed.values()), again.output
 
 
 @contextmanager
 def writing(lab: Lab, example: dict[str, Any]) -> Iterator[Writer]:
-    """Through the addresses that endpoints has. No acknowledged write may be lost."""
+    """Write to the etcd during the block through the addresses from endpoints_info, and yield the Writer.
+
+    Fails if an acknowledged write is lost. Prints the longest time without writes.
+    """
     kind = example["endpoints_client_exposure"]
     found = await_endpoints_info(lab, lambda result: sorted(client_targets(result, kind)) == PODS)
     targets = ",".join(client_targets(found, kind).values())
@@ -110,11 +129,17 @@ def writing(lab: Lab, example: dict[str, Any]) -> Iterator[Writer]:
 
 
 def await_write(writer: Writer) -> None:
+    """Wait until two more writes of this Writer are acknowledged, so that one has begun after this call."""
     count = len(writer.acknowledged)
     wait_until(lambda: len(writer.acknowledged) > count + 1)
 
 
 def lose_the_leader(lab: Lab, example: dict[str, Any]) -> None:
+    """Cut off the cluster of the leader, and check ``failover``, ``site`` and ``failback`` with this example.
+
+    A client writes all the time, and must lose no write. The Cluster must be protected from deletion while the data
+    plane is marked.
+    """
     require_database(lab, example)
     (lost,) = wait_for(lambda: list_leaders(lab), lambda leaders: len(leaders) == 1)
     with writing(lab, example) as writer:
@@ -135,6 +160,11 @@ def lose_the_leader(lab: Lab, example: dict[str, Any]) -> None:
 
 
 def delete_database(lab: Lab, example: dict[str, Any]) -> None:
+    """Delete the etcd with ``uninstall``, and wait until the data planes have no objects of it or of KubeBlocks.
+
+    The operator stays. Objects of KubeBlocks are those with ``kubeblocks.io`` in their names, such as the CRD for
+    stubs.
+    """
     succeed(lab, "uninstall", example, uninstall_databases="etcd/etcd", uninstall_level="databases", **PATIENT)
     pattern = re.compile(r"kubeblocks\.io| etcd/(?!default$|kube-root-ca)")
     wait_for(lambda: [*filter(pattern.search, list_everything(lab, DATA_PLANES))], lambda left: not left, timeout=90)
@@ -184,7 +214,10 @@ def test_refusals(lab: Lab, playbook: str, more: dict[str, Any], expected: str) 
 
 
 def test_it_fails_without_stubs(lab: Lab) -> None:
-    """The agent keeps a Cluster that it has read, so each has to start again."""
+    """Check that the etcd fails without stubs, that ``status`` says so, and that ``site`` creates them again.
+
+    The agent of KubeBlocks keeps a Cluster that it has read, so each Pod has to start again.
+    """
     require_database(lab, OWN_MACHINES)
     for context in DATA_PLANES:
         kubectl(lab, context, "delete", "crd", "clusters.apps.kubeblocks.io")

@@ -1,4 +1,4 @@
-"""A fault begins after the first change of ``repair`` or ``switchover``, while a client writes."""
+"""Test ``repair`` and ``switchover`` with a fault that begins after their first change, while a client writes."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from helpers.etcd_repairs import lose_disk
 from helpers.faults_in_repairs import BROKEN, LAB, OTHER, POD, run, run_with_fault
 
 pytestmark = pytest.mark.usefixtures("matrix_writer")
-# Words for the command lab.
+# The name of a fault → the arguments of the command "lab" that cause it.
 FAULTS = {
     "partition": ("fail", OTHER, "--how", "partition"),
     "freeze": ("fail", OTHER, "--how", "freeze"),

@@ -1,4 +1,4 @@
-"""Playbooks that repair an etcd are killed after each kind of change, or run twice at once, while a client writes."""
+"""Kill the playbooks that repair an etcd after each kind of change, or run two at once, while a client writes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""``restore`` is interrupted by a fault, or killed, while a client writes. Both survivors are in one cluster."""
+"""Test a ``restore`` of etcd that is interrupted by a fault, or is killed, while a client writes.
+
+Both surviving members are in one cluster.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from helpers.interrupted_runs import REPAIR_CHANGES, RESTORE_CHANGES
 from helpers.waiting import retry
 
 pytestmark = pytest.mark.usefixtures("matrix_writer")
-# Words for the command lab.
+# The name of a fault → the arguments of the command "lab" that cause it.
 FAULTS = {
     "the API server of the survivors fails": ("fail", INTACT, "--how", "api"),
     "the network of the survivors is slow": ("fail", INTACT, "--how", "slow"),
@@ -25,14 +28,17 @@ FAULTS = {
 
 
 def lose_clusters(inventory: Path) -> None:
-    """Disconnect most clusters, and mark them."""
+    """Cut off three of the four data planes, and mark them with ``failover``."""
     testbed.fail(*((context, "partition", "") for context in LOST))
     run(inventory, "failover", failover_window=SHORT, failover_names=list(LOST), failover_accept=RISKS)
 
 
 @pytest.mark.parametrize("fault", FAULTS)
 def test_fault_in_the_middle_of_a_restore(matrix_inventory: Path, fault: str, tmp_path: Path) -> None:
-    """The fault begins after the first change that restore makes. In the end the lost clusters return."""
+    """Check that ``restore`` can be completed after a fault that begins after its first change.
+
+    In the end, the lost clusters return, and ``failback`` and ``repair`` must succeed.
+    """
     lose_clusters(matrix_inventory)
     run_with_fault(matrix_inventory, "restore", FAULTS[fault], tmp_path / "changes", restore_give_up=[*LOST.values()])
     testbed.heal()
@@ -41,7 +47,7 @@ def test_fault_in_the_middle_of_a_restore(matrix_inventory: Path, fault: str, tm
 
 
 def test_killed_restore(matrix_inventory: Path) -> None:
-    """restore is killed after each kind of change, and so is the repair of the lost members."""
+    """Check that a restore and the repair of the lost members complete if runs are killed after each change."""
     lose_clusters(matrix_inventory)
     check_killed_runs(matrix_inventory, "restore", RESTORE_CHANGES, restore_give_up=list(LOST.values()))
     testbed.heal()

@@ -1,4 +1,4 @@
-"""These tests use the lab through its command line."""
+"""Provide the command line of the lab to the tests of the story ``lab``."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ RunLab = Callable[..., subprocess.CompletedProcess[str]]
 
 @pytest.fixture(scope="session")
 def run_lab() -> RunLab:
-    """Runs ``lab WORDS``. Returns its exit code and output."""
+    """Provide a function that runs the command ``lab`` with its arguments, and returns the ended process.
+
+    The process has the exit code and the output. A failure of the command is no error.
+    """
 
     def run(*words: str, timeout: float = 300) -> subprocess.CompletedProcess[str]:
         command = [str(Path(sys.executable).with_name("lab")), *words]

@@ -1,4 +1,4 @@
-"""cgroups of version 2, also on a machine where version 1 controls the processes."""
+"""Test the lab's use of cgroups of version 2, also on a machine where version 1 controls the processes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ NAME = "kubeblocks-lab/tcgroup/node"
 
 @pytest.fixture
 def cgroup2(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Only the hierarchy of version 2 is visible."""
+    """Let the lab see only the cgroup hierarchy of version 2, or skip the test if that is not mounted.
+
+    The cgroup of the test is removed with its processes before and after the test.
+    """
     unified = system.cgroup_hierarchies().get("unified")
     if unified is None:
         pytest.skip("cgroup version 2 is not mounted")
@@ -29,7 +32,7 @@ def cgroup2(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 def is_counting(process: subprocess.Popen[str]) -> bool:
-    """Whether the process uses processor time."""
+    """Return whether this process gets processor time within the next 0.2 seconds."""
     times = []
     for _ in range(2):
         with open(f"/proc/{process.pid}/schedstat") as file:  # noqa: PTH123 - not a regular file

@@ -1,4 +1,4 @@
-"""``lab up`` and ``lab down``: repeated, with several labs, and after kills."""
+"""Test ``lab up`` and ``lab down`` when they are repeated, with several labs, and after kills."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ NO_RESOURCES: dict[str, list[str]] = {
 
 @pytest.fixture
 def clean(run_lab: RunLab) -> Iterator[None]:
-    """Deletes the lab before and after the test."""
+    """Delete the lab of this file before and after the test."""
     run_lab("--name", NAME, "down")
     yield
     deleted = run_lab("--name", NAME, "down")
@@ -44,19 +44,24 @@ def clean(run_lab: RunLab) -> Iterator[None]:
 
 
 def start_lab(run_lab: RunLab, *words: str, name: str = NAME, number: int = RANGE) -> str:
+    """Run ``lab up`` for a lab with one data plane, and return its messages, or fail if it does not succeed.
+
+    ``words`` are further arguments, and ``number`` is the address range of the lab.
+    """
     started = run_lab("--name", name, "up", "--range", str(number), "--data-planes", "1", *words)
     assert started.returncode == 0, started.stderr
     return started.stderr
 
 
 def load_lab() -> Lab:
+    """Return the saved settings of the lab of this file, and fail if that lab does not exist."""
     lab = load(NAME)
     assert lab is not None
     return lab
 
 
 def get_pids() -> dict[str, dict[str, int]]:
-    """Context → process → PID, as reported by the supervisor."""
+    """Return the PIDs that the supervisors of the lab report, by context and then by the name of the program."""
     pids = {}
     for node in load_lab().nodes:
         states = machine.supervisor(node).states()
@@ -66,6 +71,7 @@ def get_pids() -> dict[str, dict[str, int]]:
 
 
 def read_nodes() -> list[dict[str, Any]]:
+    """Return the Node object of each cluster of the lab."""
     return [Api(node).get(f"/api/v1/nodes/{node.name}") for node in load_lab().nodes]
 
 
@@ -90,7 +96,10 @@ def test_lab_with_pods_is_created_and_deleted(run_lab: RunLab) -> None:
 
 
 def _check_unpacked_images(node: Node) -> None:
-    """Nodes share the files of images with hard links, if they are on the same disk. Each has its own databases."""
+    """Check that a node has all its images unpacked, and shares their files with the other nodes.
+
+    The files are shared as hard links, if they are on the same disk. Each node has its own ``*.db`` files.
+    """
     store = node.data / unpacked.STORE
     assert {path.stat().st_nlink for path in store.rglob("*.db")} == {1}
     blobs = [path for path in store.rglob("blobs/sha256/*") if path.stat().st_size]
@@ -111,7 +120,10 @@ def test_nodes_with_shared_identity(run_lab: RunLab) -> None:
 
 @pytest.mark.usefixtures("clean")
 def test_running_lab(run_lab: RunLab) -> None:
-    """Several checks with one lab, because starting it takes long."""
+    """Check a repeated ``lab up``, refused settings, a second lab, and the restart of killed processes.
+
+    These checks share one lab, because starting a lab takes long.
+    """
     start_lab(run_lab, "--profile", "api")
     before = get_pids()
     assert "everything runs already" in start_lab(run_lab, "--profile", "api")

@@ -1,4 +1,7 @@
-"""Each fault of the lab has exactly the expected effects, and is healed completely, even if the tool was killed."""
+"""Test that each fault of the lab has exactly the expected effects, and is healed completely.
+
+Healing must also work if the command ``lab`` was killed while it caused the fault.
+"""
 
 from __future__ import annotations
 
@@ -32,16 +35,18 @@ EFFECTS = {
 
 
 def make_lab_command(lab: Lab, *words: str) -> list[str]:
+    """Return the command line that runs ``lab`` for this lab with these arguments."""
     return [str(Path(sys.executable).with_name("lab")), "--name", lab.name, *words]
 
 
 def run_lab(lab: Lab, *words: str) -> subprocess.CompletedProcess[str]:
+    """Run the command ``lab`` for this lab with these arguments, and return the ended process, also if it fails."""
     return subprocess.run(make_lab_command(lab, *words), capture_output=True, text=True, timeout=600, check=False)
 
 
 @pytest.fixture(scope="module")
 def probes(lab: Lab) -> Probes:
-    """Probes of a healthy etcd."""
+    """Provide the probes that observe the effects of faults on k8s-2, after they have shown a healthy etcd."""
     new_probes = Probes(lab, VICTIM)
     new_probes.wait_for(HEALTHY)
     return new_probes

@@ -1,4 +1,4 @@
-"""Members and clients of an etcd with load balancers by real MetalLB, also while a cluster is disconnected."""
+"""Test how members and clients reach an etcd through a real MetalLB, also while a cluster is cut off."""
 
 from __future__ import annotations
 
@@ -111,7 +111,10 @@ def test_second_run_changes_nothing(lab: Lab, inventory: Path) -> None:
 
 
 def test_nothing_to_repair(lab: Lab, inventory: Path) -> None:
-    """Each member has a Service only in its own cluster, so none is missing in the others."""
+    """Check that ``repair`` changes nothing in a healthy etcd behind load balancers.
+
+    Each member has a Service only in its own cluster, so that Service does not count as missing in the others.
+    """
     repaired = run_playbook(lab, "playbooks/repair.yml", inventory=inventory)
     assert repaired.code == 0 and set(repaired.changed.values()) == {0}, repaired.output
 
@@ -148,7 +151,10 @@ def test_client_exposure_can_be_changed_without_affecting_members(lab: Lab, inve
 
 
 def test_network_shows_no_key(lab: Lab) -> None:
-    """The addresses of these peers were only known after their first certificate."""
+    """Check that a key that is written to etcd never appears in the packets of the lab's network.
+
+    The addresses of these peers were only known after their first certificate had been issued.
+    """
     targets = client_targets(await_endpoints_info(lab, lambda result: result["problems"] == []))
     with capturing_lab(lab, "planted-key", "planted-in-the-open") as capture:
         for host, _colon, port in (target.rpartition(":") for target in targets.values()):
@@ -159,6 +165,7 @@ def test_network_shows_no_key(lab: Lab) -> None:
 
 
 def list_services(lab: Lab) -> dict[str, list[str]]:
+    """Return the sorted names of the Services in the etcd's namespace, by data plane."""
     return {context: sorted(get_services(lab, context)) for context in DATA_PLANES}
 
 
@@ -180,7 +187,10 @@ def test_rendered_service_in_the_control_plane(lab: Lab, inventory: Path, tmp_pa
 
 @pytest.fixture
 def proxy(lab: Lab, inventory: Path, tmp_path: Path) -> Iterator[str]:
-    """HAProxy on the loopback interface, with the configuration that the playbook rendered."""
+    """Start HAProxy with the configuration that ``endpoints`` renders, and provide its address as ``HOST:PORT``.
+
+    HAProxy listens on the loopback interface, and knows all three members.
+    """
     with socket.create_server(("127.0.0.1", 0)) as unused:
         bind = f"127.0.0.1:{unused.getsockname()[1]}"
     options = {"endpoints_render": ["haproxy", "env"], "endpoints_directory": str(tmp_path), "endpoints_bind": bind}
@@ -201,6 +211,7 @@ def proxy(lab: Lab, inventory: Path, tmp_path: Path) -> Iterator[str]:
 
 
 def list_unreachable(result: dict[str, Any]) -> list[str]:
+    """Return the contexts of the members that were not reached, from a result of endpoints_info."""
     return [endpoint["context"] for endpoint in result["endpoints"] if not endpoint["reached"]]
 
 

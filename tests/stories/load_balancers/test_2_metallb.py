@@ -1,4 +1,4 @@
-"""The module metallb_configuration with real MetalLB: pools, its webhook, BGP, and addresses that change."""
+"""Test the module metallb_configuration with a real MetalLB: pools, its webhook, BGP, and changed addresses."""
 
 from __future__ import annotations
 
@@ -44,6 +44,7 @@ SCALE_CONTROLLER = ("scale", "deployment", "-n", METALLB, "metallb-controller")
 
 
 def make_options(lab: Lab, context: str, **changed: Any) -> dict[str, Any]:
+    """Return the options of metallb_configuration for the lab's pool in this context, with these changes."""
     access = {"kubeconfig": str(lab.kubeconfig), "context": context}
     return {**access, "addresses": [get_pool(lab, context)], **changed}
 
@@ -51,7 +52,11 @@ def make_options(lab: Lab, context: str, **changed: Any) -> dict[str, Any]:
 def configure(
     lab: Lab, context: str, messages: list[str] | None = None, *, check: bool = False, **changed: Any
 ) -> dict[str, Any]:
-    """Run the module in this process. What it displays is added to ``messages``."""
+    """Run metallb_configuration for one context in this process, and return its result.
+
+    ``changed`` overrides options, and ``check`` turns on check mode. What the module displays is appended to
+    ``messages``. Raises ModuleError if the module fails.
+    """
     defaults = {key: option.get("default") for key, option in _metallb.ARGUMENT_SPEC.items()}
     params = defaults | {"request_timeout": 10.0, "wait_timeout": 280} | make_options(lab, context, **changed)
     return _metallb.run(Module(params, check, output=(messages if messages is not None else []).append))
@@ -63,6 +68,10 @@ def test_configuration_is_valid(lab: Lab) -> None:
 
 
 def await_valid_configuration(lab: Lab, context: str) -> None:
+    """Wait until MetalLB's controller and speaker in this context report a pool with two of eight addresses used.
+
+    Fails at once if metallb_configuration changes anything, or if a component does not report ``Valid``.
+    """
     expected = {"addresses": [get_pool(lab, context)], "assigned": 2, "available": 6}
 
     def is_valid() -> bool:
@@ -76,13 +85,18 @@ def await_valid_configuration(lab: Lab, context: str) -> None:
 
 
 def make_unrelated_service(number: int) -> dict[str, Any]:
+    """Return the manifest of the LoadBalancer Service ``default/unrelated-NUMBER``, which belongs to no database."""
     spec = {"type": "LoadBalancer", "ports": [{"port": 80}], "selector": {"app": "none"}}
     metadata = {"namespace": "default", "name": f"unrelated-{number}"}
     return {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}
 
 
 def update_services(lab: Lab, context: str, messages: list[str], **changed: Any) -> dict[str, Any]:
-    """Run the module etcd_services in this process. What it displays is added to ``messages``."""
+    """Run etcd_services with load balancers for one context in this process, and return its result.
+
+    ``changed`` overrides options. What the module displays is appended to ``messages``. Raises ModuleError if the
+    module fails.
+    """
     defaults = {key: option.get("default") for key, option in _services.ARGUMENT_SPEC.items()}
     access = {
         "kubeconfig": str(lab.kubeconfig),
@@ -95,7 +109,7 @@ def update_services(lab: Lab, context: str, messages: list[str], **changed: Any)
 
 
 def test_exhausted_pool_is_reported(lab: Lab) -> None:
-    """The module waits until an address is released."""
+    """Check that etcd_services reports an exhausted pool, and waits until an address is released."""
     context, messages = "k8s-2", list[str]()
     expected = "k8s-2 etcd-etcd-1: no address: pool exhausted ("
     with ExitStack() as stack:
@@ -104,7 +118,10 @@ def test_exhausted_pool_is_reported(lab: Lab) -> None:
         errors: list[str] = []
 
         def is_reported() -> bool:
-            """The reason comes from an event that MetalLB may create later."""
+            """Return whether the error of etcd_services names the exhausted pool.
+
+            The reason comes from an event that MetalLB may create later.
+            """
             with pytest.raises(ModuleError) as error:
                 update_services(lab, context, messages, wait_timeout=3)
             errors.append(str(error.value))
@@ -121,14 +138,17 @@ def test_exhausted_pool_is_reported(lab: Lab) -> None:
 
 
 def count_unrelated_services(lab: Lab, context: str) -> int:
-    """Only those with an address."""
+    """Return how many of the Services ``default/unrelated-*`` in this context have an address."""
     services = get_services(lab, context, "default")
     return sum(1 for name, body in services.items() if name.startswith("unrelated") and body["status"]["loadBalancer"])
 
 
 @contextmanager
 def fill_pool(lab: Lab, context: str, number: int) -> Iterator[ExitStack]:
-    """Create Services that use addresses of the pool. They are deleted when the stack is closed."""
+    """Create so many Services that each take an address of the pool, and wait until all have one.
+
+    Yields a stack. The Services are deleted when that stack is closed, or when the block ends.
+    """
     with ExitStack() as stack:
         services = [make_unrelated_service(index) for index in range(number)]
         stack.enter_context(create_objects(lab, context, *services))
@@ -146,7 +166,10 @@ def test_overlapping_pool_is_rejected(lab: Lab) -> None:
     overlapping: dict[str, Any] = {"addresses": [get_pool(lab, "k8s-3"), "192.0.2.8-192.0.2.9"]}
 
     def is_rejected() -> bool:
-        """MetalLB's webhook does not know a new pool immediately."""
+        """Return whether a dry run with the overlapping pool fails.
+
+        MetalLB's webhook does not know a new pool immediately.
+        """
         try:
             configure(lab, "k8s-3", check=True, **overlapping)
         except ModuleError:
@@ -163,7 +186,7 @@ def test_overlapping_pool_is_rejected(lab: Lab) -> None:
 
 
 def stop_controller(lab: Lab, context: str) -> None:
-    """Stop MetalLB's controller, which runs its webhook."""
+    """Stop MetalLB's controller in this context, which runs its webhook, and wait until its Pod is gone."""
     kubectl(lab, context, *SCALE_CONTROLLER, "--replicas=0")
     selector = ("-n", METALLB, "-l", "app.kubernetes.io/component=controller")
     kubectl(lab, context, "wait", "pod", *selector, "--for=delete", "--timeout=280s")
@@ -283,7 +306,7 @@ def test_changed_address_is_reported(lab: Lab) -> None:
 
 
 def list_free_addresses(lab: Lab, context: str) -> list[str]:
-    """The addresses of the pool that no Service uses."""
+    """Return the addresses in the pool of this context that no Service uses."""
     first, last = (ipaddress.ip_address(text) for text in get_pool(lab, context).split("-"))
     addresses = [str(ipaddress.ip_address(number)) for number in range(int(first), int(last) + 1)]
     services = json.loads(kubectl(lab, context, "get", "services", "-A", "-o", "json"))["items"]
@@ -292,6 +315,7 @@ def list_free_addresses(lab: Lab, context: str) -> list[str]:
 
 
 def make_ingress(address: str) -> list[dict[str, str]]:
+    """Return the ``status.loadBalancer.ingress`` of a Service to which MetalLB has given this address."""
     return [{"ip": address, "ipMode": "VIP"}]
 
 
@@ -307,7 +331,10 @@ def test_action_and_module_write_the_same(lab: Lab) -> None:
 
 
 def remove_variable_parts(result: dict[str, Any]) -> dict[str, Any]:
-    """The result without the times of MetalLB's checks, and without the number of used addresses."""
+    """Return the parts of a result of metallb_configuration that are equal in each run.
+
+    The times of MetalLB's checks and the numbers of used addresses are left out.
+    """
     states = [{**state, "at": ""} for state in result["states"]]
     pools = {name: pool["addresses"] for name, pool in result["pools"].items()}
     return {"objects": result["objects"], "diff": result["diff"], "pools": pools, "states": states}

@@ -1,4 +1,7 @@
-"""Verdicts of context_health_info on real clusters during each fault of the lab. It must write nothing."""
+"""Test the verdicts of context_health_info on real clusters during the faults of the lab.
+
+The module must write nothing except its temporary Pod.
+"""
 
 from __future__ import annotations
 
@@ -44,15 +47,19 @@ VERDICTS = {
 
 @pytest.fixture(autouse=True)
 def await_recovery(lab: Lab) -> Iterator[None]:
-    """After a fault is healed, the addresses need some time until they are reachable again."""
+    """Wait after each test until endpoints_info reports no problem.
+
+    After a fault is healed, the addresses need some time until they are reachable again.
+    """
     yield
     await_endpoints_info(lab, lambda result: result["problems"] == [])
 
 
 def check_health(lab: Lab, *, check: bool = False, log: Log = print, **changed: Any) -> dict[str, Any]:
-    """The result of the module. It may write nothing except a temporary Pod in the control plane.
+    """Run context_health_info with a short window and these changed options, and return its result.
 
-    ``log``: receives a message whenever a verdict changes.
+    Fails if the module writes anything except the Job of a temporary Pod, or anything at all in check mode. ``log``
+    receives a message whenever a verdict changes.
     """
     audit = AuditLog(lab)
     probe_image = f"{REGISTRY}/apecloud/kubeblocks-tools:1.0.2"
@@ -64,6 +71,7 @@ def check_health(lab: Lab, *, check: bool = False, log: Log = print, **changed: 
 
 
 def get_verdicts(result: dict[str, Any]) -> dict[str, str]:
+    """Return the verdict of each context in a result of context_health_info."""
     return {context: entry["verdict"] for context, entry in result["verdicts"].items()}
 
 
@@ -75,8 +83,12 @@ def await_verdicts(
     condition: Callable[[dict[str, Any]], bool] = bool,
     **changed: Any,
 ) -> dict[str, Any]:
-    """The first result with the expected verdicts that meets the condition. Earlier results may be uncertain, but not
-    wrong. ``healthy``: contexts whose members must be reported as healthy, and no others."""
+    """Repeat context_health_info until a result has the expected verdicts and meets the condition.
+
+    Returns that result. Earlier results may be uncertain, but a wrong verdict fails at once. ``healthy`` has exactly
+    the contexts whose members must be reported as healthy, or is None if that does not matter. ``changed`` is passed to
+    ``check_health``.
+    """
 
     def is_expected(result: dict[str, Any]) -> bool:
         for context, verdict in get_verdicts(result).items():
@@ -92,7 +104,7 @@ def await_verdicts(
 
 def test_healthy_clusters(lab: Lab) -> None:
     def is_complete(result: dict[str, Any]) -> bool:
-        """Whether all vantages and members responded in time."""
+        """Return whether all vantages and members have responded in time."""
         views, members = result["samples"][-1]["views"], result["members"].get(KEY, [])
         all_vantages = set(views) == {"host", "control", *DATA_PLANES} and result["not_checked"] == []
         return all_vantages and len(members) == 3 and all(member["healthy"] for member in members)
@@ -122,7 +134,7 @@ def test_verdict_of_each_fault(lab: Lab, fault: str) -> None:
 
 @contextmanager
 def stop_kubelet(lab: Lab, context: str) -> Iterator[None]:
-    """The kubelet does not respond, but its Pods and the API server keep running."""
+    """Freeze the kubelet of this cluster during the block, while its Pods and the API server keep running."""
     (kubelet,) = (pid for pid in cgroups.processes(lab.node(context).cgroup) if read_program(pid) == "kubelet")
     os.kill(kubelet, signal.SIGSTOP)
     try:
@@ -132,6 +144,7 @@ def stop_kubelet(lab: Lab, context: str) -> Iterator[None]:
 
 
 def read_program(pid: int) -> str:
+    """Return the file name of the program that the process with this PID runs, or "" if it has ended."""
     try:
         return Path(Path(f"/proc/{pid}/cmdline").read_text().partition("\0")[0]).name
     except OSError:  # it has ended
@@ -139,8 +152,11 @@ def read_program(pid: int) -> str:
 
 
 def test_api_is_up_while_commands_in_pods_time_out(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The cluster is not a vantage then, and its member is not reported as healthy. The timeout of a sample is shorter
-    here than that of a command in a Pod, as on a busy machine."""
+    """Check that a cluster is ``ALIVE`` if its API server responds, but commands in its Pods time out.
+
+    The cluster is not a vantage then, and its member is not reported as healthy. The timeout of a sample is shorter
+    here than that of a command in a Pod, as on a busy machine.
+    """
     monkeypatch.setattr(_sample, "query_all", lambda keys, query, _deadline: query_all(keys, query, 3.0))
     with stop_kubelet(lab, VICTIM):
         result = await_verdicts(lab, dict.fromkeys(DATA_PLANES, "ALIVE"), healthy=set(OTHERS))
@@ -150,7 +166,10 @@ def test_api_is_up_while_commands_in_pods_time_out(lab: Lab, monkeypatch: pytest
 
 
 def test_longer_request_timeout_waits_for_slow_members(lab: Lab) -> None:
-    """The kubelet responds later than a sample waits by default."""
+    """Check that a longer ``request_timeout`` lets a sample wait for a kubelet that responds late.
+
+    The kubelet responds later than a sample waits by default.
+    """
     with ExitStack() as stopped:
         stopped.enter_context(stop_kubelet(lab, VICTIM))
         threading.Timer(2 * _sample.SAMPLE_TIMEOUT, stopped.close).start()
@@ -166,11 +185,17 @@ def test_check_mode_uses_only_existing_pods(lab: Lab) -> None:
 
 
 def test_failure_during_check(lab: Lab) -> None:
-    """Samples take longer after the failure, and the new verdict needs as many of them as any other."""
+    """Check that a cluster that is cut off after the first sample gets the verdict ``DEAD``.
+
+    Samples take longer after the failure, and the new verdict needs as many samples as any other verdict.
+    """
     messages: list[str] = []
 
     def fail_after_first_sample(text: str) -> None:
-        """Only if the first sample was in time."""
+        """Cut the victim off if this message says that it was alive in the first sample.
+
+        Nothing happens if the first sample was not in time.
+        """
         if f"{VICTIM} ALIVE" in text and text.endswith(", 0 s"):
             faults.fail(lab, faults.Fault(VICTIM, "partition"), print)
             messages.append(text)
@@ -194,6 +219,6 @@ def test_isolated_observer_gives_no_verdicts(lab: Lab) -> None:
 def test_two_dead_clusters_leave_no_majority(lab: Lab) -> None:
     with inject_faults(lab, faults.Fault("k8s-2", "partition"), faults.Fault("k8s-3", "partition")):
         isolated = dict.fromkeys(DATA_PLANES, "OBSERVER_ISOLATED")
-        # Until the member in k8s-1 responds in time.
+        # The check is repeated until the member in k8s-1 responds in time.
         result = await_verdicts(lab, isolated, condition=lambda result: KEY in result["quorums"])
         assert result["quorums"][KEY]["k8s-2"]["verdict"] == "LOST"

@@ -1,4 +1,7 @@
-"""A short day of random steps. make chaos runs longer ones on a larger lab."""
+"""Run a short day of random steps on the lab with load balancers.
+
+``make chaos`` runs longer days on a larger lab.
+"""
 
 from __future__ import annotations
 

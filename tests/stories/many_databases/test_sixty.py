@@ -1,4 +1,4 @@
-"""Failover with many databases: the health check must consider all member responses."""
+"""Test a failover with sixty databases, in which the health check must consider all responses of members."""
 
 from __future__ import annotations
 
@@ -18,13 +18,14 @@ from lab.settings import Lab
 
 DEAD = "k8s-2"
 NAMESPACE = "many"
-# Sixty with the etcd of the playbooks. They have one member each, because two processors cannot run more.
+# With the etcd of the playbooks, there are sixty. These have one member each, because two processors cannot run more.
 NAMES = [f"d{number}" for number in range(59)]
 SMALL = {"requests": {"cpu": "5m", "memory": "32Mi"}}
 
 
 @pytest.fixture(scope="module")
 def lab(balanced_lab: Lab, balanced_site: PlaybookResult) -> Lab:
+    """Provide the lab with load balancers, with 59 more etcds that each have one ready member in k8s-1."""
     for node in balanced_lab.nodes:
         kubectl(balanced_lab, node.name, "apply", "-f", "-", stdin=json.dumps(make_namespace(NAMESPACE)))
     for name in NAMES:
@@ -35,15 +36,18 @@ def lab(balanced_lab: Lab, balanced_site: PlaybookResult) -> Lab:
 
 
 def count_ready_pods(lab: Lab) -> int:
+    """Return how many Pods of the small etcds in k8s-1 are ready."""
     ready = 'jsonpath={range .items[*]}{.status.conditions[?(@.type=="Ready")].status}{"\\n"}{end}'
     return kubectl(lab, "k8s-1", "get", "pods", "-n", NAMESPACE, "-o", ready).split().count("True")
 
 
 def check_health(lab: Lab) -> dict[str, Any]:
+    """Run context_health_info for all contexts with a window of 10 seconds, and return its result."""
     return call_module("context_health_info", {"contexts": make_contexts(lab), "window": 10.0, "samples": 4})
 
 
 def get_verdicts(result: dict[str, Any]) -> dict[str, str]:
+    """Return the verdict of each context in a result of context_health_info."""
     return {context: entry["verdict"] for context, entry in result["verdicts"].items()}
 
 

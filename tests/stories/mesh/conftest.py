@@ -1,4 +1,4 @@
-"""The lab of this story."""
+"""Provide the lab of the story ``mesh``."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="session")
 def lab(mesh_lab: Lab, mesh_site: PlaybookResult) -> Lab:
-    """With a real mesh, and an etcd over it."""
+    """Provide a lab in which ``site`` has created a real Cilium Cluster Mesh, and an etcd over it."""
     return mesh_lab
 
 
 @pytest.fixture(scope="session")
 def more_databases(lab: Lab) -> None:
-    """Add a PostgreSQL, and the etcd other/other with one member."""
+    """Add a PostgreSQL and the etcd ``other/other`` with one member to the inventory, and run ``site``."""
     etcds = [{"name": "etcd"}, {"namespace": "other", "name": "other", "replicas": 1, "placement": ["k8s-1"]}]
     add_postgresql(lab, load_balancer_addresses=[], postgresql_client_exposure="none", etcd_clusters=etcds)
     accept = {"kubeblocks_accept": ["placement.replicas", "placement.domains", "placement.fragile"]}

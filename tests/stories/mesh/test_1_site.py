@@ -1,4 +1,4 @@
-"""``site.yml`` creates a Cilium Cluster Mesh on clusters without a network, and etcd over it."""
+"""Test that ``site.yml`` creates a Cilium Cluster Mesh on clusters without a network, and an etcd over it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,11 @@ from lab.settings import Lab
 
 
 def read_cilium_state(lab: Lab) -> dict[str, tuple[list[str], list[str]]]:
-    """Context → Pods of kube-system with their restarts, and Helm's revisions of Cilium."""
+    """Return for each context the Pods of ``kube-system`` and the revisions of Cilium's Helm release.
+
+    A Pod is given as its UID with the restart counts of its containers, and a revision as its number and status, such
+    as ``1 deployed``.
+    """
     states = {}
     for context in list_contexts(lab):
         pods = [
@@ -42,7 +46,7 @@ def test_mesh_of_all_clusters_with_etcd(lab: Lab, mesh_site: PlaybookResult) -> 
 
 
 def test_second_run_changes_nothing(lab: Lab, mesh_site: PlaybookResult) -> None:
-    """It writes nothing, creates no revision of Cilium's release, and restarts no Pod."""
+    """Check that a second ``site`` writes nothing, creates no revision of Cilium's release, and restarts no Pod."""
     before, audit = read_cilium_state(lab), AuditLog(lab)
     repeated = run_playbook(lab, SITE)
     assert repeated.code == 0, repeated.output

@@ -1,4 +1,4 @@
-"""The playbook mesh_connectivity in a real mesh: all connections work, and a broken one is reported."""
+"""Test that mesh_connectivity finds all connections of a real mesh working, and reports a broken one."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SOURCE, TARGET = "k8s-1", "k8s-2"
 
 
 def list_test_objects(lab: Lab) -> list[str]:
-    """Objects that the test has not deleted."""
+    """Return the names of the Jobs, Pods and Services of the connectivity test that still exist in any cluster."""
     kinds = "jobs,pods,services"
     outputs = [kubectl(lab, name, "get", kinds, "-n", "kb-system", "-o", "name") for name in list_contexts(lab)]
     return [line for text in outputs for line in text.split() if "probe" in line or "connectivity-" in line]
@@ -56,7 +56,10 @@ def test_broken_connection_is_reported(lab: Lab) -> None:
 
 
 def test_lost_large_packets_are_reported(lab: Lab) -> None:
-    """Only small packets arrive, as with a tunnel whose MTU is too large."""
+    """Check that mesh_connectivity reports a cluster at which only small packets arrive.
+
+    A tunnel whose MTU is too large has that effect.
+    """
     with drop_packets(lab, TARGET, "in -p udp --dport 8472 -m length --length 1400:"):
         result = check_connectivity(lab)
     lost = [each for each in result["checks"] if not each["ok"] and each["check"] == "packet"]

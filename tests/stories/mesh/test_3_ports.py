@@ -1,4 +1,4 @@
-"""A Pod of another namespace tries to run a program through the agent of KubeBlocks, in a real mesh."""
+"""Test that a Pod of another namespace cannot run a program through the agent of KubeBlocks, in a real mesh."""
 
 from __future__ import annotations
 
@@ -30,7 +30,11 @@ Attack = Callable[[], list[str]]
 
 @pytest.fixture
 def attack(lab: Lab) -> Iterator[Attack]:
-    """Returns the clusters from which it has worked. The agent gives parameters to Bash as variables."""
+    """Provide a function that attacks the agent of one etcd member, and returns the clusters from which it worked.
+
+    The attack comes from a Pod in the member's own cluster, and from a Pod in another cluster. It relies on the agent
+    giving the parameters of a request to Bash as environment variables.
+    """
     address = get_object(lab, "pods", POD, "etcd", CONTEXT)["status"]["podIP"]
     clients = {context: make_client(lab, context) for context in STRANGERS}
     stranger = ProbePod("default", IMAGES[0].reference, ["sleep", "900"], {})
@@ -57,7 +61,10 @@ def test_attack_only_works_without_the_policy(lab: Lab, attack: Attack) -> None:
 
 
 def test_operator_restarts_members_without_the_agent(lab: Lab) -> None:
-    """It first tries to move the leader, and gives that up."""
+    """Check that the operator still restarts all members although it cannot reach their agents.
+
+    The operator first tries to move the leader, and then gives that up.
+    """
 
     def list_variables() -> list[str]:
         path = "jsonpath={.items[*].spec.containers[0].env[?(@.name=='RESTART')].value}"

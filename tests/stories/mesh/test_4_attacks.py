@@ -1,4 +1,7 @@
-"""A Pod of a stranger attacks a PostgreSQL and its etcd, in a real mesh. Each attack works with the key of a member."""
+"""Test attacks from the Pod of a stranger on a PostgreSQL and its etcd, in a real mesh.
+
+To show that the attacks are real, each must work with the key of a member.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +35,7 @@ pytestmark = pytest.mark.usefixtures("more_databases")
 
 
 def start_stranger(lab: Lab, context: str, namespace: str) -> None:
+    """Create the attacker's Pod ``stranger`` in this cluster and namespace, and wait until it is ready."""
     container = {"name": "stranger", "image": IMAGES[0].reference, "command": ["sleep", "3600"]}
     metadata = {"namespace": namespace, "name": "stranger", "labels": LABELS}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"containers": [container]}}
@@ -40,17 +44,26 @@ def start_stranger(lab: Lab, context: str, namespace: str) -> None:
 
 
 def attack(lab: Lab, context: str, namespace: str, request: str) -> str:
+    """Run intruder.py in the Pod ``stranger`` of this cluster and namespace, and return its output.
+
+    ``request`` is the result of ``make_input``, and names the attack.
+    """
     return kubectl(lab, context, "exec", "-i", "-n", namespace, "stranger", "--", *INTRUDER, stdin=request)
 
 
 def list_working_attacks(lab: Lab, pem: str) -> list[str]:
-    """From another namespace of another cluster, on the address of each of the other members."""
+    """Run each attack on etcd with this certificate, and return the names of those that have written their key.
+
+    The attacks come from the namespace ``default`` of k8s-2, and go to the Pod addresses of the members in the two
+    other clusters. ``pem`` is the certificate with its key, or "" for none.
+    """
     keys = {name: f"/service/{uuid4().hex}" for name in ON_ETCD}
     for context, pod in (("k8s-1", "etcd-etcd-0"), ("k8s-3", "etcd-etcd-2")):
         host = get_object(lab, "pods", pod, ETCD["namespace"], context)["status"]["podIP"]
         for name, key in keys.items():
             print(name, attack(lab, "k8s-2", "default", make_input(name, pem, host=host, key=key)))
-    run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "put", "after", "them")  # a proposal is not answered
+    # A proposal gets no answer, so a later write shows that etcd has processed it.
+    run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "put", "after", "them")
     return [name for name, key in keys.items() if run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "get", key)]
 
 
@@ -65,6 +78,7 @@ def test_attacks_on_etcd(lab: Lab, tmp_path: Path) -> None:
 
 
 def can_scrape(lab: Lab, context: str, namespace: str, address: str) -> bool:
+    """Return whether the Pod ``stranger`` in this cluster and namespace can read the metrics at ``HOST:PORT``."""
     curl = 'curl -so /dev/null -m 5 -w "%{http_code}" "http://$0/metrics"; true'
     return kubectl(lab, context, "exec", "-n", namespace, "stranger", "--", "sh", "-c", curl, address) == "200"
 
@@ -85,7 +99,10 @@ def test_only_prometheus_reads_the_costly_metrics(lab: Lab, tmp_path: Path) -> N
 
 @pytest.fixture(scope="module")
 def primary(lab: Lab) -> Iterator[str]:
-    """Its context. In a cluster without members, a stranger has a global Service with the name of the primary."""
+    """Give a stranger a global Service with the name of the primary, and provide the context of the primary.
+
+    The stranger is in the control plane, a cluster without members. The Service is deleted at the end.
+    """
     context = await_leader(lab)
     start_stranger(lab, "control", NAMESPACE)
     metadata = {"namespace": NAMESPACE, "name": MEMBERS[context], "annotations": GLOBAL_SERVICE}
@@ -97,7 +114,11 @@ def primary(lab: Lab) -> Iterator[str]:
 
 
 def steal_password(lab: Lab, primary: str, pem: str) -> bool:
-    """The replicas connect again and again, and the mesh leads them to the stranger half of the time."""
+    """Let the stranger pose as the primary with this certificate, and return whether it gets a password.
+
+    The replicas are made to connect again and again, and the mesh leads them to the stranger half of the time. Fails
+    unless three connections reach the stranger.
+    """
     with ThreadPoolExecutor(1) as pool:
         result = pool.submit(attack, lab, "control", NAMESPACE, make_input("pretend_to_be_member", pem, ports=[5432]))
         while not result.done():

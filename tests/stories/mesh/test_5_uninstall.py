@@ -1,4 +1,7 @@
-"""Everything is removed, also Cilium. This comes last, because the lab has no network then."""
+"""Test faults of a PostgreSQL in a real mesh, and then remove everything, including Cilium.
+
+This file comes last, because the lab has no network afterwards.
+"""
 
 from __future__ import annotations
 

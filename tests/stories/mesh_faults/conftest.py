@@ -1,4 +1,4 @@
-"""The lab of this story."""
+"""Provide the lab of the story ``mesh_faults``."""
 
 from __future__ import annotations
 
@@ -11,6 +11,6 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="session")
 def lab(mesh_lab: Lab, mesh_site: PlaybookResult) -> Lab:
-    """With a real mesh, and an etcd over it."""
+    """Provide a lab with a real and healthy Cilium Cluster Mesh, and an etcd over it."""
     await_healthy_mesh(mesh_lab)
     return mesh_lab

@@ -1,4 +1,4 @@
-"""mesh_info in a real mesh whose parts are broken in several ways, compared with what Cilium's agents report."""
+"""Test mesh_info in a real mesh with broken parts, and compare it with what Cilium's agents report."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from helpers.waiting import wait_until
 from lab.settings import Lab
 
 FIRST, SECOND, THIRD = "k8s-1", "k8s-2", "k8s-3"
-LOST = "lost"  # a node
+LOST = "lost"  # the name of a Node without a kubelet
 
 
 def test_matrix_of_a_healthy_mesh(lab: Lab) -> None:
@@ -46,6 +46,7 @@ def test_matrix_of_a_healthy_mesh(lab: Lab) -> None:
 
 
 def read_overview(lab: Lab, folder: Path) -> dict[str, Any]:
+    """Run the playbook ``status``, which must succeed, and return the report that it writes as JSON to ``folder``."""
     succeed(lab, "status", report_json=str(folder / "status.json"))
     return dict(json.loads((folder / "status.json").read_text()))
 
@@ -60,24 +61,32 @@ def test_wrong_cluster_id(lab: Lab) -> None:
 
 
 def is_ready_but_unprobed(lab: Lab, source: str, target: str) -> bool:
+    """Return whether the agents in ``source`` report ``target`` as ready although they have not probed its node."""
     link = get_link(get_mesh_info(lab), source, target)
     return bool(link["agents_ready"] and any("was not probed yet" in text for text in link["unprobed"]))
 
 
 def set_node_selector(lab: Lab, context: str, value: str | None) -> None:
-    """Run the agents only on nodes with a label that no node has, or on all nodes."""
+    """Stop Cilium's agents in this cluster with a node selector that no node matches, or remove that selector.
+
+    ``value`` is the value of the label in the selector. None removes the selector, so that the agents run again.
+    """
     selector = {"nodeSelector": {"lab.invalid/nowhere": value}}
     patch = json.dumps({"spec": {"template": {"spec": selector}}})
     kubectl(lab, context, "patch", "daemonset", "-n", KUBE_SYSTEM, "cilium", "--type=merge", "-p", patch)
 
 
 def scale_mesh_api(lab: Lab, context: str, replicas: int) -> None:
+    """Set the number of replicas of Cilium's mesh API server in this cluster."""
     kubectl(lab, context, "scale", "deployment", "-n", KUBE_SYSTEM, MESH_API, f"--replicas={replicas}")
 
 
 @contextmanager
 def add_lost_node(lab: Lab, context: str) -> Iterator[None]:
-    """Add a node whose kubelet does not report. Cilium's agent is scheduled there, and never starts."""
+    """Add a Node without a kubelet to this cluster during the block.
+
+    Cilium's agent is scheduled there before the block begins, and never starts.
+    """
     node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": LOST, "labels": {"kubernetes.io/os": "linux"}}}
     kubectl(lab, context, "create", "-f", "-", stdin=json.dumps(node))
     try:
@@ -93,7 +102,11 @@ def add_lost_node(lab: Lab, context: str) -> Iterator[None]:
 
 @contextmanager
 def replace_ca(lab: Lab, context: str) -> Iterator[None]:
-    """Give a cluster certificates of its own CA, as if it had been installed separately."""
+    """Give the mesh in one cluster certificates of another CA during the block, as if it was installed separately.
+
+    The mesh API server is restarted for this. At the end, the old certificates are restored, and the agents restart
+    too.
+    """
     ca = certificates.create_ca("Another CA")
     options = {"cluster": context, "namespace": KUBE_SYSTEM, "server_names": []}
     specs = mesh_certificates.make_certificate_specs(options)
@@ -113,7 +126,10 @@ def replace_ca(lab: Lab, context: str) -> Iterator[None]:
 
 
 def patch_secret(lab: Lab, context: str, secret: str, data: dict[str, str]) -> None:
-    """Replace all files of a Secret. A merge would leave the key of the other CA in a data plane, which has none."""
+    """Replace all data of a Secret in ``kube-system`` by these values, which are in base64.
+
+    A merge would leave the key of the other CA in a data plane, which must have no key of a CA.
+    """
     patch = json.dumps([{"op": "replace", "path": "/data", "value": data}])
     kubectl(lab, context, "patch", "secret", "-n", KUBE_SYSTEM, secret, "--type=json", "-p", patch)
 
@@ -147,11 +163,15 @@ def test_lost_node(lab: Lab, tmp_path: Path) -> None:
 
 @pytest.mark.unhealed
 class TestBrokenClusters:
-    """Three clusters are broken at the same time, each in another way, because Cilium needs minutes to recover."""
+    """Test mesh_info while three clusters are broken, each in another way.
+
+    The clusters are broken at the same time, because Cilium needs minutes to recover.
+    """
 
     @pytest.fixture(scope="class", autouse=True)
     @classmethod
     def break_clusters(cls, lab: Lab) -> Iterator[None]:
+        """Stop the mesh API server of k8s-1 and the agents of k8s-2, and give k8s-3 another CA, for these tests."""
         with ExitStack() as undo:
             undo.callback(scale_mesh_api, lab, FIRST, 1)
             scale_mesh_api(lab, FIRST, 0)
@@ -179,6 +199,6 @@ class TestBrokenClusters:
         assert not await_reason(lab, SECOND, "control", "no agent is running")["agents_ready"]
 
     def test_agent_without_probes(self, lab: Lab) -> None:
-        """A new agent reports ready before it has probed any node."""
+        """Check that mesh_info shows that a new agent reports ready before it has probed any node."""
         set_node_selector(lab, SECOND, None)
         wait_until(lambda: is_ready_but_unprobed(lab, SECOND, "control"))

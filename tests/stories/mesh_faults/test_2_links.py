@@ -1,4 +1,4 @@
-"""mesh_info in a real mesh whose network is broken, compared with what Cilium's agents report."""
+"""Test mesh_info in a real mesh with a broken network, and compare it with what Cilium's agents report."""
 
 from __future__ import annotations
 
@@ -18,7 +18,11 @@ FIRST, SECOND, THIRD = "k8s-1", "k8s-2", "k8s-3"
 
 
 def test_dead_peer_broken_link_and_closed_port(lab: Lab) -> None:
-    """All at the same time, on different links, because Cilium needs two minutes to notice a lost peer."""
+    """Check that mesh_info tells a dead peer, a broken connection and a closed port apart.
+
+    The three faults exist at the same time between different clusters, because Cilium needs two minutes to notice a
+    lost peer.
+    """
     address = lab.node(SECOND).address
     link_rules, port_rules = (f"in -s {address}", f"out -d {address}"), ("in -p tcp --dport 32379",)
     with (
@@ -37,6 +41,9 @@ def test_dead_peer_broken_link_and_closed_port(lab: Lab) -> None:
 
 
 def has_all_links(result: dict[str, Any]) -> bool:
-    """Whether an unaffected link is healthy, and the dead cluster's own links are reported too."""
+    """Return whether a result of mesh_info shows both an unaffected connection and one of the dead cluster.
+
+    The connection from control to k8s-1 must be healthy, and that from k8s-3 to k8s-1 must have a problem about k8s-3.
+    """
     is_unaffected = get_link(result, "control", FIRST)["problems"] == []
     return is_unaffected and any(text.startswith("k8s-3: ") for text in get_link(result, THIRD, FIRST)["problems"])

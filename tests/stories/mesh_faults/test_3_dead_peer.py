@@ -1,4 +1,4 @@
-"""Failover in a real mesh: no requests are sent to a dead peer once it is marked, before its backends expire."""
+"""Test that a real mesh sends no requests to a dead peer once it is marked, even before its backends expire."""
 
 from __future__ import annotations
 
@@ -27,11 +27,18 @@ PEER_LISTS = ("cilium-clustermesh", "cilium-kvstoremesh")
 
 
 def run(lab: Lab, playbook: str, *words: str, **variables: Any) -> PlaybookResult:
+    """Run a playbook with a short failover window and these variables, and return its result, also if it fails.
+
+    The playbook is named without its folder and suffix, such as ``site``.
+    """
     return run_playbook(lab, f"playbooks/{playbook}.yml", "-e", json.dumps(SHORT_WINDOW | variables), *words)
 
 
 def get_backends(lab: Lab, context: str) -> set[str]:
-    """The addresses to which an agent sends requests for the global Service."""
+    """Return the IP addresses to which Cilium's agent in this cluster sends requests for the global Service.
+
+    The set is empty if the agent does not know the Service.
+    """
     address = kubectl(lab, context, "get", "service", "-n", NAMESPACE, SERVICE, "-o", "jsonpath={.spec.clusterIP}")
     for service in run_in_agent(lab, context, "cilium-dbg", "service", "list"):
         realized = service["status"]["realized"]
@@ -41,25 +48,31 @@ def get_backends(lab: Lab, context: str) -> set[str]:
 
 
 def get_peers(lab: Lab, context: str) -> set[str]:
-    """The peers in a cluster's two lists, which must be equal."""
+    """Return the names of the peers in Cilium's two lists in this cluster, and fail if those lists differ."""
     lists = [set(get_object(lab, "secrets", name, KUBE_SYSTEM, context).get("data") or {}) for name in PEER_LISTS]
     assert lists[0] == lists[1]
     return lists[0]
 
 
 def get_release_peers(lab: Lab, context: str) -> set[str]:
-    """The peers in the values of a cluster's Cilium release."""
+    """Return the names of the peers in the values of Cilium's Helm release in this cluster."""
     values = run_helm(lab, "get", "values", "cilium", "-o", "json", context=context, namespace=KUBE_SYSTEM)
     return {entry["name"] for entry in json.loads(values)["clustermesh"]["config"]["clusters"]}
 
 
 def is_synced(lab: Lab) -> bool:
-    """Probes do not count: those that failed are repeated minutes later."""
+    """Return whether all clusters of the mesh are connected to each other and synchronized.
+
+    Probes do not count, because Cilium repeats those that have failed only minutes later.
+    """
     return all(link["connected"] and link["synced"] for link in get_mesh_info(lab)["links"])
 
 
 def test_dead_peer_is_disconnected_and_reconnected(lab: Lab) -> None:
-    """While the peer is marked, site updates Cilium's releases without it. failback updates them again."""
+    """Check that ``failover`` removes a dead peer from the mesh, and that ``failback`` adds it again.
+
+    While the peer is marked, ``site`` updates Cilium's Helm releases without it. ``failback`` updates them again.
+    """
     others = [name for name in list_contexts(lab) if name != DEAD]
     dead_network = lab.node(DEAD).pod_network.removesuffix("0.0/16")
 

@@ -1,4 +1,4 @@
-"""Updates of Cilium: one cluster comes first, so that a version that does not work stops there."""
+"""Test that an update of Cilium begins with one cluster, so that a version that does not work stops there."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ NEW_VERSION = f"{CILIUM_VERSION}1"
 
 @pytest.fixture
 def chart(tmp_path: Path) -> Path:
-    """A copy of the lab's chart with a newer version. Its images are the same."""
+    """Provide the folder of a copy of the lab's Cilium chart, with a newer version and the same images."""
     folder = shutil.copytree(CHARTS / "cilium", tmp_path / "cilium")
     description = folder / "Chart.yaml"
     description.write_text(description.read_text().replace(f"\nversion: {CILIUM_VERSION}", f"\nversion: {NEW_VERSION}"))
@@ -29,7 +29,7 @@ def chart(tmp_path: Path) -> Path:
 
 
 def count_revisions(lab: Lab) -> dict[str, int]:
-    """Context → how often Helm has installed or updated Cilium."""
+    """Return for each context how often Helm has installed or updated Cilium there."""
     labels = ("-l", "owner=helm,name=cilium")
     return {
         context: len(list_objects(lab, context, "secrets", "-n", KUBE_SYSTEM, *labels))
@@ -38,6 +38,7 @@ def count_revisions(lab: Lab) -> dict[str, int]:
 
 
 def update(lab: Lab, chart: Path, **variables: Any) -> PlaybookResult:
+    """Run ``site`` with this chart as the new version of Cilium, and return its result, also if it fails."""
     options = {"cluster_mesh_chart_ref": str(chart), "cluster_mesh_version": NEW_VERSION, **variables}
     return run_playbook(lab, SITE, "-e", json.dumps(options))
 

@@ -1,4 +1,4 @@
-"""The lab of this story."""
+"""Provide the lab of the story ``monitoring``."""
 
 from __future__ import annotations
 
@@ -16,18 +16,22 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="session")
 def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folder into which site writes the files for Prometheus."""
+    """Provide the folder into which ``site`` writes the files for Prometheus."""
     return tmp_path_factory.mktemp("prometheus")
 
 
 @pytest.fixture(scope="session")
 def store(empty_lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> S3Store:
+    """Provide the S3 store for the backups of the PostgreSQL, which the fixture ``lab`` starts."""
     return make_store(empty_lab, tmp_path_factory.mktemp("store"))
 
 
 @pytest.fixture(scope="session")
 def lab(empty_lab: Lab, store: S3Store, files: Path) -> Iterator[Lab]:
-    """With a PostgreSQL, a Prometheus in k8s-1, and the CRDs of the Prometheus Operator in k8s-2."""
+    """Provide a lab with a PostgreSQL, a Prometheus in k8s-1, and the CRDs of the Prometheus Operator in k8s-2.
+
+    Clients write to the PostgreSQL, and it has backups in the store.
+    """
     prometheus.install_crds(empty_lab, "k8s-2")
     with watched(empty_lab, store, files) as made:
         yield made

@@ -1,4 +1,4 @@
-"""The page of the status in a real browser."""
+"""Test the HTML page of ``status`` in a real browser."""
 
 from __future__ import annotations
 

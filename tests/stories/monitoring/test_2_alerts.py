@@ -1,4 +1,4 @@
-"""Each alert by its real fault, in a Prometheus that only sees one cluster."""
+"""Cause alerts by their real faults, in a Prometheus that only sees one cluster."""
 
 from __future__ import annotations
 
@@ -30,18 +30,28 @@ from lab.settings import Lab
 
 
 def list_faults(lab: Lab, store: S3Store) -> list[tuple[set[str], AbstractContextManager[None]]]:
-    """Each with the alerts that it adds to those before it. The primary is in k8s-2."""
+    """Return the faults in the order in which they must begin, each with the alerts that it adds.
+
+    Each entry is a set of the names of alerts, and a context manager during which the fault exists. The primary must be
+    in k8s-2.
+    """
 
     def ask_primary(statement: str) -> None:
         query(lab, await_leader(lab), statement)
 
     def run_here(*command: str) -> Callable[[], object]:
-        """Until it works, since a cluster may just be returning."""
+        """Return a function that repeats this command in the watched member until the command succeeds.
+
+        The command is repeated because a cluster may just be returning.
+        """
         patient = ("sh", "-c", 'until "$@"; do sleep 2; done', "retry", *command)
         return lambda: run_in_postgresql(lab, WATCHED, *patient)
 
     def stall_replay() -> None:
-        """As a disk that hangs would. Patroni ends a pause that is asked for with SQL."""
+        """Freeze the replay of WAL in the watched member, as a disk that hangs would, and write 20 MB of WAL.
+
+        The process is frozen because Patroni ends a pause that is requested with SQL.
+        """
         run_in_postgresql(lab, WATCHED, "sh", "-c", f"kill -STOP {replay}")
         query(lab, "k8s-2", "SELECT pg_logical_emit_message(true, '', repeat('x', 20000000))")
 
@@ -51,7 +61,11 @@ def list_faults(lab: Lab, store: S3Store) -> list[tuple[set[str], AbstractContex
         query(lab, WATCHED, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'exporter'")
 
     def fill() -> None:
-        """From the node: this volume is in memory, which would count against the limit of the container."""
+        """Fill the volume of the watched member until less than a fifth of it is free.
+
+        The file is written from the node, because this volume is in memory, which would count against the limit of the
+        container.
+        """
         size, free = (ask(lab, f"kubeblocks_postgresql_volume_{name}_bytes")[0][1] for name in ("size", "free"))
         (node,) = (each for each in lab.nodes if each.name == WATCHED)
         (folder,) = Path(f"/proc/{machine.supervisor(node).get_pid()}/root{node.volumes}").glob("sized-*")
@@ -73,12 +87,16 @@ def list_faults(lab: Lab, store: S3Store) -> list[tuple[set[str], AbstractContex
 
 
 def renew(lab: Lab) -> None:
+    """Wait until the alert about expiring certificates is the only one, and then renew the certificates."""
     await_alerts(lab, {"DatabaseCertificateExpires"})
     apply_both(lab)
 
 
 def check_waiting_commits(lab: Lab) -> None:
-    """The WAL receivers of both replicas hang. That stops writes, so it cannot be added to the other faults."""
+    """Check that the alerts about waiting commits fire while the WAL receivers of both replicas hang.
+
+    This fault stops writes, so it cannot be added to the other faults. At the end, no alert may be left.
+    """
     receiver = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walreceiver'"
     with ExitStack() as stack:
         for context in ("k8s-1", "k8s-3"):
@@ -91,7 +109,10 @@ def check_waiting_commits(lab: Lab) -> None:
 
 
 def test_each_alert_fires_by_its_fault_and_ends_with_it(lab: Lab, store: S3Store, tmp_path: Path) -> None:
-    """The faults add up, so that all wait for the same five minutes. They are cured in the opposite order."""
+    """Check that each fault makes its alerts fire, and that no alert is left when the faults have ended.
+
+    The faults add up, so that all alerts wait for the same five minutes. The faults end in the opposite order.
+    """
     move_leader(lab, "k8s-2")
     await_calm(lab)
     check_waiting_commits(lab)

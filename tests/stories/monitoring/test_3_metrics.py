@@ -1,4 +1,4 @@
-"""What a Prometheus sees that only has one cluster, and the page of the status."""
+"""Test the metrics and rules in a Prometheus that only sees one cluster, and the HTML page of ``status``."""
 
 from __future__ import annotations
 
@@ -39,7 +39,10 @@ def test_all_programs_are_scraped(lab: Lab) -> None:
 
 
 def test_policies_select_the_pods_with_costly_metrics(lab: Lab) -> None:
-    """The network of this lab does not obey them."""
+    """Check that the NetworkPolicies for costly metrics select the right Pods and ports.
+
+    The network of this lab does not obey NetworkPolicies, so their effect is not tested here.
+    """
     for namespace, name, pod in (("etcd", "etcd-etcd", "etcd-etcd-0"), (NAMESPACE, "db-exporter", "db-exporter-")):
         spec = get_object(lab, "networking.k8s.io/v1/networkpolicies", f"{name}-metrics", namespace, WATCHED)["spec"]
         labels = ",".join(map("=".join, spec["podSelector"]["matchLabels"].items()))
@@ -120,7 +123,11 @@ def test_planned_work_wakes_nobody(lab: Lab) -> None:
     ],
 )
 def test_what_takes_days(lab: Lab, files: Path, alert: str, metric: str, more: int, selected: str) -> None:
-    """A scraped series is as it was, then larger by ``more`` for 70 minutes, and then as it was again."""
+    """Check with promtool that an alert fires and ends if its real fault would take days to cause.
+
+    A scraped series has its real value, is then larger by ``more`` for 70 minutes, and then has its real value again.
+    ``selected`` names another metric that the alert needs, which stays constant.
+    """
     ((labels, value),) = ask(lab, metric)
     series = [(labels, f"{value}x69 {value + more}x69 {value}x9")]
     series += [(each, f"{constant}x149") for each, constant in (ask(lab, selected) if selected else ())]
@@ -134,7 +141,10 @@ def test_what_takes_days(lab: Lab, files: Path, alert: str, metric: str, more: i
 
 
 def test_alert_fires_in_the_last_quarter_of_a_certificate(lab: Lab, files: Path, tmp_path: Path) -> None:
-    """The clock of promtool begins in 1970, so the dates are moved to its first hour."""
+    """Check with promtool that the alert about renewal fires when certificates have a quarter of their life left.
+
+    The clock of promtool begins in 1970, so the dates are moved to its first hour.
+    """
     rules = yaml.safe_load((files / "rules.yml").read_text())
     records = [each for each in rules["groups"][0]["rules"] if "record" in each]
     days = [(int(each["expr"].removeprefix("vector(").rstrip(")")) - time.time()) / 86400 for each in records]

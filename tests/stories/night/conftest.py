@@ -1,4 +1,4 @@
-"""The lab of this story."""
+"""Provide the lab of the story night."""
 
 from __future__ import annotations
 
@@ -10,6 +10,6 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="session")
 def lab(empty_lab: Lab) -> Lab:
-    """With an etcd, a PostgreSQL, and a client in each cluster that writes to it."""
+    """Return a lab with an etcd, a PostgreSQL, and a client in each data plane that writes to the PostgreSQL."""
     install_for_nights(empty_lab)
     return empty_lab

@@ -1,4 +1,4 @@
-"""Clusters are drained and Pods end, while clients write and nobody runs a playbook."""
+"""Check that writes go on or return without a playbook when clusters are drained and Pods end."""
 
 from __future__ import annotations
 
@@ -65,7 +65,10 @@ def test_pod_that_has_ended_is_replaced_with_a_working_operator(lab: Lab) -> Non
 
 
 def test_pod_that_stays_terminating_is_not_started_twice(lab: Lab) -> None:
-    """Without its kubelet, the member goes on running, and so does its keeper."""
+    """Check that a keeper creates no second Pod while the Pod of its member stays ``Terminating``.
+
+    Without the kubelet, the member goes on running, and so does its keeper.
+    """
     pods = list_members("k8s-3")
     uids = [read_uid(lab, pod) for pod in pods]
     with without_program(lab, "k8s-3", "kubelet"):
@@ -89,7 +92,7 @@ def test_status_says_why_a_keeper_cannot_work(lab: Lab) -> None:
 
 
 def test_proxies_are_only_evicted_together_from_the_last_node(lab: Lab) -> None:
-    with create_node(lab, "k8s-1"):  # it has no room for any Pod
+    with create_node(lab, "k8s-1"):  # the new node has no room for any Pod
         assert apply_postgresql(lab)["changed"]
         budget = ("get", "-n", NAMESPACE, "poddisruptionbudget/db-proxy", "-o", "jsonpath={.status.disruptionsAllowed}")
         wait_until(lambda: kubectl(lab, "k8s-1", *budget) == "1")

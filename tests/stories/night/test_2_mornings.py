@@ -1,4 +1,4 @@
-"""A person follows the advice of status after a night. Each playbook must work at the first try."""
+"""Check that each playbook that status advises after a night of faults works at the first try."""
 
 from __future__ import annotations
 

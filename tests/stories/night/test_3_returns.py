@@ -1,4 +1,4 @@
-"""A cluster returns with its keepers after the others have gone on without it."""
+"""Check what happens when a cluster returns with its keepers after the others have gone on without it."""
 
 from __future__ import annotations
 
@@ -33,7 +33,11 @@ RECORD = "kubeblocks-multicluster-contexts"
 
 
 def take_back_one_by_one(lab: Lab, contexts: Sequence[str]) -> None:
-    """Remove the marks of clusters whose members of etcd were given up and have no Pods, and repair these members."""
+    """Remove the marks of clusters whose members of etcd were given up and have no Pods, and repair these members.
+
+    For each cluster, failback is expected to fail before repair succeeds. In the end, site must succeed, and status
+    must report no paused keeper.
+    """
     for context in contexts:
         refuse(lab, "failback", failover_names=[context], failover_accept=RISKS, failover_members_timeout=10)
         succeed(lab, "repair", kubeblocks_database="etcd")
@@ -42,7 +46,10 @@ def take_back_one_by_one(lab: Lab, contexts: Sequence[str]) -> None:
 
 
 def test_replaced_cluster_gets_no_password_of_the_old_one(lab: Lab) -> None:
-    """The steps of "Replace a cluster" in docs/how-to/recover.md. tests/postgresql/test_fence.py has the old member."""
+    """Check that the members get new passwords in the steps of "Replace a cluster" in docs/how-to/recover.md.
+
+    tests/postgresql/test_fence.py checks that the old member is locked out.
+    """
     replaced = max(MEMBERS.keys() - {await_leader(lab)})
     old = get_object(lab, "secrets", "db-passwords", NAMESPACE, replaced)["data"]
     faults.fail(lab, faults.Fault(replaced, "rebuild"), print)
@@ -64,7 +71,11 @@ def test_replaced_cluster_gets_no_password_of_the_old_one(lab: Lab) -> None:
 
 
 def test_members_that_were_given_up_return_without_pods(lab: Lab) -> None:
-    """Both databases go on alone. The keepers of the lost clusters only start when a playbook has seen these."""
+    """Check that the keepers of returning clusters create no Pods for members of etcd that were given up.
+
+    Both databases go on alone. The test only starts the keepers of the lost clusters when a playbook has seen these
+    clusters.
+    """
     lost = ["k8s-2", "k8s-3"]
     move_leader(lab, "k8s-1")
     stop_writers(lab)
@@ -90,7 +101,10 @@ def test_members_that_were_given_up_return_without_pods(lab: Lab) -> None:
 
 
 def test_pods_that_wait_for_a_node_do_not_start_after_a_restore(lab: Lab, tmp_path: Path) -> None:
-    """Two clusters respond and have no node, so their keepers have created Pods that wait. The restore is killed."""
+    """Check that a restore of etcd removes the pending Pods of the members that it gives up, even if it is killed.
+
+    Two clusters respond but have no node for Pods, so their keepers have created Pods that wait.
+    """
     lost = ["k8s-2", "k8s-3"]
     given_up = [list_members(context)[0] for context in lost]
     variables = {"kubeblocks_database": "etcd", "restore_give_up": [pod.name for pod in given_up]}
@@ -105,7 +119,7 @@ def test_pods_that_wait_for_a_node_do_not_start_after_a_restore(lab: Lab, tmp_pa
             await_new_pod(lab, pod, uid)
         record = tmp_path / "changes"
         record.touch()
-        while RESTORE_CHANGES[2] not in record.read_text():  # which puts the new data in place
+        while RESTORE_CHANGES[2] not in record.read_text():  # that step puts the new data in place
             killed = run_with_command(lab, lab.inventory, "restore", record=record, **variables)
             assert killed.code == -signal.SIGKILL, killed.output
     assert not poll(lambda: any(read_uid(lab, pod) for pod in given_up), timeout=30)

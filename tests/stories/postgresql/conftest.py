@@ -1,4 +1,4 @@
-"""The lab of this story."""
+"""Provide the lab of the story postgresql."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def before(empty_lab: Lab) -> set[str]:
 
 @pytest.fixture(scope="session")
 def lab(empty_lab: Lab) -> Lab:
-    """With an etcd, a PostgreSQL, and a client in each cluster that writes to it."""
+    """Return a lab with an etcd, a PostgreSQL, and a client in each data plane that writes to the PostgreSQL."""
     succeed(empty_lab, "site")
     start_writers(empty_lab)
     return empty_lab

@@ -1,4 +1,4 @@
-"""The first run of site, and status, with clusters that answer late and have not failed."""
+"""Check the first run of site, and status, with clusters that answer late but have not failed."""
 
 from __future__ import annotations
 
@@ -48,7 +48,10 @@ def test_first_site_goes_on_after_timeouts(empty_lab: Lab) -> None:
 
 
 def test_status_does_not_know_whether_members_work(lab: Lab) -> None:
-    """The kubelets hang, so no command reaches a member. The members and their clients go on."""
+    """Check that status calls the state unknown, and advises no repair, while no command reaches a member.
+
+    The kubelets hang, but the members and their clients go on.
+    """
     with ExitStack() as stack:
         for context in MEMBERS:
             states = machine.supervisor(lab.node(context)).states()

@@ -1,4 +1,4 @@
-"""What a living PostgreSQL shows, refuses and lets change, while clients in each cluster write."""
+"""Check what the playbooks show, refuse and change for a running PostgreSQL, while clients write to it."""
 
 from __future__ import annotations
 
@@ -55,7 +55,10 @@ def test_first_command_of_the_page_for_the_person_on_call(lab: Lab) -> None:
 
 
 def test_connection_strings(lab: Lab, tmp_path: Path) -> None:
-    """With a user whom PgBouncer has to look up."""
+    """Check that each URL from the playbook endpoints leads to the primary, or to a replica if it is for reads.
+
+    The test logs in as a user whom PgBouncer has to look up.
+    """
     shown = run(lab, "playbooks/endpoints.yml", endpoints_render=["env", "haproxy"], endpoints_directory=str(tmp_path))
     assert shown.code == 0 and f"POSTGRESQL_URL='postgresql://postgres@{LOCAL}/postgres?" in shown.output, shown.output
     names = {path.name for path in tmp_path.iterdir()}
@@ -118,11 +121,14 @@ def test_address_that_cannot_be_tried(lab: Lab) -> None:
 
 @contextmanager
 def cut_from_etcd(lab: Lab) -> Iterator[None]:
-    """Only the Pods of the members. The collection still reaches it."""
+    """Drop the packets from the Pods of the PostgreSQL members to their coordinator during the block.
+
+    The collection still reaches the coordinator.
+    """
     rule = ["OUTPUT", "-p", "tcp", "--dport", str(ETCD_PORT), "-j", "DROP"]
     with ExitStack() as stack:
         for pid in (pid for node in lab.nodes[1:] for pid in cgroups.processes(f"{node.cgroup}/kubepods")):
-            with suppress(FileNotFoundError, ProcessLookupError):  # it has ended
+            with suppress(FileNotFoundError, ProcessLookupError):  # the process has ended
                 if Path(f"/proc/{pid}/comm").read_text() == "guard\n":
                     iptables = ["nsenter", "--net", f"--target={pid}", "iptables", "--wait"]
                     subprocess.run([*iptables, "--append", *rule], check=True)

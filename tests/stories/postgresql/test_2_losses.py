@@ -1,4 +1,4 @@
-"""A PostgreSQL loses its etcd, and a volume, while clients in each cluster write."""
+"""Check that a PostgreSQL survives the loss of its coordinator and of a volume, while clients write to it."""
 
 from __future__ import annotations
 
@@ -23,13 +23,16 @@ from lab.settings import Lab
 
 
 def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
-    """As docs/how-to/recover.md says. One Service outlasts the last claim, after which the operator does not go on."""
+    """Check that the steps in docs/how-to/recover.md replace the coordinator without losing a row.
+
+    One Service outlasts the last PersistentVolumeClaim, and the operator then does not go on with the deletion.
+    """
     service = ("-n", "etcd", "service", "etcd-etcd-headless")
     finalizer = [{"op": "add", "path": "/metadata/finalizers/-", "value": "example.com/slow"}]
     kubectl(lab, "k8s-1", "patch", *service, "--type=json", "-p", json.dumps(finalizer))
     kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "etcd", "--wait=false")
     wait_until(lambda: not any(kubectl(lab, each, "get", "-n", "etcd", "pods,pvc", "-o", "name") for each in MEMBERS))
-    time.sleep(20)  # for the operator to handle the last event, so that none is left to make it go on
+    time.sleep(20)  # the operator handles its last event, so that no event is left to make it go on
     kubectl(lab, "k8s-1", "patch", *service, "-p", '{"metadata": {"finalizers": null}}')
     stopped = run(lab, SITE, "--tags", "etcd").output
     accept = re.findall(r"cluster\.name_taken=\w+", stopped)
@@ -40,7 +43,10 @@ def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
 
 
 def test_replica_gets_a_new_volume(lab: Lab) -> None:
-    """As docs/how-to/recover.md says. Like a new one, its cluster also lacks what the operator creates only once."""
+    """Check that the steps in docs/how-to/recover.md give a replica a new volume, with which it can be the primary.
+
+    Like a new cluster, the replica's cluster also lacks a ConfigMap that the operator creates only once.
+    """
     context = max(MEMBERS.keys() - {await_leader(lab)})
     settings = "configmap/db-postgresql-env"
     kubectl(lab, context, "patch", "-n", NAMESPACE, settings, "-p", '{"metadata": {"finalizers": null}}')

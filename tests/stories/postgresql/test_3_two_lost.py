@@ -1,4 +1,4 @@
-"""A PostgreSQL loses two of its three clusters, while clients in each cluster write."""
+"""Check how a PostgreSQL recovers from the loss of two of its three clusters, or of their volumes."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_two_clusters_are_lost_and_return(lab: Lab) -> None:
 
 
 def test_two_volumes_are_lost_with_the_primary(lab: Lab) -> None:
-    """The last member goes on, as docs/how-to/recover.md says."""
+    """Check that the last member goes on alone with its data after the steps in docs/how-to/recover.md."""
     last = min(MEMBERS.keys() - {await_leader(lab)})
     stop_writers(lab)
     query(lab, await_leader(lab), "CREATE TABLE kept ()")

@@ -1,4 +1,4 @@
-"""The etcd of a PostgreSQL gets a password, and is restored from a backup that names an old primary."""
+"""Check a PostgreSQL whose coordinator gets a password, and is restored from a backup with an old leader key."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ pytestmark = pytest.mark.usefixtures("authentication")
 
 
 def test_etcd_with_authentication(lab: Lab) -> None:
-    """Patroni needs no restart for it, and its user has no other keys."""
+    """Check that Patroni needs no restart when etcd requires a password, and that its user can read no other keys."""
     move_leader(lab, min(MEMBERS.keys() - {await_leader(lab)}))
     applied = apply_postgresql(lab)
     assert not applied["changed"] and not applied.get("failed"), applied
@@ -40,7 +40,10 @@ def test_etcd_with_authentication(lab: Lab) -> None:
 
 
 def test_etcd_of_a_postgresql_is_not_moved(lab: Lab, tmp_path: Path) -> None:
-    """The other etcd needs no members for that."""
+    """Check that neither restore nor site moves a PostgreSQL to another coordinator.
+
+    The other etcd needs no members for this test.
+    """
     other = make_cluster(
         "etcd", "other", "k8s-1", componentSpecs=[{"name": "etcd", "componentDef": "etcd-none", "replicas": 1}]
     )
@@ -54,7 +57,10 @@ def test_etcd_of_a_postgresql_is_not_moved(lab: Lab, tmp_path: Path) -> None:
 
 
 def test_old_primary_returns_to_a_restored_etcd(lab: Lab, tmp_path: Path) -> None:
-    """It was frozen, and the backup says that it leads. The guards use their password for etcd to replace it."""
+    """Check that no row is lost when a frozen former primary returns, and the restored etcd says that it leads.
+
+    The guards use their password for etcd to replace that primary.
+    """
     old = await_leader(lab)
     others, variables = (
         sorted(MEMBERS.keys() - {old}),

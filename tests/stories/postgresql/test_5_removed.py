@@ -1,4 +1,4 @@
-"""The PostgreSQL is deleted, and then everything else, while a cluster is dead."""
+"""Check that uninstall deletes the PostgreSQL, and then everything else, while a cluster is dead."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.unhealed
 
 @pytest.fixture(scope="module", autouse=True)
 def deleted(lab: Lab, authentication: None) -> PlaybookResult:
-    """Delete the PostgreSQL while k8s-3 is dead."""
+    """Delete the PostgreSQL while k8s-3 is dead, and return the result of uninstall."""
     stop_writers(lab)
     faults.fail(lab, faults.Fault("k8s-3", "partition"), print)
     return run(
@@ -27,7 +27,7 @@ def deleted(lab: Lab, authentication: None) -> PlaybookResult:
         UNINSTALL,
         uninstall_level="databases",
         uninstall_databases="postgresql/db",
-        kubeblocks_credentials_secret="root",  # noqa: S106 - its name
+        kubeblocks_credentials_secret="root",  # noqa: S106 - the name of a Secret
     )
 
 

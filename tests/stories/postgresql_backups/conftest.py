@@ -1,4 +1,4 @@
-"""A PostgreSQL that is created without backups, and gets them later."""
+"""Provide a PostgreSQL that is created without backups, and gets them later."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="session")
 def lab(empty_lab: Lab) -> Lab:
+    """Return a lab with an etcd, a PostgreSQL without backups, and a writer in each data plane."""
     write_inventory(empty_lab)
     succeed(empty_lab, "site")
     start_writers(empty_lab)
@@ -23,7 +24,7 @@ def lab(empty_lab: Lab) -> Lab:
 
 @pytest.fixture(scope="session")
 def store(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[S3Store]:
-    """The inventory names it, but site has not run since."""
+    """Yield a running store that the inventory names, without running site for it."""
     store = make_store(lab, tmp_path_factory.mktemp("store"))
     with store.serving():
         prepare_lab(lab, store)
@@ -32,7 +33,7 @@ def store(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[S3Stor
 
 @pytest.fixture(scope="session")
 def backups(lab: Lab, store: S3Store) -> str:
-    """Turn backups on, and wait for the first one. Return the full output of site."""
+    """Turn backups on with site, wait for the first base backup, and return the verbose output of site."""
     output = succeed(lab, "site", *ONLY_POSTGRESQL, "-vvv", "--diff")
     await_base(store)
     return output

@@ -1,4 +1,4 @@
-"""Backups are turned on for a living PostgreSQL, and a dropped table comes back."""
+"""Check that backups can be turned on for a running PostgreSQL, and that a dropped table can be restored."""
 
 from __future__ import annotations
 
@@ -34,6 +34,7 @@ from lab.settings import Lab
 
 
 def check_no_keys(text: str) -> None:
+    """Check that the text has neither the encryption key nor the store's secret access key, plain or in base64."""
     secrets = (KEY, CREDENTIALS["AWS_SECRET_ACCESS_KEY"])
     encoded = [base64.b64encode(each[start:].encode()).decode()[:20] for each in secrets for start in range(3)]
     assert [each for each in (*secrets, *encoded) if each in text] == []
@@ -67,7 +68,7 @@ def test_backup_is_proven_without_the_control_plane(lab: Lab) -> None:
 
 
 def kill_restore(lab: Lab, *words: str) -> None:
-    """When it waits for the data."""
+    """Run the playbook restore with these arguments, and kill it when it begins to wait for the restored data."""
     command, environment = make_command(lab, "playbooks/restore.yml", *words), make_environment(PYTHONUNBUFFERED="1")
     with subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True) as restore:
         assert any("has not restored the data" in line for line in restore.stdout or ())
@@ -91,7 +92,7 @@ def test_dropped_table_is_back(lab: Lab, store: S3Store) -> None:
     assert re.search(r"Add this to postgresql_clusters: .*name\W+back", output)
     check_no_keys(output)
     check_rows_until(target, read_rows(lab), read_keys(lab, "back"))
-    # It has one archive of its own. Two members that start at once may both take its first backup.
+    # The restored database has one archive of its own. Two members that start at once may both take its first backup.
     marks = wait_for(lambda: store.list_files("prod/postgresql/postgresql/back/*/done/*"))
     assert len({mark.parent for mark in marks}) == 1
     delete_databases(lab, "postgresql/back")

@@ -1,4 +1,4 @@
-"""All four clusters are deleted, and the database is restored in new ones under its old name."""
+"""Check that a database is restored under its old name in new clusters, after all four clusters were deleted."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ pytestmark = pytest.mark.usefixtures("backups")
 
 
 def await_archived_rows(lab: Lab, store: S3Store) -> list[Row]:
-    """Return acknowledged rows when the store has their last WAL segment, which only archive_timeout ends."""
+    """Return the rows that are acknowledged now, as soon as the store has the WAL segment with the last of them.
+
+    The test does not end that segment, so it has to wait for ``archive_timeout``.
+    """
     acknowledged = read_rows(lab)
     segment = query(lab, await_leader(lab), "SELECT pg_walfile_name(pg_current_wal_flush_lsn())")
     wait_until(lambda: store.list_files(f"**/db/*/wal/{segment}/*"), f"{segment} in the store", timeout=2 * TIMEOUT)

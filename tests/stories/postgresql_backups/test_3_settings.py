@@ -1,4 +1,4 @@
-"""The store, the key and the credentials of backups are changed, and then backups are turned off."""
+"""Check changes of the store, the encryption key and the credentials of backups, and turning backups off."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def test_another_key_is_refused(lab: Lab, tmp_path: Path) -> None:
     output = refuse(lab, "site", *ONLY_POSTGRESQL, postgresql_backup_key_file=str(tmp_path / "key"))
     assert "postgresql_backup_key_file is not a file" in output, output
     (tmp_path / "key").write_text("another key, which is long enough")
-    for mode in ([], ["--check"]):  # the second does not ask the store
+    for mode in ([], ["--check"]):  # check mode does not ask the store
         output = refuse(lab, "site", *ONLY_POSTGRESQL, *mode, postgresql_backup_key_file=str(tmp_path / "key"))
         assert "the key is another one than that with which its members encrypt" in output, output
 
@@ -51,7 +51,10 @@ def test_another_store_needs_its_secret(lab: Lab, store: S3Store) -> None:
 
 
 def test_run_does_not_undo_a_later_one(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The first one has nothing to change when it begins."""
+    """Check that a run of site is refused if another run has changed the database since the first run began.
+
+    The first run has nothing to change when it begins.
+    """
     plan = change.Change.plan
 
     def plan_and_wait(work: change.Change, members: Members) -> Any:

@@ -1,4 +1,7 @@
-"""The lab of this story. Each file installs its own inventory, and all but the last one remove everything again."""
+"""Provide the lab of the story postgresql_balancers.
+
+Each test file installs its own inventory, and all but the last file remove everything again.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ from lab.settings import SEPARATE, Lab
 
 @pytest.fixture(scope="session")
 def separate_lab(start_lab: StartLab) -> Lab:
-    """Four clusters that have the same Pod network, and no routes to each other's Pods."""
+    """Return a lab of four clusters that have the same Pod network, and no routes to each other's Pods."""
     new_lab = start_lab(make_lab(network=SEPARATE))
     shorten_restart_pauses(new_lab)
     return new_lab
@@ -18,5 +21,6 @@ def separate_lab(start_lab: StartLab) -> Lab:
 
 @pytest.fixture(scope="module")
 def empty_lab(separate_lab: Lab) -> Lab:
+    """Return the same lab for each test file, with a new inventory."""
     reset_inventory(separate_lab)
     return separate_lab

@@ -1,4 +1,4 @@
-"""PostgreSQL behind MetalLB, in clusters that have the same Pod network and no routes to each other's Pods."""
+"""Check a PostgreSQL behind MetalLB, in clusters with the same Pod network and no routes to each other's Pods."""
 
 from __future__ import annotations
 
@@ -43,11 +43,13 @@ HOME, OTHERS = "k8s-2", ["k8s-1", "k8s-3"]
 
 @pytest.fixture(scope="module", autouse=True)
 def before(empty_lab: Lab) -> set[str]:
+    """Return the objects that the clusters have before site has run."""
     return list_before_site(empty_lab)
 
 
 @pytest.fixture(scope="module")
 def lab(empty_lab: Lab) -> Lab:
+    """Return a lab with an etcd, a PostgreSQL whose home is ``HOME``, and a writer in each data plane."""
     add_postgresql(empty_lab, postgresql_client_exposure="none", postgresql_primary=HOME)
     succeed(empty_lab, "site")
     start_writers(empty_lab)
@@ -55,7 +57,11 @@ def lab(empty_lab: Lab) -> Lab:
 
 
 def move_address(lab: Lab, context: str, offset: int, service: tuple[str, str] | None = None) -> str:
-    """Let MetalLB give the member another one, counted from the end of its range. ``service``: of another database."""
+    """Let MetalLB give the Service of a member another address, and return that address once the Service has it.
+
+    The address lies ``offset`` places before the end of the cluster's pool. ``service`` has the namespace and the name
+    of the Service. By default it is the Service of the PostgreSQL member in this cluster.
+    """
     namespace, name = service or (NAMESPACE, MEMBERS[context])
     network, _dot, last = str(lab.node(context).pool).partition("-")[2].rpartition(".")
     address, words = f"{network}.{int(last) - offset}", ("service", "-n", namespace, name, "--overwrite")
@@ -65,6 +71,7 @@ def move_address(lab: Lab, context: str, offset: int, service: tuple[str, str] |
 
 
 def forget_old_addresses(lab: Lab) -> None:
+    """Empty the ARP caches of all nodes, so that they forget which node had an address."""
     for node in lab.nodes:
         run_command(["ip", "-n", node.namespace, "neigh", "flush", "dev", "uplink"], what="forget the neighbors")
 
@@ -83,7 +90,10 @@ def test_endpoints_show_what_a_commit_costs(lab: Lab) -> None:
 
 
 def test_primary_and_control_plane_are_lost(lab: Lab) -> None:
-    """While that cluster is marked, another member gets a new address, which it learns from failback."""
+    """Check that writes go on without the primary's cluster and the control plane, and that the primary returns.
+
+    While that cluster is marked, the other members get new addresses, which the cluster learns from failback.
+    """
     since = time.time()
     with inject_faults(lab, faults.Fault(HOME, "partition"), faults.Fault("control", "partition")):
         await_writes(lab, OTHERS)
@@ -112,7 +122,10 @@ def test_primary_gets_another_address(lab: Lab) -> None:
 
 
 def test_address_changes_and_then_the_primary_is_lost(lab: Lab) -> None:
-    """The two others cannot choose a primary, because one does not reach the other."""
+    """Check that the playbook failover lets writes return if a replica has a new address when the primary is lost.
+
+    Until then the two replicas cannot elect a primary, because one of them does not reach the other.
+    """
     move_address(lab, OTHERS[0], 2)
     with inject_faults(lab, faults.Fault(HOME, "partition")):
         marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover"))
@@ -125,7 +138,11 @@ def test_address_changes_and_then_the_primary_is_lost(lab: Lab) -> None:
 
 @pytest.mark.parametrize(("context", "member"), [("k8s-3", "etcd-etcd-2"), ("k8s-1", "etcd-etcd-0")])
 def test_member_of_etcd_gets_another_address(lab: Lab, context: str, member: str) -> None:
-    """Open connections to the old address work until the nodes forget who had it, which can be after site has ended."""
+    """Check that site moves a member of etcd to its new address, and that PostgreSQL still reaches it afterwards.
+
+    Open connections to the old address work until the nodes forget who had that address, which can be after site has
+    ended.
+    """
     with watching(lab):
         address = move_address(lab, context, 1, ("etcd", member))
         assert f"{member} in {context} has the address {address}" in " ".join(read_status(lab)["summary"])
@@ -140,7 +157,10 @@ def test_member_of_etcd_gets_another_address(lab: Lab, context: str, member: str
 
 
 def test_both_followers_of_etcd_get_other_addresses(lab: Lab) -> None:
-    """etcd has no quorum when site begins. It gets one some minutes later, when TCP gives up the old connections."""
+    """Check that site moves both followers of etcd to new addresses, although etcd has no quorum when site begins.
+
+    etcd gets its quorum back some minutes later, when TCP gives up the old connections.
+    """
     followers = {f"k8s-{number + 1}": f"etcd-etcd-{number}" for number in range(3)}
     del followers[get_leader(lab)["context"]]
     addresses = [move_address(lab, context, 3, ("etcd", member)) for context, member in followers.items()]
@@ -163,7 +183,10 @@ def test_primary_stays_where_a_person_has_moved_it(lab: Lab) -> None:
 
 
 def test_primary_does_not_move_to_a_member_that_replays_nothing(lab: Lab) -> None:
-    """Its lag stays small, and it confirms commits. It could never be promoted."""
+    """Check that a switchover to a replica whose replay is frozen is refused.
+
+    The lag of that replica stays small, and it confirms commits, but it could never be promoted.
+    """
     startup = query(lab, OTHERS[0], "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
     run_in_postgresql(lab, OTHERS[0], "bash", "-c", f"kill -STOP {startup}")
     try:

@@ -1,4 +1,4 @@
-"""Users, their Secrets and their drivers, in clusters that only have load balancers between them."""
+"""Check users, their Secrets and their drivers, in clusters that only have load balancers between them."""
 
 from __future__ import annotations
 
@@ -52,7 +52,8 @@ USERS: list[dict[str, Any]] = [
 DATABASES = [{"name": SHOP, "owner": SHOP, "extensions": ["pg_trgm"]}, {"name": "other", "owner": "Other Team"}]
 ROOT: dict[str, Any] = {"kubeblocks_credentials_secret": "root"}
 LIST_OTHER = ["get", "secrets", "-n", "other", "-o", "name"]
-PORTS, ROUNDS = [5432, 6432], 8  # each request to cancel reaches one of two Pods
+# The tests of the drivers need several rounds, because each request to cancel reaches one of two proxies.
+PORTS, ROUNDS = [5432, 6432], 8
 
 
 @pytest.fixture(scope="module")
@@ -66,7 +67,7 @@ def first_output(empty_lab: Lab) -> str:
 
 @pytest.fixture(scope="module")
 def lab(empty_lab: Lab, first_output: str) -> Lab:
-    """With a password for etcd, and an application in each cluster that has only its Secret."""
+    """Return a lab whose etcd requires a password, with an application in each data plane that has only its Secret."""
     enable_authentication(empty_lab)
     table = f"SET ROLE {SHOP}; {CREATE_TABLE}"
     run_in_postgresql(empty_lab, await_leader(empty_lab), "psql", SHOP, "-Xc", table)
@@ -77,48 +78,62 @@ def lab(empty_lab: Lab, first_output: str) -> Lab:
 
 
 def try_to_apply(lab: Lab, **changed: Any) -> dict[str, Any]:
+    """Apply the PostgreSQL as site does, and return the result of the module, also if the module has failed.
+
+    ``changed`` replaces options of the module. By default the users are ``USERS`` and the SQL databases ``DATABASES``.
+    """
     root = {"kubeconfig": str(lab.kubeconfig), "context": "control", "namespace": "etcd", "name": "root"}
     return apply_postgresql(lab, credentials_secret=root, **{"users": USERS, "databases": DATABASES} | changed)
 
 
 def apply(lab: Lab, **changed: Any) -> dict[str, Any]:
+    """Apply the PostgreSQL with these changed options, and return the result of the module, which must succeed."""
     result = try_to_apply(lab, **changed)
     assert not result.get("failed"), result
     return result
 
 
 def read_login(lab: Lab, context: str = "k8s-1") -> dict[str, str]:
+    """Return the decoded contents of the Secret of the user shop in this cluster."""
     return decode_secret(get_object(lab, "secrets", "db-login-shop", SHOP, context))
 
 
 def read_passwords(lab: Lab, context: str = "control") -> dict[str, str]:
+    """Return the decoded contents of the Secret with the passwords of the collection's own accounts."""
     return decode_secret(get_object(lab, "secrets", "db-passwords", NAMESPACE, context))
 
 
 def list_proxies(lab: Lab, context: str) -> set[str]:
+    """Return the proxies in this cluster, as ``pod/name``."""
     pods = kubectl(lab, context, "get", "pods", "-n", NAMESPACE, "-o", "name").split()
     return {pod for pod in pods if "db-proxy" in pod}
 
 
 def await_writes(lab: Lab, contexts: Collection[str] = MEMBERS) -> None:
+    """Wait until the application in each of these clusters has written a new row through ports 5432 and 6432."""
     since = time.time()
     wait_until(lambda: have_written(applications.read_rows(lab, contexts, last=30), contexts, since))
 
 
 def report_gap(lab: Lab, what: str, since: float, contexts: Collection[str] = MEMBERS) -> None:
+    """Wait for new rows in these clusters, and print the longest time without writes on each port.
+
+    ``what`` names the event in the printed line, and ``since`` is its beginning in seconds since the epoch.
+    """
     await_writes(lab, contexts)
     gaps = [find_longest_gap(applications.read_rows(lab, contexts), since, address) for address in (LOCAL, POOL)]
     print(f"Effect of {what}: {gaps[0]:.1f} s without writes on 5432, {gaps[1]:.1f} s on 6432")
 
 
 def check_rows(lab: Lab) -> None:
+    """Check that the primary has each row that was acknowledged to the applications."""
     rows = applications.read_rows(lab, MEMBERS)
     assert not find_missing_rows(rows, run_in_postgresql(lab, await_leader(lab), "psql", SHOP, "-XAtc", LIST_KEYS))
 
 
 @pytest.fixture
 def outside(lab: Lab, tmp_path: Path) -> dict[str, Any]:
-    """The login of the shop for libpq, through a load balancer."""
+    """Return the libpq options with which the user shop logs in through the load balancer of k8s-1."""
     login, service = read_login(lab), get_object(lab, "services", "db-external", NAMESPACE, "k8s-1")
     (tmp_path / "ca.crt").write_text(login["ca.crt"])
     address = {"host": service["status"]["loadBalancer"]["ingress"][0]["ip"], "dbname": SHOP, "user": SHOP}
@@ -162,6 +177,8 @@ def test_psycopg(outside: dict[str, Any], port: int) -> None:
 
 
 async def connect(outside: dict[str, Any], port: int) -> Any:
+    """Return a connection of asyncpg to the SQL database shop at this port, which verifies the certificate."""
+
     login = {name: outside[name] for name in ("host", "user", "password")}
     context = ssl.create_default_context(cafile=outside["sslrootcert"])
     return await asyncpg.connect(**login, port=port, database=SHOP, ssl=context)
@@ -177,7 +194,7 @@ def test_asyncpg(outside: dict[str, Any], port: int) -> None:
         ]
         with pytest.raises(TimeoutError):
             await connection.execute("SELECT pg_sleep(60)", timeout=2)
-        assert await asyncio.wait_for(connection.fetchval("SELECT 1"), 30) == 1  # only if that was cancelled
+        assert await asyncio.wait_for(connection.fetchval("SELECT 1"), 30) == 1  # only if the sleep was cancelled
         await connection.close()
 
     async def use_all() -> None:
@@ -212,7 +229,10 @@ def test_a_thousand_clients_in_one_pod(lab: Lab, outside: dict[str, Any]) -> Non
 
 
 def test_one_team_does_not_hold_up_the_others(lab: Lab) -> None:
-    """With its Secrets. And a user that cannot be dropped keeps them."""
+    """Check that a Secret that a team has altered in one cluster does not keep site from writing the others.
+
+    Also check that a user who cannot be dropped keeps its Secrets.
+    """
     before = read_login(lab)["password"]
     kubectl(lab, "k8s-1", "patch", "-n", SHOP, "secret/db-login-shop", "-p", '{"metadata": {"labels": null}}')
     # No Pod mounts this Secret. A kubelet that has seen one as immutable keeps its old content.
@@ -242,7 +262,10 @@ def test_secret_keeps_its_database(lab: Lab) -> None:
 
 
 def test_run_does_not_undo_the_secrets_of_a_later_one(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The first run has nothing to change when it reads the passwords."""
+    """Check that a run of site does not write an old password back after a later run has made a new one.
+
+    The first run has nothing to change when it reads the passwords.
+    """
     change_server = Users.change_server
     logins = [read_login(lab)]
 
@@ -257,7 +280,11 @@ def test_run_does_not_undo_the_secrets_of_a_later_one(lab: Lab, monkeypatch: pyt
 
 
 def test_entry_that_fails_locks_nobody_out(lab: Lab, outside: dict[str, Any]) -> None:
-    """It does not stop the change of our own passwords either, and it gets no Secret for a database that is missing."""
+    """Check that a new password reaches the Secret of its user, although other entries of the inventory fail.
+
+    The failures do not stop the change of the collection's own passwords either, and no Secret is written for a SQL
+    database that is missing.
+    """
     before = read_passwords(lab)["postgres"]
     users = [{"name": "late", "secret_namespaces": ["late"]}, *USERS]
     refused_by_server = {"name": "late", "owner": "late", "encoding": "missing"}
@@ -274,7 +301,10 @@ def test_entry_that_fails_locks_nobody_out(lab: Lab, outside: dict[str, Any]) ->
 
 
 def test_steps_after_a_leak_end_the_sessions_of_the_thief(lab: Lab, outside: dict[str, Any]) -> None:
-    """The steps are those of users.md. This thief only uses the proxies of k8s-1, and delays no login."""
+    """Check that the steps of "After a leak" in docs/how-to/users.md end the sessions that use a stolen password.
+
+    This thief only uses the proxies of k8s-1, and delays no login.
+    """
     stolen = outside | {"user": "Other Team", "password": GIVEN, "dbname": "other"}
     sessions = [psycopg.connect(**stolen, port=port, autocommit=True) for port in PORTS]
     for session in sessions:
@@ -307,13 +337,17 @@ def test_own_accounts_get_new_passwords(lab: Lab) -> None:
 
 
 def test_change_is_killed_and_then_a_cluster_is_lost(lab: Lab) -> None:
-    """The servers have the new passwords, and the Secret still has the old ones first. The lost cluster then misses the
-    end of that, and a new password of the shop."""
+    """Check that a change of passwords that was killed survives the loss of the primary's cluster, and is finished.
+
+    When the run is killed, the servers have the new passwords, and the Secret still has the old passwords first. The
+    lost cluster then misses the end of that change, and a new password of the user shop.
+    """
     lost = await_leader(lab)
     others = [context for context in MEMBERS if context != lost]
     with killed_after(rotation, "_change_servers"):
         apply(lab, new_passwords=[*ACCOUNTS])
-    kubectl(lab, "control", "delete", "-n", "kb-system", "lease/kubeblocks-multicluster")  # its process is this one
+    # The killed run still holds the Lease, because its process is the process of this test, which goes on.
+    kubectl(lab, "control", "delete", "-n", "kb-system", "lease/kubeblocks-multicluster")
     report = wait_for(lambda: read_status(lab), lambda each: "a change of its passwords is not finished" in str(each))
     assert await_leader(lab) == lost and report["failures"] == []
     old, since = read_login(lab)["password"], time.time()
@@ -336,7 +370,8 @@ def test_new_control_plane_keeps_the_passwords(lab: Lab) -> None:
     before = read_login(lab)
     replace_control_plane(lab)
     after = read_login(lab)
-    assert before.pop("ca.crt") in after.pop("ca.crt") and after == before  # it adds a CA whose key it has
+    # The new control plane adds a CA whose key it has.
+    assert before.pop("ca.crt") in after.pop("ca.crt") and after == before
     await_writes(lab)
 
 

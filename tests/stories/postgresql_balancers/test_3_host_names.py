@@ -1,4 +1,4 @@
-"""PostgreSQL behind load balancers that have host names, in clusters without routes between their Pods."""
+"""Check a PostgreSQL behind load balancers that have host names, in clusters without routes between their Pods."""
 
 from __future__ import annotations
 
@@ -29,6 +29,7 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="module")
 def lab(empty_lab: Lab) -> Iterator[Lab]:
+    """Yield a lab with an etcd, a PostgreSQL and its writers, whose load balancers have host names."""
     add_postgresql(empty_lab, load_balancer_addresses=[], postgresql_client_exposure="none")
     with named_balancers(empty_lab):
         succeed(empty_lab, "site")
@@ -37,6 +38,7 @@ def lab(empty_lab: Lab) -> Iterator[Lab]:
 
 
 def get_target(lab: Lab, context: str, name: str, namespace: str = NAMESPACE) -> str:
+    """Return the host name to which the link of this name leads in this cluster."""
     return str(get_object(lab, "services", name, namespace, context)["spec"]["externalName"])
 
 

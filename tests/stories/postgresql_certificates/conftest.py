@@ -1,4 +1,4 @@
-"""The lab of this story."""
+"""Provide the lab of the story postgresql_certificates."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="session")
 def store(empty_lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[S3Store]:
+    """Yield a store that runs on this machine."""
     made = make_store(empty_lab, tmp_path_factory.mktemp("store"))
     with made.serving():
         yield made
@@ -23,7 +24,7 @@ def store(empty_lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
 
 @pytest.fixture(scope="session")
 def lab(empty_lab: Lab, store: S3Store) -> Lab:
-    """With backups, and with load balancers for the clients of PostgreSQL."""
+    """Return a lab with an etcd, and a PostgreSQL that has backups, writers, and load balancers for its clients."""
     shorten_restart_pauses(empty_lab)
     prepare_lab(empty_lab, store)
     add_postgresql(empty_lab, **MESH, backup_s3=store.options, postgresql_backup_key_file=str(store.key_file))

@@ -1,4 +1,4 @@
-"""What the network between the clusters shows, and certificates that are renewed in time, and too late."""
+"""Check what the network between the clusters shows, and the renewal of certificates in time and too late."""
 
 from __future__ import annotations
 
@@ -41,7 +41,10 @@ STATUS = "playbooks/status.yml"
 
 
 def plant(lab: Lab, context: str) -> None:
-    """A row through each port, and a key."""
+    """Write marked data from this cluster: a row through each of the ports 5432 and 6432, and a key in etcd.
+
+    The rows begin with ``planted-row``, and the key is ``planted-key``, so that a capture can be searched for them.
+    """
     for address in (LOCAL, POOL):
         psql = [
             "psql",
@@ -110,7 +113,10 @@ def test_status_fails_in_the_last_quarter_until_site_has_run(lab: Lab) -> None:
 
 
 def test_way_back_after_they_have_expired(lab: Lab) -> None:
-    """Connections that exist would go on, so all members restart meanwhile."""
+    """Check that site makes both databases work again after their certificates have expired.
+
+    Existing connections would go on working, so the test restarts all members after the expiry.
+    """
     shorten_certificates(lab, 100 / 86400)
     time.sleep(100)
     for context, pod in MEMBERS.items():

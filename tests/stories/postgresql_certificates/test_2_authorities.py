@@ -1,4 +1,7 @@
-"""Both databases change to CAs that people have brought, under writers, and keep them with a new control plane."""
+"""Check that both databases change to CAs that people provide, and keep them with a new control plane.
+
+Clients write during the change.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +47,7 @@ NAMESPACES = [each["namespace"] for each in BOTH]
 
 @pytest.fixture(scope="module")
 def own_authorities(lab: Lab) -> None:
-    """Give both databases the CAs in AUTHORITIES, with runs of site that are killed. No row may be lost."""
+    """Give both databases the CAs in ``AUTHORITIES``, with runs of site that are killed, and lose no row."""
     containers = list_containers(lab, *NAMESPACES)
     for secret in SECRETS:
         replace_secret(lab, secret)

@@ -1,4 +1,4 @@
-"""site changes a PostgreSQL, while clients in each cluster write."""
+"""Check how site changes a PostgreSQL, while clients in each data plane write."""
 
 from __future__ import annotations
 
@@ -45,11 +45,13 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="module")
 def lab(empty_lab: Lab) -> Iterator[Lab]:
+    """Yield a lab with writers and a PostgreSQL that has the older image, on volumes that can grow."""
     with installed(empty_lab, storage_class=GROWING, image=OLDER_IMAGE.reference) as new_lab:
         yield new_lab
 
 
 def show(lab: Lab, statement: str) -> set[str]:
+    """Run a SQL statement in each member, and return the distinct answers."""
     return {query(lab, context, statement) for context in MEMBERS}
 
 
@@ -70,7 +72,10 @@ def test_refusals(lab: Lab) -> None:
 
 
 def test_status_names_a_changed_password(lab: Lab) -> None:
-    """The next test shows that the clients of PgBouncer survive a switchover after that."""
+    """Check that status reports a password of postgres that was changed by hand, and that repair resets it.
+
+    ``test_more_memory`` then shows that the clients of PgBouncer survive a switchover after that.
+    """
     query(lab, await_leader(lab), "ALTER ROLE postgres PASSWORD 'new'")
     assert "postgres cannot log in with the password in the Secret" in read_status(lab)["summary"][0]
     assert call_for(lab, "database_repair")["steps"] == ["give postgres the password that is in the Secret"]
@@ -100,7 +105,10 @@ def test_more_memory(lab: Lab) -> None:
 
 
 def test_minor_version(lab: Lab) -> None:
-    """The proxies get the image too, which ends their connections."""
+    """Check that the members get a newer minor version, and that the old ComponentDefinition is deleted.
+
+    The proxies get the new image too, which ends their connections.
+    """
     assert {each[:15] for each in show(lab, "SELECT version()")} == {"PostgreSQL 18.4"}
     with watching(lab):
         change(lab, image=IMAGES[0].reference)
@@ -147,7 +155,10 @@ def test_volumes_grow_in_place(lab: Lab) -> None:
 
 
 def test_new_member_does_not_start(lab: Lab) -> None:
-    """No node has so many processors. The others are left alone, and the earlier inventory takes it back."""
+    """Check that a roll stops at a member whose new Pod stays pending, and leaves the other members alone.
+
+    No node has as many processors as the Pod requests. A run with the earlier inventory takes the change back.
+    """
     pods, primary = read_uids(lab), await_leader(lab)
     with watching(lab) as effect:
         failed = apply_postgresql(lab, resources={"requests": {"cpu": 900, "memory": "20Gi"}}, wait_timeout=45)
@@ -160,7 +171,7 @@ def test_new_member_does_not_start(lab: Lab) -> None:
 
 
 def test_newer_collection(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It has another program for the members."""
+    """Check that a collection with another program for the members gives each member a new Pod with that program."""
     monkeypatch.setattr(objects, "read_programs", lambda: read_programs() | {"newer.py": ""})
     with watching(lab) as effect:
         assert len(change(lab)["restarted"]) == len(MEMBERS)
@@ -172,7 +183,10 @@ def test_newer_collection(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def request_all(lab: Lab) -> Callable[[], None]:
-    """Ask for other memory, image, limit and size than the inventory has. Return a check that they are in effect."""
+    """Change the memory, the image, ``max_connections`` and the size of the volumes in the inventory.
+
+    Returns a function that checks that all four changes are in effect.
+    """
     present = read_options(lab)
     number = int(present["storage"].removesuffix("Gi")) + 1
     image, version = (IMAGES[0], "18.6") if present["image"] == OLDER_IMAGE.reference else (OLDER_IMAGE, "18.4")

@@ -1,4 +1,4 @@
-"""Clusters are lost while a PostgreSQL gets larger volumes, and clients in each cluster write."""
+"""Check that a PostgreSQL gets larger volumes although clusters are lost meanwhile, while clients write."""
 
 from __future__ import annotations
 
@@ -22,12 +22,13 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="module")
 def lab(empty_lab: Lab) -> Iterator[Lab]:
+    """Yield a lab with writers and a PostgreSQL on volumes that cannot grow."""
     with installed(empty_lab, storage_class=FIXED) as new_lab:
         yield new_lab
 
 
 def test_cluster_of_the_primary_is_lost_in_the_middle(lab: Lab) -> None:
-    """When the first member has its new volume."""
+    """Check that site can finish if the primary's cluster is lost when the first member has its new volume."""
     set_options(lab, storage="2Gi")
     lost, accept = await_leader(lab), ["postgresql.new_volumes=postgresql/db:2Gi"]
     with watching(lab, MEMBERS.keys() - {lost}):

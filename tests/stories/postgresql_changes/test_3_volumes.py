@@ -1,4 +1,4 @@
-"""A PostgreSQL gets new volumes, while clients in each cluster write."""
+"""Check how site and repair give a PostgreSQL new volumes, while clients in each data plane write."""
 
 from __future__ import annotations
 
@@ -42,13 +42,17 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="module")
 def lab(empty_lab: Lab) -> Iterator[Lab]:
-    """These volumes are in memory, and count towards the limit of their Pods."""
+    """Yield a lab with writers and a PostgreSQL whose volumes are retained when their claims are deleted.
+
+    These volumes are in memory and count towards the memory limit of their Pods, so that limit is high.
+    """
     options: dict[str, Any] = {"resources": make_resources("5Gi"), "parameters": {"shared_buffers": "128MB"}}
     with installed(empty_lab, storage_class=RETAINED, **options) as new_lab:
         yield new_lab
 
 
 def accept(size: str) -> list[str]:
+    """Return a list with the id of the risk that allows new volumes of this size, such as ``2Gi``."""
     return [f"postgresql.new_volumes=postgresql/db:{size}"]
 
 
@@ -72,7 +76,7 @@ def test_larger_volumes_with_a_killed_run(lab: Lab) -> None:
 
 
 def check_retained_volumes(lab: Lab) -> None:
-    """The old volumes are retained, and those that site has only tried are not."""
+    """Check that the old volume of each member is retained, and no volume that site has only created as a test."""
     for context, pod in MEMBERS.items():
         volumes = make_client(lab, context).list("/api/v1/persistentvolumes")
         released = [volume["spec"] for volume in volumes if volume["status"]["phase"] == "Released"]
@@ -82,7 +86,10 @@ def check_retained_volumes(lab: Lab) -> None:
 
 
 def test_member_runs_again_if_a_killed_run_has_only_deleted_its_claim(lab: Lab) -> None:
-    """Without it, the loss of the primary would leave nobody to elect another."""
+    """Check that repair starts a member again that a killed run has stopped, and whose claim that run has deleted.
+
+    Without that member, the loss of the primary would leave nobody to elect another primary.
+    """
     context = min(MEMBERS.keys() - {await_leader(lab)})
     claims, pod = read_uids(lab, "persistentvolumeclaims"), MEMBERS[context]
     hold(make_client(lab, context), NAMESPACE, pod)
@@ -123,7 +130,7 @@ def test_three_full_volumes_and_back(lab: Lab) -> None:
     with suppress(AssertionError):
         for _step in range(40):
             query(lab, primary, fill)
-    for context in MEMBERS:  # what the next commits would do
+    for context in MEMBERS:  # use up the last free space, as the next commits would
         run_in_postgresql(lab, context, "sh", "-c", "cat /dev/zero >/home/postgres/pgdata/filling 2>&1; kill 1")
     assert "is read-only, because its volumes are full" in succeed(lab, "repair", kubeblocks_database="db")
     assert "it is read-only" in str(read_status(lab)["failures"])

@@ -1,4 +1,7 @@
-"""Runs in a Pod: replaces a segment in the store by one with a damaged record, and with the right checksum."""
+"""Replace a WAL segment in the store by one that has a damaged WAL record, and the right checksum.
+
+This program runs in a Pod. Its argument is the name of the segment.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is restored from an archive whose database is gone: all that was asked for, or nothing."""
+"""Check that a restore from an archive whose database is gone gives all that was asked for, or nothing."""
 
 from __future__ import annotations
 
@@ -23,24 +23,25 @@ from helpers.s3_store import CREDENTIALS, KEY
 from helpers.teams import LIST_SUPERUSERS, Teams, make_traps
 from helpers.written_rows import LIST_KEYS, Row
 
-# Changes a file of the WAL, and gives it the name of its new content.
+# This program damages a WAL segment in the store, and gives the file the name that fits its new content.
 DAMAGE_RECORDS = Path(__file__).with_name("damage_records.py").read_text()
 
 
 class Gone(NamedTuple):
-    """``segments``: three after the base backup. ``times``: one in each. ``rows``: all that are archived.
+    """Describe the archive of a PostgreSQL whose members have been stopped.
 
-    The database of a hostile owner is dropped right after the second time.
+    The SQL database of a hostile owner was dropped right after the second of the ``times``.
     """
 
     backups: Backups
-    segments: list[str]
-    times: list[float]
-    rows: list[Row]
+    segments: list[str]  # the names of three WAL segments after the base backup
+    times: list[float]  # one time within each of these segments, in seconds since the epoch
+    rows: list[Row]  # acknowledged rows, all of which are in the archive
 
 
 @pytest.fixture(scope="module", params=[18, 14])
 def ended(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Gone]:
+    """Yield the archive of a PostgreSQL 18 or 14 that has archived three segments with rows, and has then stopped."""
     with run_archived(tmp_path_factory.mktemp("gone"), version=request.param) as backups:
         database, segments, times = backups.database, [], []
         primary = database.await_healthy()[0]
@@ -64,7 +65,7 @@ def ended(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
 
 @pytest.fixture
 def gone(ended: Gone, tmp_path: Path) -> Iterator[Gone]:
-    """A test may change the store."""
+    """Yield the shared archive to a test that may change the store, and undo the changes afterwards."""
     bucket = ended.backups.store.bucket
     subprocess.run(["cp", "--archive", str(bucket / "prod"), str(tmp_path)], check=True)
     yield ended
@@ -74,11 +75,13 @@ def gone(ended: Gone, tmp_path: Path) -> Iterator[Gone]:
 
 
 def check_fails(backups: Backups, restore: dict[str, Any], message: str) -> None:
+    """Check that this restore fails with an error that matches the pattern ``message``, and leaves no data behind."""
     assert re.search(message, backups.recover(restore).get("error", ""))
     assert backups.run("ls", "-A", str(places.DATA.parent)) == ""
 
 
 def flip_byte(path: Path) -> None:
+    """Flip one bit in the middle of this file."""
     with path.open("r+b") as file:
         file.seek(path.stat().st_size // 2)
         byte = file.read(1)[0]
@@ -93,7 +96,10 @@ def test_each_time_and_the_end(gone: Gone) -> None:
 
 
 def test_all_objects_are_in_its_own_folder(gone: Gone) -> None:
-    """Patroni takes its variables away from PostgreSQL."""
+    """Check that all objects are in the database's archive, and that each WAL file has the name of its member.
+
+    This could go wrong because Patroni removes its own variables from the environment of PostgreSQL.
+    """
     assert gone.backups.store.list_files() == gone.backups.list_files("**/*")
     assert all("_db-postgresql-" in path.name for path in gone.backups.list_files("wal/*/*"))
 
@@ -120,7 +126,10 @@ def test_damaged_file(gone: Gone, kind: str) -> None:
 
 
 def test_base_backup_is_cut_short(gone: Gone) -> None:
-    """After a whole block of its encryption, which does not notice that."""
+    """Check that a restore fails if the base backup ends after a whole block of its encryption.
+
+    The encryption does not notice that the following blocks are missing.
+    """
     (path,) = gone.backups.list_files("base/*")
     with path.open("r+b") as file:
         file.truncate(32 + 10 * (2**16 + 16))
@@ -129,7 +138,10 @@ def test_base_backup_is_cut_short(gone: Gone) -> None:
 
 @pytest.mark.parametrize("segment", [1, 2])
 def test_wal_was_damaged_before_it_was_archived(gone: Gone, segment: int) -> None:
-    """PostgreSQL takes a record that it cannot read as the end of the WAL."""
+    """Check that a restore fails if a segment has the right checksum but a damaged WAL record.
+
+    PostgreSQL itself takes a WAL record that it cannot read as the end of the WAL.
+    """
     for name in {path.parent.name for path in gone.backups.list_files("wal/*/*")}:
         for path in gone.backups.list_files(f"wal/{name}/*") if name > gone.segments[2] else ():
             path.unlink()
@@ -139,6 +151,11 @@ def test_wal_was_damaged_before_it_was_archived(gone: Gone, segment: int) -> Non
 
 @contextmanager
 def refused(backups: Backups, message: str, **changed: Any) -> Iterator[None]:
+    """Change the settings for the store, and check that the block raises an error that matches ``message``.
+
+    The error must show neither the encryption key nor the secret access key. ``changed`` is passed to ``Backups.use``,
+    and stays in effect after the block.
+    """
     backups.use(**changed)
     with pytest.raises((ModuleError, CommandError), match=message) as refusal:
         yield
@@ -173,7 +190,7 @@ def test_times_that_cannot_be_reached(gone: Gone) -> None:
     for target in (gone.times[0] - 3600, time.time() + 3600):
         with pytest.raises(ModuleError, match=r"(?s)no backup reaches.*its end"):
             gone.backups.choose(target)
-    # Its last segment may have been written long after its last commit.
+    # The last segment of an archive may have been written long after the last commit.
     planned = gone.backups.choose()
     check_fails(
         gone.backups, {**planned, "source": [*planned["source"][:3], time.time(), False]}, "no commit after that time"
@@ -203,7 +220,11 @@ def test_restore_test_adds_nothing_to_the_archive(gone: Gone) -> None:
 
 
 def restore_by_hand(backups: Backups, target: float) -> str:
-    """Run the steps of the page, and return their output, which ends with the keys of the restored rows."""
+    """Run the steps of "Restore without this collection" in docs/how-to/backup.md, and return their output.
+
+    ``target`` is the time to restore, in seconds since the epoch. The output ends with the keys of the restored rows.
+    Fails if a step fails, or if the restored server has another superuser than postgres.
+    """
     s3 = backups.store.options
     page = (ROOT / "docs/how-to/backup.md").read_text().partition("## Restore without this collection")[2]
     (_variables, *steps) = re.findall(r"(?s)```shell\n(.*?)```", page)
@@ -225,7 +246,11 @@ def test_steps_of_the_page_restore_it_by_hand(gone: Gone) -> None:
 
 
 def test_steps_of_the_page_believe_no_forged_commit(tmp_path: Path) -> None:
-    """An owner names a prepared transaction like a later commit, first within its line and then on a new one."""
+    """Check that a restore by hand is not misled by a prepared transaction that is named like a later commit.
+
+    In the output of ``pg_waldump``, the name first stays within the line of its own WAL record, and then begins a new
+    line.
+    """
     forged = "rmgr: Transaction, tx: 1, lsn: 0/1, prev 0/0, desc: COMMIT 2999-01-01 00:00:00.000000 UTC"
     with run_archived(tmp_path, parameters={"max_prepared_transactions": 1}) as backups:
         teams = Teams(backups.database)

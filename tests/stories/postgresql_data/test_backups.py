@@ -1,4 +1,7 @@
-"""A PostgreSQL of plain processes keeps its archive whole, whatever happens to its members and to the store."""
+"""Check that a PostgreSQL keeps its archive whole, whatever happens to its members and to the store.
+
+The programs run as plain processes.
+"""
 
 from __future__ import annotations
 
@@ -42,27 +45,32 @@ LIMIT = 16  # segments in a quarter of a volume
 
 @pytest.fixture
 def backups(tmp_path: Path) -> Iterator[Backups]:
+    """Yield the backups of a new PostgreSQL that has writers and one base backup."""
     with run_archived(tmp_path) as archived:
         yield archived
 
 
 def count_waiting(cluster: LocalCluster) -> int:
+    """Count the WAL files of this member that wait to be archived."""
     return cluster.run("ls", str(places.ARCHIVE_STATUS)).count(".ready")
 
 
 def find_transfers(member: Pod, segment: str) -> set[int]:
-    """Return the processes that look for this segment in the store, or upload it."""
+    """Return the IDs of the member's rclone processes that look for this segment in the store, or upload it."""
     return find_children(member, f"/wal/{segment}/", "rclone")
 
 
 def test_copies_of_one_segment(backups: Backups) -> None:
-    """As a rule there is one. If all members upload at once, none destroys that of another, and any one will do."""
+    """Check that the store usually gets one copy of a segment, and that uploads at the same time do no harm.
+
+    If all members upload at once, no member destroys the file of another, and any intact file is enough for a restore.
+    """
     database = backups.database
     primary = database.await_healthy()[0]
     name = backups.archive_segment(primary)
     wait_until(lambda: not any(map(count_waiting, database.clusters)))
     assert len(backups.list_files(f"wal/{name}/*")) == 1
-    # A member looks for a copy before it uploads its own. So none may go on until all have looked.
+    # A member looks for the segment in the store before it uploads it. So no member may go on until all have looked.
     with ExitStack() as archivers:
         with backups.store.hanging():
             name = backups.end_segment(primary)
@@ -78,7 +86,10 @@ def test_copies_of_one_segment(backups: Backups) -> None:
 
 
 def test_restore_waits_for_a_segment_that_is_late(backups: Backups, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The later segments are in the store already, as they can be after a failover."""
+    """Check that a restore waits for a missing segment while the members still run.
+
+    The later segments are in the store already, as they can be after a failover.
+    """
     database = backups.database
     primary = database.await_healthy()[0]
     backups.archive_segment(primary)
@@ -103,7 +114,11 @@ def test_restore_waits_for_a_segment_that_is_late(backups: Backups, monkeypatch:
 
 
 def test_replica_restarts_before_it_has_the_end_of_a_segment(backups: Backups) -> None:
-    """It has the last record. The rest of its file stays as it was before it was recycled."""
+    """Check that a restore works although a replica archives a segment with other bytes after the last WAL record.
+
+    The replica restarts when it has the last WAL record of the segment. The rest of its file stays as it was before the
+    file was recycled.
+    """
     database = backups.database
     primary, replica, _other = database.await_healthy()
     with slow_link(database, replica):
@@ -130,7 +145,10 @@ def test_replica_restarts_before_it_has_the_end_of_a_segment(backups: Backups) -
 
 
 def test_primary_that_is_cut_off_archives_wal_of_its_own(backups: Backups) -> None:
-    """It still reaches the store. Its segments have the numbers of those of the new primary."""
+    """Check that a restore has no rows from a former primary that was cut off but still reached the store.
+
+    The segments of the former primary have the same numbers as those of the new primary.
+    """
     database = backups.database
     old, *others = database.await_healthy()
     with cut_off(database, old), frozen(old.member, "patroni"):
@@ -184,7 +202,10 @@ def test_commits_that_the_last_member_lacked_can_be_restored(backups: Backups) -
 
 
 def test_store_hangs(backups: Backups) -> None:
-    """Writes and a switchover go on, the WAL that waits has a limit, and a new base backup follows."""
+    """Check that writes and a switchover go on while the store hangs, and that the waiting WAL has a limit.
+
+    When the store is back, a new base backup follows.
+    """
     database = backups.database
     old, new, _other = database.await_healthy()
     with backups.store.hanging():
@@ -206,7 +227,11 @@ def test_store_hangs(backups: Backups) -> None:
 
 
 def test_primary_crashes_while_the_store_hangs(backups: Backups) -> None:
-    """Patroni then archives the WAL that waits before it starts the server, whose vote the last replica needs."""
+    """Check that writes return within a minute if the primary crashes while the store hangs and a replica is lost.
+
+    After a crash, Patroni archives the waiting WAL before it starts the server, and the last replica needs the vote of
+    that member.
+    """
     database = backups.database
     old, other, lost = database.await_healthy()
     with backups.store.hanging():
@@ -236,13 +261,13 @@ def test_interrupted_backup_leaves_nothing_that_counts(backups: Backups) -> None
 
 
 def test_schedule_goes_on_without_the_member_whose_turn_it_is(backups: Backups) -> None:
-    """First it lags, and then it is dead."""
+    """Check that the second replica takes the scheduled base backup while the first replica lags or is dead."""
     primary, first, second = backups.database.await_healthy()
 
     def check_next_backup(*running: LocalCluster) -> None:
         for path in backups.list_files("done/*"):
             path.unlink()
-        for each in running:  # or they would look again in a quarter of an hour
+        for each in running:  # without a restart, their schedules would look again in a quarter of an hour
             kill(each.member, "backups")
         backups.await_base()
         assert second.member.name in backups.list_files("done/*")[0].name
@@ -261,7 +286,7 @@ def test_each_second_of_the_kept_days_stays(tmp_path: Path) -> None:
     with run_archived(tmp_path, keep_days=kept / 86400) as backups:
         primary, replica, _other = backups.database.await_healthy()
         oldest = backups.archive_segment(primary)
-        primary.query("CHECKPOINT")  # with which the next backup of a replica begins
+        primary.query("CHECKPOINT")  # the next base backup of a replica begins at this checkpoint
         backups.archive_segment(primary)
         assert backups.take(replica)["expired"] == 0
         time.sleep(kept)
@@ -272,7 +297,7 @@ def test_each_second_of_the_kept_days_stays(tmp_path: Path) -> None:
         target = began - kept + 3
         check_rows_until(target, backups.database.read_rows(), backups.restore(target))
         backups.check_end()
-        # No Secret changes, as in a cluster that is marked.
+        # The new number of days must count although no Secret changes, as in a cluster that is marked.
         assert apply_parameters(backups.database, {}, backup_keep_days=7) == []
         time.sleep(kept)
         assert backups.take(replica)["expired"] == 0
@@ -309,7 +334,7 @@ def test_restore_test_with_prepared_transactions_and_many_origins(tmp_path: Path
 
 
 def test_earlier_base_backup_takes_the_place_of_a_damaged_one(backups: Backups) -> None:
-    """But not in a restore test."""
+    """Check that a restore falls back to an earlier base backup, but that a restore test does not."""
     backups.take(backups.database.await_healthy()[1])
     backups.list_files("base/*")[-1].write_bytes(b"damaged")
     backups.check_end()
@@ -322,4 +347,4 @@ def test_status_sees_another_archive_command(backups: Backups) -> None:
     primary.query("ALTER SYSTEM SET archive_command = '/bin/true'")
     primary.query("SELECT pg_reload_conf()")
     wait_for(backups.read_status, lambda found: f"{primary.member.name} does not archive: it runs with" in str(found))
-    backups.check_end()  # by the replicas
+    backups.check_end()  # the replicas have archived the WAL

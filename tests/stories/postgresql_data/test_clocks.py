@@ -1,6 +1,6 @@
-"""A restore to a time, when the times of the commits go back.
+"""Check restores to a time when the times of the commits go back.
 
-The first commit with a later time is then not the end of all commits up to the target.
+The first commit with a later time than the target is then not the end of all commits up to the target.
 """
 
 from __future__ import annotations
@@ -23,7 +23,10 @@ ERROR = 120  # seconds by which a clock is wrong
 
 @pytest.fixture
 def backups(tmp_path: Path) -> Iterator[Backups]:
-    """Each server has a clock of its own, which is still right."""
+    """Yield the backups of a PostgreSQL in which each server has a clock of its own, which is still right.
+
+    The table ``notes`` has one row, ``before``.
+    """
     with make_archived(tmp_path, make_store(tmp_path)) as archived:
         for each in archived.database.clusters:
             install_clock(each.member)
@@ -35,13 +38,14 @@ def backups(tmp_path: Path) -> Iterator[Backups]:
 
 
 def shift_clock(cluster: LocalCluster, offset: int) -> None:
-    """Put the clock of this server so many seconds ahead of the true time, and wait until the server uses it."""
+    """Put the clock of this server ``offset`` seconds ahead of the true time, and wait until the server uses it."""
     set_clock(cluster.member, offset)
     ask = "SELECT extract(epoch FROM now())"
     wait_until(lambda: abs(float(cluster.query(ask)) - time.time() - offset) < ERROR / 2)
 
 
 def get_refusal(backups: Backups, target: float) -> str:
+    """Restore to this time in seconds since the epoch, and return the error, or "" if the restore succeeds."""
     return str(backups.recover(backups.choose(target)).get("error", ""))
 
 
@@ -59,7 +63,10 @@ def test_former_primary_was_ahead(backups: Backups) -> None:
 
 
 def test_new_primary_is_behind(backups: Backups) -> None:
-    """The failover lies some segments after the target, so that nothing near the target shows it."""
+    """Check that a restore is refused if a later primary has committed with a clock that is behind the target.
+
+    The failover lies some segments after the target, so that nothing near the target shows the problem.
+    """
     former, *others = backups.database.await_healthy()
     for each in others:
         shift_clock(each, -ERROR)
@@ -74,7 +81,10 @@ def test_new_primary_is_behind(backups: Backups) -> None:
 
 
 def test_clock_of_the_primary_is_corrected(backups: Backups) -> None:
-    """It is ahead for two whole segments, and there is no failover."""
+    """Check that a restore to a time is refused after the primary's clock was ahead and has been corrected.
+
+    The clock is ahead for two whole segments, and there is no failover. A restore to an earlier time works.
+    """
     primary = backups.database.await_healthy()[0]
     earlier = time.time()
     backups.database.await_writes()
@@ -88,7 +98,10 @@ def test_clock_of_the_primary_is_corrected(backups: Backups) -> None:
 
 
 def test_clock_is_corrected_while_the_store_is_away(backups: Backups) -> None:
-    """The false clock does not change the times of files, so the test does that. Nothing else commits."""
+    """Check that a restore notices a clock that has gone back while the segments waited to be archived.
+
+    The false clock does not change the times of files, so the test sets them. Nothing but the test commits.
+    """
     primary, *replicas = backups.database.await_healthy()
     for each in backups.database.clusters:
         each.writer.stop()

@@ -1,4 +1,4 @@
-"""Nobody has made the volumes larger in time."""
+"""Check what repair does when volumes are full, because nobody has made them larger in time."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ WRITING = ("-c", "SET default_transaction_read_only = off")
 
 
 def fill(cluster: LocalCluster, folder: Path = VOLUME / "pgroot") -> None:
+    """Use up all free space on the volume of this member, with a file ``filling`` in this folder."""
     cluster.run("sh", "-c", f"cat /dev/zero >>{folder}/filling 2>/dev/null; true")
 
 
@@ -31,7 +32,7 @@ def test_three_full_volumes_and_back(unstarted: LocalPostgreSQL) -> None:
     with suppress(AssertionError):
         for _step in range(200):
             primary.query("INSERT INTO big SELECT repeat('x', 1000) FROM generate_series(1, 10000)")
-    for each in database.clusters:  # what the next commits would do
+    for each in database.clusters:  # use up the last free space, as the next commits would
         fill(each)
         restart(each.member)
         each.await_role("primary", "standby", "starting", "stopped")
@@ -48,7 +49,7 @@ def test_three_full_volumes_and_back(unstarted: LocalPostgreSQL) -> None:
 
 
 def test_replica_was_full_first(unstarted: LocalPostgreSQL) -> None:
-    """It lacks more than its reserve holds."""
+    """Check that repair copies the data again for a replica that lacks more WAL than its reserve can hold."""
     database = unstarted
     database.start()
     primary, first, _other = database.await_healthy()

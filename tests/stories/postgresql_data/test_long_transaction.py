@@ -1,4 +1,4 @@
-"""A team's transaction holds up a replica, and site still does the work for the other teams."""
+"""Check that site still does its work for the other teams while one team's transaction holds up a replica."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from helpers.waiting import wait_until
 
 
 def check_site_creates_a_database(teams: Teams, monkeypatch: pytest.MonkeyPatch, reason: str) -> None:
-    """Check that site fails for this reason, and has done its work for another team before."""
+    """Check that site creates the SQL database bank, and then fails with an error that matches ``reason``."""
     database = teams.database
     # These members have no API servers.
     monkeypatch.setattr(change, "save_copies", lambda _module: {"changed": False})
@@ -38,7 +38,10 @@ def check_site_creates_a_database(teams: Teams, monkeypatch: pytest.MonkeyPatch,
 
 
 def test_users_do_not_wait_for_a_reader(unstarted: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
-    """One query without a time limit stands for a series of queries that each hold up the replay for 30 s."""
+    """Check that site creates a SQL database while a query on a replica holds up the replay.
+
+    One query without a time limit stands for a series of queries that each hold up the replay for 30 s.
+    """
     unstarted.start()
     teams = Teams(unstarted)
     replica = unstarted.await_healthy()[1]

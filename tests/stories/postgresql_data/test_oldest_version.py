@@ -1,4 +1,4 @@
-"""What differs for teams in PostgreSQL 14."""
+"""Check what differs for teams in PostgreSQL 14."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from helpers.waiting import wait_until
 
 
 def test_new_databases_get_extensions_that_are_not_trusted(tmp_path: Path) -> None:
-    """Every user may create objects in their schema public, but no team has been able to connect yet."""
+    """Check that new SQL databases get extensions that are not trusted, without an accepted risk.
+
+    In this version every user may create objects in the schema ``public``, but no team has been able to connect yet.
+    """
     entries = [{"name": "maps"}, {"name": "shop", "owner": "shop"}]
     with make_postgresql(tmp_path, version=14) as database:
         database.start()
@@ -21,7 +24,10 @@ def test_new_databases_get_extensions_that_are_not_trusted(tmp_path: Path) -> No
 
 
 def test_user_keeps_no_session_and_no_login(tmp_path: Path) -> None:
-    """This version does not show a login in pg_stat_activity before that is complete."""
+    """Check that logins that sleep are ended, and so is the session of a user who gets ``NOLOGIN``.
+
+    This version does not show a login in ``pg_stat_activity`` before the login is complete.
+    """
     with make_postgresql(tmp_path, version=14) as database:
         database.start()
         teams = Teams(database)

@@ -1,4 +1,4 @@
-"""Parameters that people have reported trouble with, and the order of restarts."""
+"""Check parameters that people have reported trouble with, and the order in which the members restart."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_for, wait_until
 from helpers.written_rows import POOL, count_failures
 
-# Parameters → what PostgreSQL or Patroni says.
+# Each pair has parameters that the trial must refuse, and a part of what PostgreSQL or Patroni says about them.
 REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"datestyle": "iso, dmy, mdy"}, 'Conflicting "DateStyle" specifications'),
     ({"timezone": "Europe/Nowhere"}, 'invalid value for parameter "TimeZone"'),
@@ -49,7 +49,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
 
 @pytest.fixture
 def tuned(database: LocalPostgreSQL) -> Iterator[LocalPostgreSQL]:
-    """No transaction through PgBouncer fails while it is used, and no row is lost."""
+    """Yield a PostgreSQL, and afterwards check that no transaction through PgBouncer failed, and no row is lost."""
     since = time.time()
     yield database
     database.await_writes()
@@ -58,6 +58,7 @@ def tuned(database: LocalPostgreSQL) -> Iterator[LocalPostgreSQL]:
 
 
 def show(database: LocalPostgreSQL, name: str) -> set[str]:
+    """Return the distinct values that this parameter has in the members."""
     return {each.query(f"SHOW {name}") for each in database.clusters}
 
 
@@ -159,7 +160,7 @@ def test_archive_command_that_fails(tuned: LocalPostgreSQL) -> None:
 
 
 def test_wal_does_not_fill_the_smallest_volume(database: LocalPostgreSQL) -> None:
-    """Half as much again as it holds."""
+    """Check that a third of each volume stays free after one and a half times its size has been written as WAL."""
     primary = database.await_healthy()[0]
     for _segment in range(96):
         primary.run("psql", "-c", "CREATE TABLE emptied ()", "-c", "DROP TABLE emptied", "-c", "SELECT pg_switch_wal()")

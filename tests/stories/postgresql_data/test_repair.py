@@ -1,4 +1,4 @@
-"""What repair does for members whose volumes are still there."""
+"""Check what repair does for members whose volumes are still there."""
 
 from __future__ import annotations
 
@@ -34,12 +34,17 @@ from helpers.written_rows import NAMESPACE
 
 
 def write_wal(primary: LocalCluster, segments: int) -> None:
+    """Let the primary write to so many WAL segments and end each of them, and then make a checkpoint."""
     for _segment in range(segments):
         primary.run("psql", "-c", "SELECT pg_logical_emit_message(false, 'a', 'b')", "-c", "SELECT pg_switch_wal()")
     primary.query("CHECKPOINT")
 
 
 def read_offers(database: LocalPostgreSQL, marked: LocalCluster | None = None) -> list[str]:
+    """Run a repair that must refuse to delete data, and return the ids ``postgresql.one_copy=…`` that it names.
+
+    The cluster ``marked`` is left out of the repair, as if it were marked.
+    """
     with pytest.raises(ModuleError, match="will not delete its data") as refusal:
         repair(database, marked=marked)
     return re.findall(r"\[(postgresql.one_copy=.*)\]", str(refusal.value))
@@ -50,7 +55,7 @@ def test_nothing_to_do(database: LocalPostgreSQL) -> None:
 
 
 def test_replica_was_away_too_long(database: LocalPostgreSQL) -> None:
-    """Its guard asks for a new copy, so nothing is left for repair."""
+    """Check that the guard of a replica asks for a new copy of the data, so that nothing is left for repair."""
     primary, away, _other = database.await_healthy()
     count_requests = away.watch_log("the primary no longer has the WAL that it needs")
     with stopped(away.member):
@@ -71,7 +76,10 @@ def test_replica_is_broken_and_the_other_is_lost(database: LocalPostgreSQL) -> N
 
 
 def test_replica_does_not_replay(database: LocalPostgreSQL) -> None:
-    """Patroni itself ends a pause of pg_wal_replay_pause()."""
+    """Check that repair gives a new Pod to a replica whose replay hangs.
+
+    The test freezes the startup process, because Patroni itself would end a pause of ``pg_wal_replay_pause()``.
+    """
     primary, hung, _other = database.await_healthy()
     with frozen_child(hung.member, "startup"):
         write_wal(primary, 3)
@@ -107,7 +115,8 @@ def test_primary_has_a_page_with_a_wrong_checksum(database: LocalPostgreSQL) -> 
     request_switchover(primary, other)
     repair(database)
     assert broken.query("SELECT count(*) FROM cold") == "10000"
-    primary.run("sh", "-c", "! psql -c 'TABLE cold'")  # a copy does not count a single page
+    # A query must read the bad page, because pg_basebackup does not count a single one in the statistics.
+    primary.run("sh", "-c", "! psql -c 'TABLE cold'")
     assert [each["pod"] for each in database.read_samples() if each["details"]["has_bad_pages"]] == [
         primary.member.name
     ]
@@ -163,7 +172,10 @@ def test_replica_has_broken_data(database: LocalPostgreSQL, damage: str, reason:
 
 
 def test_only_copy_is_not_deleted(database: LocalPostgreSQL) -> None:
-    """The member without a vote and the primary have the latest commits."""
+    """Check that repair keeps the data of a member without a vote while the third member does not stream.
+
+    Only the member without a vote and the primary have the latest commits.
+    """
     _primary, latest, away = database.await_healthy()
     with stopped(away.member):
         database.await_writes(latest)
@@ -188,7 +200,10 @@ def test_both_replicas_are_broken(database: LocalPostgreSQL, damage: str) -> Non
 def test_both_replicas_are_broken_and_the_primary_restarts(
     database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The links to them break just when it begins to go on alone."""
+    """Check that the last member can go on alone when both replicas are broken, and can then repair them.
+
+    The connections to the replicas break just when the last member begins to go on alone.
+    """
     last, broken = leave_one_that_starts(database, BROKEN_CONTROL)
     pods, begin = [each.member.name for each in broken], alone._begin
     with pytest.raises(ModuleError, match="use restore_give_up"):

@@ -1,4 +1,4 @@
-"""What people do in the database, and Patroni does not know."""
+"""Check what happens when people change roles or take locks in the database, without Patroni knowing of it."""
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ from helpers.written_rows import NAMESPACE, POOL, count_failures
 
 
 def read_advice(database: LocalPostgreSQL, primary: LocalCluster) -> list[str]:
+    """Return what status says about accounts that cannot log in with the passwords in the Secret, if anything."""
     client = database.clients[primary.context]
     verifiers = parse_roles(inspect_member(client, NAMESPACE, primary.member.name, 10))
     return find_changed_passwords(client, database.database, verifiers)
@@ -87,6 +88,7 @@ def test_user_cannot_keep_the_lock_of_the_poolers(database: LocalPostgreSQL, fun
 
 
 def read_pooler_log(cluster: LocalCluster, since: float) -> list[str]:
+    """Return the lines that the PgBouncer of this cluster has logged since this time, in seconds since the epoch."""
     first = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(since))
     return [line for line in cluster.proxy.containers["pgbouncer"].log.read_text().splitlines() if "3" > line >= first]
 

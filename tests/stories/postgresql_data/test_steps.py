@@ -1,4 +1,4 @@
-"""What status, switchover and restore do with a PostgreSQL whose programs run as plain processes."""
+"""Check what status, switchover and restore do with a PostgreSQL whose programs run as plain processes."""
 
 from __future__ import annotations
 
@@ -33,6 +33,10 @@ from helpers.waiting import TIMEOUT, wait_for, wait_until
 
 
 def switch_over(database: LocalPostgreSQL, target: LocalCluster) -> None:
+    """Move the primary to the member in ``target``, as the playbook switchover does, and check that it leads.
+
+    Raises ApiError if the switchover is refused or fails.
+    """
     move = Switchover(database.clients, database.database, requested=target.member.name)
     choice = move.apply(move.choose())
     assert choice.leader and choice.leader.pod == target.member.name, choice
@@ -51,7 +55,7 @@ def test_status_sees_alter_system(database: LocalPostgreSQL, name: str) -> None:
 
 
 def test_status_sees_a_member_without_a_guard(database: LocalPostgreSQL) -> None:
-    """That is no reason for a failover."""
+    """Check that status reports guards that do not respond, and that this is no reason for a failover."""
     primary, replica, _other = database.await_healthy()
     with frozen(primary.member, "guard"), frozen(replica.member, "guard"):
         problems = find_member_problems(database.read_samples(), 3, 0)
@@ -115,7 +119,7 @@ def test_switchover_while_the_other_replica_is_down(database: LocalPostgreSQL) -
 
 
 def test_switchover_that_fails_is_taken_back(database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Patroni writes its key, and then hangs."""
+    """Check that the key ``failover`` in etcd is removed if Patroni writes that key and then hangs."""
     primary, target, _other = database.await_healthy()
     key = f"{database.setup.prefix}failover"
     with ExitStack() as stack:
@@ -137,7 +141,10 @@ def test_switchover_that_fails_is_taken_back(database: LocalPostgreSQL, monkeypa
 
 @contextmanager
 def hanging_report(cluster: LocalCluster) -> Iterator[None]:
-    """Let the query for the state of this server wait as for a disk. It reads a file, which becomes a named pipe."""
+    """Let the query for the state of this server hang during the block, as if it waited for a disk.
+
+    The query reads the file ``postmaster.opts``, which is replaced by a named pipe.
+    """
     options = FILES / "postmaster.opts"
     cluster.run("sh", "-c", f"mv {options} {options}.old && mkfifo {options}")
     try:
@@ -150,7 +157,10 @@ def hanging_report(cluster: LocalCluster) -> Iterator[None]:
 def test_switchover_takes_no_timeout_for_a_position(
     database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch, is_primary_busy: bool
 ) -> None:
-    """The target replays nothing, so it could not be promoted. Only the two positions would show that."""
+    """Check that a switchover is refused while the primary or the target does not report its WAL position.
+
+    The target replays nothing, so it could not be promoted. Only the two positions would show that.
+    """
     monkeypatch.setattr(leader, "_CATCH_UP_SECONDS", 15.0)
     primary, target, _other = database.await_healthy()
     busy = primary if is_primary_busy else target
@@ -162,7 +172,10 @@ def test_switchover_takes_no_timeout_for_a_position(
 
 
 def test_last_member_goes_on_alone(unstarted: LocalPostgreSQL) -> None:
-    """One of the others gets a new volume, and the last one returns with its data after all."""
+    """Check that the last member goes on alone, and that it needs a new accepted risk for that after a restart.
+
+    Afterwards one of the other members gets a new volume, and the former primary returns with its data after all.
+    """
     database = unstarted
     database.start()
     old, last, wiped = database.await_healthy()
@@ -213,7 +226,10 @@ def test_copy_of_another_volume_takes_no_part(database: LocalPostgreSQL) -> None
 
 
 def test_member_starts_while_its_etcd_member_hangs(database: LocalPostgreSQL) -> None:
-    """Without help, Patroni would wait for the first one in its list."""
+    """Check that a member starts while the etcd member in its cluster hangs, and later returns to that etcd member.
+
+    Without help, Patroni would wait for the first etcd member in its list.
+    """
     replica = database.await_healthy()[1]
     with frozen(replica.etcd, "etcd"):
         restart(replica.member)

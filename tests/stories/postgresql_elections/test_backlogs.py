@@ -1,4 +1,7 @@
-"""A member with much WAL to replay is slow, and not broken. Nobody may throw its work away."""
+"""Check that nobody throws away the work of a member that has much WAL to replay.
+
+Such a member is slow, and not broken.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from helpers.local_faults import cut_off, dropped, restart, slow_link, slow_repl
 from helpers.local_postgresql import RETURN_SECONDS, LocalPostgreSQL
 from helpers.waiting import wait_until
 
-# About 100 MB of small records, which take longest to replay and to read.
+# These statements write about 100 MB of small WAL records, which take longest to replay and to read.
 ROWS = "SET synchronous_commit = local; CREATE TABLE bulk AS SELECT generate_series(1, 1500000); DROP TABLE bulk"
 
 
@@ -59,7 +62,10 @@ def test_two_members_that_replay_do_not_depose_each_other(database: LocalPostgre
 
 
 def test_second_vote_does_not_read_the_backlog_again(unstarted: LocalPostgreSQL) -> None:
-    """Both replicas answer no queries, and the first reading of their WAL takes longer than a candidate waits."""
+    """Check that an election succeeds although the first reading of the WAL takes longer than a candidate waits.
+
+    Both replicas answer no queries, so their guards read their positions from the WAL files.
+    """
     database = unstarted
     database.start()
     clusters = database.await_healthy()
@@ -79,7 +85,11 @@ def test_second_vote_does_not_read_the_backlog_again(unstarted: LocalPostgreSQL)
 
 
 def test_new_copy_that_replays_slowly_is_kept(unstarted: LocalPostgreSQL) -> None:
-    """It has the WAL that was written during its copy. The primary no longer has the beginning of that."""
+    """Check that a guard does not ask for another copy of the data while its member slowly replays the first one.
+
+    The member has the WAL that was written while the data was copied. The primary no longer has the beginning of that
+    WAL.
+    """
     database = unstarted
     database.start()
     primary, copied, _other = database.await_healthy()

@@ -1,4 +1,4 @@
-"""Two members with whole data always get a primary, and a replica that can stream from it."""
+"""Check that two members with whole data always get a primary, and a replica that can stream from it."""
 
 from __future__ import annotations
 
@@ -46,11 +46,12 @@ from helpers.written_rows import NAMESPACE
 
 
 def read_role(database: LocalPostgreSQL, cluster: LocalCluster) -> str:
-    """Return what status says of this member."""
+    """Return the role that status shows for this member, or "" if the member does not respond."""
     return "".join(each["role"] for each in database.read_samples(cluster))
 
 
 def is_locked(cluster: LocalCluster) -> bool:
+    """Return whether a login to this member fails, or takes more than three seconds."""
     return "locked" in cluster.run("sh", "-c", "timeout 3 psql -c '' || echo locked")
 
 
@@ -60,7 +61,7 @@ def configure(database: LocalPostgreSQL, cluster: LocalCluster, settings: Mappin
 
 
 def recycle_wal(primary: LocalCluster, replica: LocalCluster) -> None:
-    """Write so much that neither has the present segment any more."""
+    """Write so much WAL that neither the primary nor this replica has the present segment any more."""
     for _segment in range(20):
         primary.query(f"{make_wal_statement(1)}; SELECT pg_switch_wal()")
     make_checkpoints([primary, replica])
@@ -86,7 +87,10 @@ def test_voter_restarts_while_it_fetches_the_first_segment(database: LocalPostgr
 
 
 def test_winner_restarts_before_its_voter_has_followed(database: LocalPostgreSQL) -> None:
-    """Two timelines begin in one segment, and the voter needs the end of the one before them."""
+    """Check that a voter needs no new copy of the data if the winner is elected twice before the voter follows.
+
+    Two timelines begin in one segment, and the voter needs the end of the timeline before them.
+    """
     old, behind, winner = database.await_healthy()
     count_copies = behind.watch_log("asking for a new copy")
     old.query("SELECT pg_switch_wal()")
@@ -103,7 +107,10 @@ def test_winner_restarts_before_its_voter_has_followed(database: LocalPostgreSQL
 
 
 def test_winner_has_heard_of_a_timeline_that_it_has_not_reached(database: LocalPostgreSQL) -> None:
-    """PostgreSQL would write a history in which that timeline ends before it begins."""
+    """Check that the history of a winner is in order, although it has the history file of an unreached timeline.
+
+    PostgreSQL itself would write a history in which that timeline ends before it begins.
+    """
     old, *others = database.await_healthy()
     history = f"{old.await_role('primary').number + 1:08X}.history"
     with ExitStack() as lost:
@@ -134,7 +141,10 @@ def test_replica_restarts_during_a_long_transaction(database: LocalPostgreSQL) -
 
 @pytest.mark.parametrize("does_primary_return", [True, False])
 def test_all_lose_power_during_a_long_transaction(on_disks: LocalPostgreSQL, does_primary_return: bool) -> None:
-    """None answers queries afterwards. A primary that returns late has WAL of its own, and must be rewound."""
+    """Check that writes return after all members have lost power, although no member then answers queries.
+
+    A primary that returns late has WAL of its own, and must be rewound.
+    """
     database = on_disks
     clusters = database.await_healthy()
     old, *others = clusters
@@ -152,19 +162,26 @@ def test_all_lose_power_during_a_long_transaction(on_disks: LocalPostgreSQL, doe
 
 
 def test_replicas_have_replayed_a_lock_on_the_roles(database: LocalPostgreSQL) -> None:
-    """As VACUUM FULL takes it. Nobody can log in to them while its transaction has no end."""
+    """Check that the replicas elect a primary although they have replayed an exclusive lock on ``pg_authid``.
+
+    ``VACUUM FULL`` takes such a lock. Nobody can log in to the replicas while its transaction has not ended.
+    """
     old, *others = database.await_healthy()
     start_query(old, "BEGIN; LOCK pg_authid; SELECT pg_sleep(600)")
     for each in others:
         wait_until(partial(is_locked, each), "the lock")
-        kill(each.member, "guard")  # so that it has no session either
+        kill(each.member, "guard")  # so that the guard has no open session either
     with stopped(old.member):
         database.await_writes(*others, timeout=RETURN_SECONDS)
     database.check_rows()
 
 
 def test_holder_of_the_key_hears_nobody(database: LocalPostgreSQL) -> None:
-    """The others hear it, as with a wrong policy for its egress. That does no harm until its container restarts."""
+    """Check that the other members elect a primary if the member with the leader key cannot reach their guards.
+
+    The other guards still hear that member, as with a wrong NetworkPolicy for its egress. That does no harm until its
+    container restarts.
+    """
     old, *others = database.await_healthy()
     with dropped([old.member], [each.member for each in others], GUARD_PORT):
         restart_with_key(old, others, "standby")
@@ -173,7 +190,10 @@ def test_holder_of_the_key_hears_nobody(database: LocalPostgreSQL) -> None:
 
 
 def test_key_is_vacant_while_a_former_primary_cannot_stop(on_disks: LocalPostgreSQL) -> None:
-    """No Patroni takes the key while that one answers."""
+    """Check that writes return if nobody has the leader key, and a former primary cannot stop as its disk hangs.
+
+    No Patroni takes the key while the former primary answers.
+    """
     database = on_disks
     old, *others = database.await_healthy()
     with hanging_disk(old.member):
@@ -200,7 +220,10 @@ def test_crash_recovery_of_the_primary_takes_long(database: LocalPostgreSQL) -> 
 
 
 def test_won_election_ends_with_the_run_of_the_server(unstarted: LocalPostgreSQL) -> None:
-    """The winner has no room for its first segment. It must not begin that timeline later, when it has room."""
+    """Check that a winner whose disk has no room for its first segment does not begin that timeline later.
+
+    The winner must not use its old election when it has room again.
+    """
     database = unstarted
     database.start()
     old, *others = database.await_healthy()
@@ -214,7 +237,10 @@ def test_won_election_ends_with_the_run_of_the_server(unstarted: LocalPostgreSQL
 
 
 def test_voter_lacks_wal_that_nobody_has(database: LocalPostgreSQL) -> None:
-    """It was away for too long. Nothing is committed until it has a new copy."""
+    """Check that writes return although the voter was away for so long that nobody has the WAL that it needs.
+
+    Nothing is committed until the voter has a new copy of the data.
+    """
     old, away, winner = database.await_healthy()
     with ExitStack() as lost:
         with stopped(away.member):
@@ -225,7 +251,10 @@ def test_voter_lacks_wal_that_nobody_has(database: LocalPostgreSQL) -> None:
 
 
 def test_key_stays_with_the_member_that_has_more_wal(database: LocalPostgreSQL) -> None:
-    """Its Patroni is late. The member that has passed the key on must not take it back at once."""
+    """Check that a member that has passed the leader key on does not take it back at once.
+
+    The Patroni of the member that gets the key is late.
+    """
     old, behind, latest = database.await_healthy()
     count_passes = behind.watch_log("passed the leader key")
     with ExitStack() as lost:
@@ -240,7 +269,10 @@ def test_key_stays_with_the_member_that_has_more_wal(database: LocalPostgreSQL) 
 
 
 def test_member_with_more_wal_has_lost_its_lease(database: LocalPostgreSQL) -> None:
-    """Its Patroni does not reach etcd, so it cannot get the leader key. The member that lags must wait for it."""
+    """Check that the member that lags waits for the member with more WAL, although that cannot get the leader key.
+
+    The Patroni of the member with more WAL does not reach etcd.
+    """
     old, behind, latest = database.await_healthy()
     entry = f"{latest.prefix}members/{latest.member.name}"
     count_candidacies = behind.watch_log(f"voting for {behind.member.name}")
@@ -274,14 +306,18 @@ def test_data_is_not_replaced_while_patroni_is_paused(database: LocalPostgreSQL,
 
 
 def test_replicas_that_answer_no_queries_take_turns_with_their_copies(database: LocalPostgreSQL) -> None:
-    """The one with the second copy of the last commits must keep its data, although the other one is late."""
+    """Check that the replica that lags gets a new copy of the data first, if both replicas need one.
+
+    The other replica has the second copy of the last commits. It must keep its data, although the replica that lags is
+    late in asking.
+    """
     primary, *replicas = database.await_healthy()
-    latest, behind = sorted(replicas, key=lambda each: each.member.name)  # with equal positions, it would be the first
+    latest, behind = sorted(replicas, key=lambda each: each.member.name)  # with equal positions, latest would go first
     begin_savepoints(primary)
     make_checkpoints([primary, *replicas])
     count_copies, count_refusals = latest.watch_log("asking for a new copy"), latest.watch_log("already been removed")
     with ExitStack() as settings, ExitStack() as away, ExitStack() as late:
-        configure(database, primary, {FAILOVER_SECONDS: 300})  # or the two would replace a primary that is of no use
+        configure(database, primary, {FAILOVER_SECONDS: 300})  # or the replicas would replace this useless primary
         settings.callback(configure, database, primary, {FAILOVER_SECONDS: DEFAULT_FAILOVER_SECONDS})
         with stopped(behind.member):
             database.await_writes(primary)
@@ -305,7 +341,10 @@ def test_replicas_that_answer_no_queries_take_turns_with_their_copies(database: 
 
 
 def test_old_segment_files_do_not_prevent_a_new_copy(database: LocalPostgreSQL) -> None:
-    """A file can stay behind if the guard restores a partial segment while a checkpoint removes the old WAL."""
+    """Check that a replica asks for a new copy of the data, although the primary has stray files of its segment.
+
+    Such a file can stay behind if the guard restores a partial segment while a checkpoint removes the old WAL.
+    """
     other, primary, away = database.await_healthy()
     request_switchover(other, primary)
     timeline = primary.await_role("primary").number
@@ -321,7 +360,10 @@ def test_old_segment_files_do_not_prevent_a_new_copy(database: LocalPostgreSQL) 
 
 
 def test_logical_message_cannot_forge_a_position(database: LocalPostgreSQL) -> None:
-    """Each user can put lines into the output of pg_waldump. The replica that lags has such a message last."""
+    """Check that a replica that lags does not win through a logical message that looks like a later WAL record.
+
+    Each user can put such lines into the output of ``pg_waldump``. The replica that lags has such a message last.
+    """
     old, behind, latest = database.await_healthy()
     line = "rmgr: XLOG len (rec/tot): 24/ 24, tx: 0, lsn: FF/28, desc: SWITCH error in WAL record at FF/28"
     with ExitStack() as lost:

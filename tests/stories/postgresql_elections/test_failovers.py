@@ -1,4 +1,7 @@
-"""Faults after which another member must lead. The programs run as plain processes."""
+"""Check faults after which another member must become the primary.
+
+The programs run as plain processes.
+"""
 
 from __future__ import annotations
 
@@ -95,7 +98,10 @@ def test_primary_returns_and_meets_only_the_replica_that_lags(database: LocalPos
 
 
 def test_replica_restarts_with_wal_that_it_has_not_replayed(database: LocalPostgreSQL) -> None:
-    """Only it has these commits, and its position does not show them. Its replay hangs, and seems to wait for WAL."""
+    """Check that no row is lost if the last commits are only in WAL that one replica has not replayed.
+
+    The position of that replica does not show these commits. Its replay hangs, and seems to wait for WAL.
+    """
     old, behind, latest = database.await_healthy()
     with ExitStack() as lost:
         with dropped([behind.member], [old.member], PORT):
@@ -160,10 +166,16 @@ def test_member_restarts_during_its_copy(database: LocalPostgreSQL) -> None:
 
 @contextmanager
 def rewind_slowly(database: LocalPostgreSQL, primary: LocalCluster) -> Iterator[ExitStack]:
-    """It is replaced, returns with a slow link, and is being rewound. Closing the result makes the link fast again."""
+    """Let another member replace the primary, and begin the block while the former primary is being rewound.
+
+    The former primary returns with a slow connection. Yields a stack whose closing makes that connection fast again.
+    """
 
     def is_rewinding() -> bool:
-        """Patroni also runs the program for a moment, to see whether it exists."""
+        """Return whether one process of ``pg_rewind`` runs for a whole second.
+
+        Patroni also runs the program for a moment, to see whether it exists.
+        """
         earlier = primary.member.network.list_processes("pg_rewind")
         time.sleep(1)
         return bool(earlier & primary.member.network.list_processes("pg_rewind"))
@@ -177,7 +189,10 @@ def rewind_slowly(database: LocalPostgreSQL, primary: LocalCluster) -> Iterator[
 
 
 def test_member_restarts_during_its_rewind(database: LocalPostgreSQL) -> None:
-    """Its data has pages of two timelines. It must not vote with that, also if nobody else can."""
+    """Check that a member counts as empty after a restart during its rewind, also if no other member can vote.
+
+    Its data has pages of two timelines, so it must not vote with that data.
+    """
     old, *others = database.await_healthy()
     with rewind_slowly(database, old) as slow:
         old.member.stop()
@@ -190,7 +205,10 @@ def test_member_restarts_during_its_rewind(database: LocalPostgreSQL) -> None:
 
 
 def test_replica_lags_through_two_failovers(database: LocalPostgreSQL) -> None:
-    """It has heard of the second timeline, which is not in the history of the third."""
+    """Check that a replica that lags follows the third timeline, although it has heard of the second timeline.
+
+    The second timeline is not in the history of the third.
+    """
     first, behind, second = database.await_healthy()
     with ExitStack() as second_is_away:
         with lagging(database, first, behind):
@@ -205,7 +223,10 @@ def test_replica_lags_through_two_failovers(database: LocalPostgreSQL) -> None:
 
 
 def test_source_of_a_rewind_is_lost_for_long(database: LocalPostgreSQL) -> None:
-    """The rewind gives up by itself. The source has forgotten the connection when it is back."""
+    """Check that a rewind gives up by itself when its source is out of reach, and that the member then recovers.
+
+    The source has forgotten the connection when it is back.
+    """
     old = database.await_healthy()[0]
     with rewind_slowly(database, old), cut_off(database, old):
         wait_until(lambda: not old.member.network.list_processes("pg_rewind"), "its end", timeout=90)
@@ -216,7 +237,8 @@ def test_source_of_a_rewind_is_lost_for_long(database: LocalPostgreSQL) -> None:
 def lose_source_of_a_rewind(database: LocalPostgreSQL) -> Iterator[tuple[LocalCluster, LocalCluster]]:
     """Stop the new primary in the middle of a rewind, until the block ends.
 
-    The result is the former primary, which has no data then, and the only member that has.
+    Checks that nothing is committed for 20 seconds. Then yields the cluster of the former primary, which has no usable
+    data, and the cluster of the only running member that has data.
     """
     old, *others = database.await_healthy()
     copied_early = old.member.find_volume("data") / "pgroot/files/base/1/pg_filenode.map"
@@ -240,7 +262,10 @@ def test_new_primary_is_lost_during_a_rewind_and_returns(database: LocalPostgreS
 
 
 def test_new_primary_is_lost_during_a_rewind_and_given_up(unstarted: LocalPostgreSQL) -> None:
-    """The member that was rewound has confirmed nothing, so the last one has all commits."""
+    """Check that the last member can go on alone without losing a row, if the source of a rewind is lost.
+
+    The member that was being rewound has confirmed nothing, so the last member has all commits.
+    """
     unstarted.start()
     with lose_source_of_a_rewind(unstarted) as (old, last):
         go_on_alone(unstarted, read_offer(unstarted))
@@ -250,7 +275,11 @@ def test_new_primary_is_lost_during_a_rewind_and_given_up(unstarted: LocalPostgr
 
 
 def test_tokens_of_an_earlier_etcd(unstarted: LocalPostgreSQL) -> None:
-    """A restored etcd does not refuse them. It waits until it has as many entries in its log as the earlier one had."""
+    """Check that a failover works after the coordinator was replaced, while the members have tokens of the old one.
+
+    A restored etcd does not refuse such a token. It waits until it has as many entries in its log as the earlier etcd
+    had.
+    """
     database, etcd = unstarted, unstarted.etcd.pods
     password = base64.b64decode(database.secret["data"]["etcd"]).decode()
 

@@ -1,4 +1,7 @@
-"""More states of the election than make test has time for. With pytest -s, it prints how many."""
+"""Search more states of the election's model than ``make test`` has time for.
+
+With ``pytest -s``, the tests print how many states they have searched.
+"""
 
 from __future__ import annotations
 

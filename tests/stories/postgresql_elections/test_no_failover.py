@@ -1,4 +1,7 @@
-"""Faults for which the primary must stay. The programs run as plain processes."""
+"""Check faults during which the primary must stay the primary.
+
+The programs run as plain processes.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,10 @@ SECONDS = 30  # longer than Patroni's leader key lasts
 
 @contextmanager
 def staying(database: LocalPostgreSQL) -> Iterator[list[LocalCluster]]:
-    """The clusters, the primary's first. That must be the same process in the end."""
+    """Yield all clusters, the primary's first, and check that the same server is the primary after the block.
+
+    The server must not have restarted. All clusters must write again, and no row may be lost.
+    """
     clusters, started = database.await_healthy(), "SELECT pg_postmaster_start_time(), pg_is_in_recovery()"
     before = clusters[0].query(started)
     yield clusters
@@ -99,7 +105,10 @@ def test_time_until_a_failover_is_a_setting(database: LocalPostgreSQL) -> None:
 
 
 def test_locks_of_a_lost_cluster_end(database: LocalPostgreSQL) -> None:
-    """One of its sessions is idle, and the other has an answer on its way."""
+    """Check that the primary ends the sessions from a cluster that is cut off, and so frees their locks.
+
+    One of the sessions is idle, and the other has an answer on its way.
+    """
     with staying(database) as (primary, lost, _other):
         locks = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ExclusiveLock'"
         for number, last in enumerate(["SELECT 1", "SELECT pg_sleep(8)"]):
@@ -112,7 +121,11 @@ def test_locks_of_a_lost_cluster_end(database: LocalPostgreSQL) -> None:
 
 
 def test_client_that_reads_nothing_is_ended(database: LocalPostgreSQL) -> None:
-    """The price of that, as docs/how-to/postgresql.md says. The other client has changed the setting, and stays."""
+    """Check that the primary ends a client that reads nothing of a large result, unless it changes a setting.
+
+    That is the price of ending the sessions of a lost cluster, as docs/explanation/applications.md says. The other
+    client has set ``tcp_user_timeout`` to 0, and stays.
+    """
     with staying(database) as (primary, client, _other):
         names = "SELECT application_name FROM pg_stat_activity WHERE application_name IN ('usual', 'patient')"
         copy = "COPY (SELECT repeat(chr(120), 1000) FROM generate_series(1, 200000)) TO STDOUT"

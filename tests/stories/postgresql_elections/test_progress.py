@@ -1,4 +1,7 @@
-"""Health is progress: a primary is replaced if its own disk hangs, and keeps its sessions if it waits or is busy."""
+"""Check that a primary is replaced if its own disk hangs, and keeps its sessions if it only waits or is busy.
+
+A member counts as healthy as long as it makes progress.
+"""
 
 from __future__ import annotations
 
@@ -30,10 +33,12 @@ PROMISED_SECONDS = 20  # in which a primary with a disk that hangs is replaced
 
 
 def read_alarms(database: LocalPostgreSQL) -> str:
+    """Return the alarms that status reads in the members, joined by spaces."""
     return " ".join(each["alarm"] for each in database.read_samples())
 
 
 def await_writable(database: LocalPostgreSQL, value: float) -> None:
+    """Wait up to a minute until the metric ``writable`` of all three guards has this value, 0 or 1."""
     wait_for(lambda: {read_metrics(each)["writable"] for each in database.clusters}, {value}.__eq__, timeout=60)
 
 
@@ -56,7 +61,10 @@ def test_disk_of_the_primary_hangs(on_disks: LocalPostgreSQL, is_idle: bool) -> 
 
 
 def test_all_disks_hang(on_disks: LocalPostgreSQL) -> None:
-    """Nobody can vote, so it is up to a person."""
+    """Check that the guards raise an alarm when all disks hang, and that writes return with the disks.
+
+    No member can vote meanwhile, so it is up to a person.
+    """
     database = on_disks
     database.await_healthy()
     with ExitStack() as stack:
@@ -98,7 +106,10 @@ def test_receivers_hang(database: LocalPostgreSQL) -> None:
 
 
 def test_bulk_load_over_a_slow_link(database: LocalPostgreSQL) -> None:
-    """Commits wait behind it for long. The replicas advance, so new clients get in too."""
+    """Check that sessions survive while commits wait for a long time behind a bulk load.
+
+    The replicas advance, so new clients get in too.
+    """
     with keeping_sessions(database):
         primary, one, other = database.await_healthy()
         with slow_link(database, one), slow_link(database, other):
@@ -112,7 +123,10 @@ def test_bulk_load_over_a_slow_link(database: LocalPostgreSQL) -> None:
 
 
 def test_site_does_not_fail_for_commits_that_have_only_waited_until_now(database: LocalPostgreSQL) -> None:
-    """As in a new database, whose first commits wait until a replica has its copy."""
+    """Check that site does not fail for an alarm about waiting commits when the replicas confirm commits again.
+
+    That happens in a new database, whose first commits wait until a replica has its copy of the data.
+    """
 
     def check(module: Module) -> None:
         roll = SetupRoll(module, database.clients, database.cluster, bool)
@@ -140,7 +154,7 @@ def test_program_of_the_primary_is_late(database: LocalPostgreSQL, program: str)
 
 
 def test_guard_of_the_primary_hangs(database: LocalPostgreSQL) -> None:
-    """The proxies let no new client in then, so it must not stay the primary."""
+    """Check that a primary whose guard hangs is replaced, because the proxies let no new client through to it."""
     old, *others = database.await_healthy()
     with frozen(old.member, "guard"):
         wait_until(lambda: any(each.query("SELECT pg_is_in_recovery()") == "f" for each in others), timeout=60)
@@ -149,7 +163,10 @@ def test_guard_of_the_primary_hangs(database: LocalPostgreSQL) -> None:
 
 
 def test_sessions_of_a_member_that_has_vanished_end(database: LocalPostgreSQL) -> None:
-    """No other member takes its place. The writers send their next rows, which nobody acknowledges."""
+    """Check that a proxy ends its connections to a primary that it no longer reaches.
+
+    No other member takes the place of the primary. The writers send their next rows, which nobody acknowledges.
+    """
     primary, client, _other = database.await_healthy()
 
     def count_sessions() -> int:
@@ -162,7 +179,10 @@ def test_sessions_of_a_member_that_has_vanished_end(database: LocalPostgreSQL) -
 
 
 def test_idle_database_writes_no_wal(database: LocalPostgreSQL) -> None:
-    """So it archives nothing. PostgreSQL itself writes one more record, up to 15 seconds after the last commit."""
+    """Check that a database without clients writes no WAL for 20 seconds, so that it archives nothing.
+
+    PostgreSQL itself writes one more WAL record, up to 15 seconds after the last commit.
+    """
     primary = database.await_healthy()[0]
 
     def stays_idle() -> bool:

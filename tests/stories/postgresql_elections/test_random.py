@@ -1,4 +1,7 @@
-"""A short run of random faults. make random-faults runs longer ones."""
+"""Play a few rounds of random faults, and show that such a run finds a planted defect.
+
+``make random-faults`` plays more rounds.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""A member that waits for a rewind is stopped. Patroni keeps it so for as long as any member has the leader key."""
+"""Check that writes return when an election needs a member that waits for a rewind, or whose Patroni is stuck.
+
+The server of a member that waits for a rewind is stopped. Patroni keeps it stopped for as long as any member has the
+leader key.
+"""
 
 from __future__ import annotations
 
@@ -30,21 +34,25 @@ from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreS
 from helpers.waiting import poll, wait_for, wait_until
 
 WAITING, STUCK = "Waiting for checkpoint", "its main loop is stuck"
-# Seconds. A login takes about six round trips, and Patroni gives it up after three seconds.
+# In seconds. A login takes about six round trips, and Patroni gives it up after three seconds.
 LONG_ROUND_TRIP = 0.3
 
 
 class Failover(NamedTuple):
-    """``old`` was the primary, and waits for the first checkpoint of ``new``. Closing ``checkpoint`` lets that end."""
+    """Describe the members after a failover in which the former primary still waits for its rewind."""
 
-    old: LocalCluster
+    old: LocalCluster  # the former primary, which waits for the first checkpoint of the new primary
     new: LocalCluster
     third: LocalCluster
-    checkpoint: ExitStack
+    checkpoint: ExitStack  # closing it lets that checkpoint end
 
 
 def hold_checkpoints(faults: ExitStack, clusters: Sequence[LocalCluster]) -> dict[LocalCluster, ExitStack]:
-    """Freeze these checkpointers, each until its stack is closed. A rewind needs a checkpoint of the new primary."""
+    """Freeze the checkpointers of these members, because a rewind needs a checkpoint of the new primary.
+
+    Returns a stack for each cluster, whose closing lets that checkpointer go on. Closing ``faults`` closes all these
+    stacks.
+    """
     stacks = {each: faults.enter_context(ExitStack()) for each in clusters}
     for each, stack in stacks.items():
         stack.enter_context(frozen_child(each.member, "checkpointer"))
@@ -52,6 +60,10 @@ def hold_checkpoints(faults: ExitStack, clusters: Sequence[LocalCluster]) -> dic
 
 
 def fail_over(database: LocalPostgreSQL, faults: ExitStack) -> Failover:
+    """Cause a failover, and return when the former primary waits for the checkpoint that its rewind needs.
+
+    The checkpointer of the new primary stays frozen until ``faults`` or the result's ``checkpoint`` is closed.
+    """
     old, *others = database.await_healthy()
     checkpoints, is_waiting = hold_checkpoints(faults, others), old.watch_log(WAITING)
     with cut_off(database, old):
@@ -82,7 +94,11 @@ def test_disk_of_the_source_hangs(on_disks: LocalPostgreSQL, has_guard: bool) ->
 
 
 def test_source_restarts_after_a_long_wait(on_disks: LocalPostgreSQL) -> None:
-    """The guard has learnt to be patient with this checkpoint. That must not count for what comes after it."""
+    """Check that writes return in time if the source of a rewind restarts after its checkpoint was long awaited.
+
+    The guard waits longer before each further restart of its Patroni. That patience must not count for what comes after
+    this checkpoint.
+    """
     with ExitStack() as faults:
         old, new, third, _checkpoint = fail_over(on_disks, faults)
         count_restarts = old.watch_log("guard: restarting Patroni")
@@ -96,7 +112,11 @@ def test_source_restarts_after_a_long_wait(on_disks: LocalPostgreSQL) -> None:
 
 
 def hold_next_query(primary: LocalCluster, replica: LocalCluster) -> None:
-    """Freeze the next session of that replica's Patroni, between its login and its query. They must be far apart."""
+    """Freeze the primary's next session from the Patroni of this replica, between its login and its query.
+
+    The two members need a long round trip between them, so that this moment can be caught. The process stays frozen
+    after the return.
+    """
     session = f"rewinder postgres {replica.member.network.address}("
     (backend,) = wait_for(
         lambda: find_children(primary.member, session) & find_children(primary.member, ") idle"), pause=0.005
@@ -107,13 +127,15 @@ def hold_next_query(primary: LocalCluster, replica: LocalCluster) -> None:
 
 
 def hold_query_of_running_replica(database: LocalPostgreSQL) -> Sequence[LocalCluster]:
-    """Return the primary, a replica that streams while its Patroni waits for an answer, and the other replica.
+    """Make the Patroni of a streaming replica wait for an answer from the primary that does not come.
 
-    Patroni asks about a rewind whenever it has corrected the settings for recovery, as after a change of the primary.
+    Returns the clusters of the primary, of that replica, and of the other replica. The function changes a setting for
+    recovery. Patroni asks the primary about a rewind whenever it has corrected these settings, as after a change of the
+    primary.
     """
     clusters = primary, asking, _other = database.await_healthy()
     with far_away(database, LONG_ROUND_TRIP, asking):
-        with frozen(asking.member, "patroni"):  # it must not look between the change and the reload
+        with frozen(asking.member, "patroni"):  # Patroni must not look between the change and the reload
             asking.query("ALTER SYSTEM SET recovery_min_apply_delay = '1ms'")
             asking.query("SELECT pg_reload_conf()")
             wait_until(lambda: asking.query("SHOW recovery_min_apply_delay") == "1ms", "the reload")
@@ -122,7 +144,10 @@ def hold_query_of_running_replica(database: LocalPostgreSQL) -> Sequence[LocalCl
 
 
 def test_primary_freezes_while_it_is_asked_about_a_rewind(on_disks: LocalPostgreSQL) -> None:
-    """Its kernel keeps the session alive, so the Patroni that has asked would never start its server."""
+    """Check that writes return if the primary freezes while the Patroni of a starting replica waits for its answer.
+
+    The primary's kernel keeps the session alive, so the Patroni that has asked would never start its server.
+    """
     old, asking, other = on_disks.await_healthy()
     with far_away(on_disks, LONG_ROUND_TRIP, asking):
         restart(asking.member)
@@ -133,7 +158,10 @@ def test_primary_freezes_while_it_is_asked_about_a_rewind(on_disks: LocalPostgre
 
 
 def test_primary_is_lost_while_it_is_asked_about_a_rewind(on_disks: LocalPostgreSQL) -> None:
-    """The server of the member that has asked is running. Only its Patroni can point it at the next primary."""
+    """Check that the Patroni of a running replica gives up its query to a lost primary, and that writes return.
+
+    Only that Patroni can point the replica's server at the next primary.
+    """
     old, asking, other = hold_query_of_running_replica(on_disks)
     count_failures = asking.watch_log("Exception when working with leader")
     with cut_off(on_disks, old), frozen(old.member, "postgres"):
@@ -144,7 +172,10 @@ def test_primary_is_lost_while_it_is_asked_about_a_rewind(on_disks: LocalPostgre
 
 
 def test_member_whose_patroni_is_stuck_can_be_elected(on_disks: LocalPostgreSQL) -> None:
-    """Its lease runs out after the election, and then the other Patroni follows nobody."""
+    """Check that writes return if the only replica that can win has a stuck Patroni, which its guard restarts.
+
+    The lease of the stuck Patroni runs out after the election, and then the other Patroni follows nobody.
+    """
     old, asking, other = hold_query_of_running_replica(on_disks)
     is_restarting = asking.watch_log(STUCK)
     with ExitStack() as faults:
@@ -157,7 +188,10 @@ def test_member_whose_patroni_is_stuck_can_be_elected(on_disks: LocalPostgreSQL)
 
 
 def test_only_replica_has_a_stuck_patroni(on_disks: LocalPostgreSQL) -> None:
-    """The other member is elected, and only Patroni can point this replica at it."""
+    """Check that writes return if the only replica of the new primary has a stuck Patroni.
+
+    Only that Patroni can point the replica at the new primary.
+    """
     old, asking, other = hold_query_of_running_replica(on_disks)
     on_disks.await_writes()
     time.sleep(25)  # in which its lease runs out, so that it cannot take the leader key
@@ -167,7 +201,11 @@ def test_only_replica_has_a_stuck_patroni(on_disks: LocalPostgreSQL) -> None:
 
 
 def test_leader_key_is_vacant_while_patroni_is_stuck(on_disks: LocalPostgreSQL) -> None:
-    """The third member returns as a standby that answers no queries, so its Patroni does not take the key."""
+    """Check that writes return if the leader key has expired, and neither replica's Patroni takes it.
+
+    One Patroni is stuck. The other replica returns as a standby that answers no queries, so its Patroni does not take
+    the key.
+    """
     clusters = old, asking, other = on_disks.await_healthy()
     begin_savepoints(old)
     make_checkpoints(clusters)
@@ -202,7 +240,10 @@ def test_both_other_members_wait_for_a_rewind(on_disks: LocalPostgreSQL) -> None
 
 
 def test_restart_of_patroni_hits_the_start_of_a_rewind(on_disks: LocalPostgreSQL) -> None:
-    """If a rewind fails although its source answers, Patroni gives the data up."""
+    """Check that a member keeps its data if its guard restarts Patroni just when a rewind begins.
+
+    If a rewind fails although its source answers, Patroni gives the data up.
+    """
     with ExitStack() as faults:
         old, new, third, checkpoint = fail_over(on_disks, faults)
         is_copied, is_restarting = old.watch_log("bootstrap from leader"), old.watch_log("guard: restarting Patroni")
@@ -219,7 +260,10 @@ def test_restart_of_patroni_hits_the_start_of_a_rewind(on_disks: LocalPostgreSQL
 
 @contextmanager
 def holding_rewinds(cluster: LocalCluster) -> Iterator[Callable[[], bool]]:
-    """Let each rewind of this member wait before it does anything. The result checks whether one waits."""
+    """Let each rewind of this member that begins during the block wait for ever, before it does anything.
+
+    Yields a function that returns whether a rewind waits.
+    """
     path = cluster.member.volumes["programs"] / "guarded-pg_rewind"
     original = path.read_text()
     path.write_text(original.replace("\n", '\ncase "$*" in *-D*) exec tail -f /dev/null;; esac\n', 1))

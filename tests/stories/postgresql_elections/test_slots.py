@@ -1,4 +1,4 @@
-"""The slots of the inventory, in real servers."""
+"""Check the replication slots of the inventory in real servers."""
 
 from __future__ import annotations
 
@@ -21,39 +21,50 @@ HAS_SLOT = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'reader'
 
 @pytest.fixture
 def logical(tmp_path: Path) -> Iterator[LocalPostgreSQL]:
-    """It is ready for slots, and has none yet."""
+    """Yield a new PostgreSQL that has the settings for the slots in ``SLOTS``, but none of these slots yet."""
     with make_postgresql(tmp_path, slots=complete_entries(slots=SLOTS)["slots"]) as database:
         database.start()
         yield database
 
 
 def read(cluster: LocalCluster) -> str:
+    """Consume the changes of the slot ``reader`` in this member, and return the changes of rows as text.
+
+    Quotes are replaced by spaces and a space is appended, so that results can be joined and split into the keys of
+    rows.
+    """
     changes = "SELECT data FROM pg_logical_slot_get_changes('reader', NULL, NULL) WHERE data LIKE 'table%'"
     return cluster.query(changes).replace("'", " ") + " "
 
 
 def answers(cluster: LocalCluster, statement: str, expected: str) -> bool:
-    """False while its server restarts."""
+    """Return whether this member gives the expected answer to a SQL statement, and False while its server restarts."""
     words = ["psql", "-XAtc", statement]
     return cluster.execute(NAMESPACE, cluster.member.name, "postgresql", words, 60) == (0, f"{expected}\n")
 
 
 def await_primary(*clusters: LocalCluster) -> LocalCluster:
+    """Wait until the server in one of these clusters is out of recovery, and return that cluster."""
     (new,) = wait_for(lambda: [each for each in clusters if answers(each, "SELECT pg_is_in_recovery()", "f")], bool)
     return new
 
 
 def await_slots(database: LocalPostgreSQL) -> None:
+    """Wait until no member reports a missing slot."""
     wait_until(lambda: not any(each["details"]["missing_slots"] for each in database.read_samples()))
 
 
 def write_alone(primary: LocalCluster, megabytes: int) -> None:
+    """Let the primary write so many megabytes of WAL, without waiting for a replica."""
     message = f"SELECT pg_logical_emit_message(true, '', repeat('x', {megabytes} * 1000000))"
     primary.run("psql", "-c", "SET synchronous_commit = local", "-c", message)
 
 
 def test_reader_of_a_slot_gets_each_row(logical: LocalPostgreSQL) -> None:
-    """After a restart of the primary, and after it was cut off while the reader was behind."""
+    """Check that the reader of a logical slot misses no row across a restart of the primary and a failover.
+
+    The reader is behind when the primary is cut off.
+    """
     declare(logical, {}, slots=SLOTS)
     since, first = time.time(), logical.await_healthy()[0]
     logical.await_writes()
@@ -72,7 +83,11 @@ def test_reader_of_a_slot_gets_each_row(logical: LocalPostgreSQL) -> None:
 
 
 def test_position_of_a_former_primary_moves_no_slot(logical: LocalPostgreSQL) -> None:
-    """A primary without etcd tells the replicas how far its reader is, which is in WAL that they never get."""
+    """Check that the reader of a slot misses no row after it has read WAL that only a former primary had.
+
+    A primary without etcd tells the replicas how far its reader is. That position is in WAL that the replicas never
+    get.
+    """
     declare(logical, {}, slots=SLOTS)
     since, (old, *others) = time.time(), logical.await_healthy()
     count_failsafe_rounds = old.watch_log("continue to run as a leader because failsafe")
@@ -93,7 +108,7 @@ def test_position_of_a_former_primary_moves_no_slot(logical: LocalPostgreSQL) ->
 
 
 def test_slots_of_the_replicas_follow_the_reader(logical: LocalPostgreSQL) -> None:
-    """Or else they would keep all WAL."""
+    """Check that the replicas advance their slots with the reader, because they would otherwise keep all WAL."""
     declare(logical, {}, slots=SLOTS)
     primary, *replicas = logical.await_healthy()
     logical.await_writes()
@@ -116,7 +131,10 @@ def test_replica_that_lags_gets_a_new_slot_when_it_has_caught_up(logical: LocalP
 
 
 def test_slot_is_not_taken_for_dropped_while_a_replica_answers_no_query(logical: LocalPostgreSQL) -> None:
-    """The replica stops its replay while it has a lock, for which the query about its slots then waits."""
+    """Check that site goes on waiting for the drop of a slot while a replica does not say which slots it has.
+
+    The replay of the replica is frozen while it holds a lock, for which the query about the slots then waits.
+    """
     declare(logical, {}, slots=SLOTS)
     primary, replica, _other = logical.await_healthy()
     has_physical_slot = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'barman'"

@@ -1,4 +1,7 @@
-"""The lab of this story. Each file installs its own inventory, and all but the last one remove everything again."""
+"""Provide the lab of the story postgresql_versions.
+
+Each test file installs its own inventory, and all but the last file remove everything again.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="session")
 def larger_lab(start_lab: StartLab) -> Lab:
-    """With a fourth data plane."""
+    """Return a lab with a control plane and four data planes."""
     new_lab = start_lab(make_lab(data_planes=4))
     shorten_restart_pauses(new_lab)
     return new_lab
@@ -20,7 +23,7 @@ def larger_lab(start_lab: StartLab) -> Lab:
 
 @pytest.fixture(scope="module")
 def empty_lab(larger_lab: Lab) -> Lab:
-    """The same clusters, with a new inventory that has only three data planes."""
+    """Return the clusters of ``larger_lab`` with a new inventory that has only three data planes."""
     smaller = replace(larger_lab, data_planes=3)
     kubeconfig = larger_lab.kubeconfig.read_text()
     reset_inventory(smaller)

@@ -1,4 +1,4 @@
-"""PostgreSQL 14 with etcd 3.5 and a fourth data plane, from a killed ``site`` to an interrupted ``uninstall``."""
+"""Check PostgreSQL 14 with etcd 3.5 and a fourth data plane, from a killed site to an interrupted uninstall."""
 
 from __future__ import annotations
 
@@ -52,12 +52,13 @@ OLDER: dict[str, Any] = {
 
 @pytest.fixture(scope="module", autouse=True)
 def before(larger_lab: Lab) -> set[str]:
+    """Return the objects that the clusters have before site has run."""
     return list_before_site(larger_lab)
 
 
 @pytest.fixture(scope="module")
 def lab(larger_lab: Lab) -> Lab:
-    """With writers, and a PostgreSQL whose first run of site was killed."""
+    """Return a lab with writers and a PostgreSQL 14 whose first run of site was killed."""
     add_postgresql(larger_lab, **OLDER)
     succeed(larger_lab, "site", "--check")
     kill_run(larger_lab, "Create or update each PostgreSQL, and wait until it works", "9")
@@ -72,7 +73,10 @@ def test_created_although_site_is_killed(lab: Lab) -> None:
 
 
 def test_data_plane_without_a_member(lab: Lab) -> None:
-    """It has the address, but no password."""
+    """Check that a data plane without a member has proxies that lead to the primary, but no Secret.
+
+    Also check that status fails when these proxies are gone.
+    """
     address = kubectl(lab, "k8s-4", "get", "pods", "-n", NAMESPACE, "-o", "jsonpath={.items[0].status.podIP}")
     login = f"PGPASSWORD=$(cat {PASSWORDS}/rewinder)"
     script = f"{login} PGHOSTADDR={address} psql -h db -U rewinder postgres -XAtc 'SELECT pg_is_in_recovery()'"
@@ -115,7 +119,10 @@ def test_member_starts_while_the_first_cluster_is_lost(lab: Lab) -> None:
 
 @pytest.fixture(scope="module")
 def without_probes(lab: Lab) -> None:
-    """Wait until Kubernetes has deleted a probe that the killed run has left. Its Job may have twelve minutes."""
+    """Wait until Kubernetes has deleted any probe Pod that the killed run has left.
+
+    The Job of a probe may last for twelve minutes.
+    """
     words = ("get", "jobs,pods", "-n", NAMESPACE, "-l", PROBE_LABEL, "-o", "name")
     wait_for(lambda: "".join(kubectl(lab, each, *words) for each in MEMBERS), lambda left: not left, timeout=900)
 
@@ -135,7 +142,10 @@ def test_cluster_is_deleted_with_kubectl(lab: Lab) -> None:
 
 @pytest.mark.usefixtures("removed")
 def test_interrupted_uninstall(lab: Lab, before: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each run ends after a few new writes. At first, somebody else's Cluster keeps the CRDs."""
+    """Check that uninstall removes everything although each of its runs is killed after four new writes.
+
+    At first, somebody else's Cluster keeps the CRDs from being deleted.
+    """
     request, writes, earlier = Client._request, set[str](), set[str]()
 
     def request_until_killed(client: Client, verb: str, path: str, **options: Any) -> Any:

@@ -1,4 +1,4 @@
-"""Several databases in one inventory."""
+"""Check the playbooks with several databases in one inventory."""
 
 from __future__ import annotations
 
@@ -25,6 +25,7 @@ pytestmark = pytest.mark.unhealed
 
 
 def write_inventory(lab: Lab, *entries: dict[str, Any]) -> None:
+    """Give the inventory two etcd databases, ``first`` and ``second``, and a PostgreSQL for each of these entries."""
     variables = {
         "etcd_clusters": [{"name": "first"}, {"name": "second", "namespace": "other", "storage": "2Gi"}],
         "etcd_heartbeat_interval": 100,
@@ -36,6 +37,7 @@ def write_inventory(lab: Lab, *entries: dict[str, Any]) -> None:
 
 
 def show_work_mem(lab: Lab, namespace: str, name: str) -> str:
+    """Return the value of ``work_mem`` in the member that the PostgreSQL of this name has in k8s-2."""
     return kubectl(
         lab, "k8s-2", "exec", "-n", namespace, f"{name}-postgresql-1", "--", "psql", "-XAtc", "SHOW work_mem"
     ).strip()
@@ -43,11 +45,13 @@ def show_work_mem(lab: Lab, namespace: str, name: str) -> str:
 
 @pytest.fixture(scope="module")
 def lab(empty_lab: Lab) -> Lab:
+    """Return a lab in which nothing is installed yet."""
     return empty_lab
 
 
 @pytest.fixture(scope="module", autouse=True)
 def before(lab: Lab) -> set[str]:
+    """Return the objects that the clusters have before site has run."""
     return list_before_site(lab)
 
 
@@ -59,7 +63,10 @@ def site(lab: Lab) -> str:
 
 
 def test_creation_that_fails_does_not_stop_the_others(lab: Lab) -> None:
-    """PostgreSQL refuses the first, and no node takes the second."""
+    """Check that site creates the third PostgreSQL although it cannot create the first two.
+
+    PostgreSQL refuses a parameter of the first, and no node has room for the second.
+    """
     refused = {"name": "shop", "parameters": {"shared_preload_libraries": ["absent"]}}
     write_inventory(lab, refused, ORDERS | {"resources": {"requests": {"cpu": "900"}}, "parameters": {}}, BILLING)
     succeed(lab, "site", kubeblocks_database="first")
@@ -107,7 +114,10 @@ def test_refused_database_does_not_keep_from_choosing_another(lab: Lab) -> None:
 
 @pytest.mark.usefixtures("site")
 def test_etcd_without_addresses_does_not_stop_postgresql(lab: Lab) -> None:
-    """This lab has no load balancers. Only the data planes wait for their addresses, so only they get a short time."""
+    """Check that site changes a PostgreSQL although the load balancers of the etcd databases get no addresses.
+
+    This lab has no load balancers. Only the data planes wait for the addresses, so only they get a short timeout.
+    """
     write_inventory(lab, ORDERS | {"parameters": {"work_mem": "6MB", **LIBRARIES}, "client_exposure": "none"})
     seconds = "{{ 15 if 'data_plane' in group_names else 420 }}"
     options = {"endpoints_client_exposure": "load_balancer", "kubeblocks_wait_timeout": seconds}

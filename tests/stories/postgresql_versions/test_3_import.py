@@ -1,4 +1,4 @@
-"""The commands of the pages on an import and on another major version, under a writer and a hostile owner."""
+"""Run the commands of docs/how-to/import.md and upgrade.md, under a writer and with a hostile owner."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ SCHEMA = """
 CREATE TABLE written (id serial PRIMARY KEY, key text UNIQUE);
 CREATE TABLE large AS SELECT n, md5(n::text) FROM generate_series(1, 500000) n;
 """
-# A server that no operator manages.
+# This script starts the plain server, a PostgreSQL 14 that no operator manages.
 PLAIN = f"""
 PATH=/usr/lib/postgresql/14/bin:$PATH; set -e; cd /tmp
 initdb --auth-host=scram-sha-256 --pwfile=<(echo of-plain) --encoding=UTF8 data
@@ -46,7 +46,7 @@ exec postgres -D data -k /tmp -h '*' --wal_level=logical --ssl=on \\
 
 @pytest.fixture(scope="module")
 def lab(empty_lab: Lab) -> Lab:
-    """With both databases of the page, and a writer that has no database yet."""
+    """Return a lab with the databases ``old`` and ``new`` of upgrade.md, and a writer that has no database yet."""
     variables = yaml.safe_load(re.findall(r"```yaml\n(.*?)```", UPGRADE, re.S)[0]) | {"postgresql_storage": "2Gi"}
     variables["postgresql_databases"].append({"name": "imported", "owner": SHOP})
     (empty_lab.inventory / "group_vars/all/postgresql.yml").write_text(json.dumps(variables))
@@ -57,28 +57,38 @@ def lab(empty_lab: Lab) -> Lab:
 
 
 def read_variables(lab: Lab) -> str:
+    """Run the script of upgrade.md, and return the ``export`` lines that it prints for the other commands."""
     (script,) = re.findall(r"```bash\n(.*?)```", UPGRADE, re.S)
     environment = make_environment(KUBECONFIG=str(lab.kubeconfig))
     return subprocess.run(["bash", "-ec", script], env=environment, capture_output=True, text=True, check=True).stdout
 
 
 def run(lab: Lab, variables: str, script: str) -> str:
+    """Run a bash script in the writer's Pod after the ``export`` lines in ``variables``, and return its output."""
     start = "set -eo pipefail; PATH=/usr/lib/postgresql/18/bin:$PATH; export PGCONNECT_TIMEOUT=5"
     return kubectl(lab, "k8s-1", "exec", "-n", SHOP, SHOP, "--", "bash", "-c", f"{start}\n{variables}\n{script}")
 
 
 def lead_writer(uri: str) -> str:
-    """A command."""
+    """Return a shell command that makes the writer connect to this URI from then on."""
     return f"echo -n '{uri}' >{OWN}/next && mv {OWN}/next {OWN}/uri"
 
 
 def read_uri(lab: Lab, name: str) -> str:
-    """The writer has the CAs of both, but not of the plain server."""
+    """Return the URI in the Secret of the user shop for the PostgreSQL ``old`` or ``new``.
+
+    The writer has the CAs of both, but not of the plain server.
+    """
     return decode_secret(get_object(lab, "secrets", f"{name}-login-shop", SHOP, "k8s-1"))["uri"]
 
 
 def move(lab: Lab, variables: str, uris: tuple[str, str], fault: faults.Fault | None) -> None:
-    """``uris``: of the application, before and after. ``fault``: begins when the subscription exists."""
+    """Move a SQL database with the commands of import.md while the writer writes, and check the result.
+
+    ``variables`` has the ``export`` lines for these commands. ``uris`` are the application's URIs before and after the
+    move. ``fault`` begins when the subscription exists. Fails if a row is lost, or if a trap of the hostile owner has
+    worked. Prints how long the writes have paused at the switch.
+    """
 
     def read_rows() -> list[Row]:
         return [row for row in applications.read_rows(lab, ["k8s-1"]) if row.began > began]
@@ -104,7 +114,7 @@ def move(lab: Lab, variables: str, uris: tuple[str, str], fault: faults.Fault | 
         run(lab, variables, WAIT)
         await_row()
         run(lab, variables, SWITCH + lead_writer(uris[1]))
-        await_row()  # it needs the sequence
+        await_row()  # this row needs the value of the sequence in the new database
         run(lab, variables, CLEAN)
         superusers = run(lab, variables, f'for uri in "$OLD" "$NEW"; do psql "$uri" -XAtc "{LIST_SUPERUSERS}"; done')
         assert superusers.split() == ["postgres", "postgres"]
@@ -119,6 +129,7 @@ def move(lab: Lab, variables: str, uris: tuple[str, str], fault: faults.Fault | 
 
 
 def start_writer(lab: Lab) -> None:
+    """Start the writer's Pod in k8s-1, with the CAs of both databases and a URI that leads nowhere."""
     start = f'mkdir {OWN}; {lead_writer("postgresql://127.0.0.1/nowhere")}; exec "$@"'
     command = ["bash", "-c", start, "bash", *applications.make_application(OWN, 5432)]
     applications.start_pod(lab, "k8s-1", SHOP, command, "new-login-shop")

@@ -1,4 +1,4 @@
-"""make release, and the site that it builds."""
+"""Test ``make release``, and the archive and the website that it builds."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from publish.files import BUILD, ROOT
 
 
 def read_repository(archive: Path) -> object:
+    """Return the URL of the repository in the manifest of a collection archive, or None if it names none."""
     with tarfile.open(archive) as files:
         manifest = files.extractfile("MANIFEST.json")
         assert manifest is not None
@@ -22,7 +23,7 @@ def read_repository(archive: Path) -> object:
 
 @pytest.fixture(scope="module")
 def output() -> str:
-    """Run make release without a repository, and return what it has printed."""
+    """Run ``make release`` without the URL of a repository, and provide what it has printed."""
     command = ["make", "--no-print-directory", "release", "REPOSITORY="]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
@@ -46,7 +47,7 @@ def test_site_has_the_reference_and_a_search() -> None:
 
 
 def test_archive_with_a_repository(tmp_path: Path) -> None:
-    """A file that only lies in the checkout is not published."""
+    """Check that the archive names its repository, and has no tests and no file that git does not track."""
     stray = ROOT / "inventories" / "example" / "kubeconfig"
     stray.touch(exist_ok=False)
     try:

@@ -1,4 +1,4 @@
-"""The commands of the tutorial, from its page. They begin with make demo."""
+"""Run the commands of docs/tutorial.md, beginning with ``make demo``, and compare their output with the page."""
 
 from __future__ import annotations
 
@@ -26,7 +26,10 @@ SECONDS = 3000  # enough for a slow machine
 
 @pytest.fixture
 def variables() -> Iterator[dict[str, str]]:
-    """Those of a new shell. Its lab is not the one of somebody's demo."""
+    """Provide the environment variables of a new shell, with a lab of its own for the tutorial.
+
+    That lab is not the lab of somebody's demo. It is deleted before and after the test.
+    """
     lab = make_lab()
     lifecycle.down(lab.name, print)
     kept = {
@@ -37,6 +40,7 @@ def variables() -> Iterator[dict[str, str]]:
 
 
 def is_shown(line: str, output: str) -> bool:
+    """Return whether the output has this line of the page, in which ``…`` stands for any text."""
     return bool(re.search(".*".join(re.escape(part.strip()) for part in line.split("…")), output))
 
 

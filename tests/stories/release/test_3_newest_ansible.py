@@ -1,4 +1,4 @@
-"""The unit and sanity tests again, with the newest supported Ansible."""
+"""Run the unit tests and the sanity tests again with the newest supported Ansible."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from versions.pythons import create_environment
 
 from helpers.playbooks import ROOT, TREE
 
-PYTHON = "3.13"  # the oldest version with the newest Ansible
-# These only compare our own rules, so no version of Ansible can change their results. They take most of the time.
+PYTHON = "3.13"  # the oldest Python that supports the newest Ansible
+# These tests are left out: they only check our own rules, which Ansible cannot affect, and take most of the time.
 OWN_RULES = ["tests/unit/test_mutations.py", "tests/unit/_failover/rules/test_mark_model.py"]
 COMMANDS = {
     "unit": ["pytest", "-q", "tests/unit", *(f"--ignore={path}" for path in OWN_RULES)],

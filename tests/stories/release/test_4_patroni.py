@@ -1,4 +1,4 @@
-"""The patches fit both ends of the range of Patroni versions that the documentation promises."""
+"""Test that the patches fit both ends of the range of Patroni versions that the documentation promises."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ from lab.system import run
 
 @pytest.mark.parametrize("version", ["4.0.7", "4.0.*", "4.1.*"])
 def test_patches_fit(version: str, tmp_path: Path) -> None:
-    """For a version with a star, pip takes the newest."""
+    """Check that the patches for Patroni apply to this version from PyPI.
+
+    For a version with a star, pip takes the newest one that matches.
+    """
     requirements = [f"patroni[etcd3]=={version}", "psycopg2-binary"]
     run([sys.executable, "-m", "pip", "install", "--target", str(tmp_path), *requirements], what="install Patroni")
     command = ["env", f"PYTHONPATH={tmp_path}", sys.executable, "-SP", patches.__file__]

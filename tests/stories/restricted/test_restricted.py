@@ -1,5 +1,8 @@
-"""Clusters as companies run them: tainted nodes, a registry with a password, other StorageClasses in each, and a
-label that every Pod must have."""
+"""Test an installation on clusters with the restrictions that companies have.
+
+The nodes are tainted, the registry needs a password, each data plane has other StorageClasses, and every Pod must have
+a certain label.
+"""
 
 from __future__ import annotations
 
@@ -51,6 +54,10 @@ VARIABLES = "group_vars/all/postgresql.yml"
 
 
 def restrict(lab: Lab, context: str) -> None:
+    """Taint the node of this cluster, and rename the StorageClass of a data plane to ``of-CONTEXT``.
+
+    The new StorageClass is not the default one.
+    """
     kubectl(lab, context, "taint", "node", context, "dedicated=database:NoSchedule", "--overwrite")
     if context in MEMBERS:
         body = json.loads(kubectl(lab, context, "get", "storageclass", STORAGE_CLASS, "-o", "json"))
@@ -59,15 +66,21 @@ def restrict(lab: Lab, context: str) -> None:
 
 
 def set_variables(lab: Lab, **variables: Any) -> None:
+    """Add these variables to the lab's inventory, or replace their values there."""
     (lab.inventory / VARIABLES).write_text(json.dumps(read_variables(lab) | variables))
 
 
 def read_variables(lab: Lab) -> dict[str, Any]:
+    """Return the variables in the file of the lab's inventory that configures the PostgreSQL."""
     return dict(json.loads((lab.inventory / VARIABLES).read_text()))
 
 
 @pytest.fixture(scope="module")
 def lab(start_lab: StartLab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
+    """Provide a lab of restricted clusters with a registry and a store, on which ``site`` has not run yet.
+
+    Its inventory has a PostgreSQL with backups, and takes the images from that registry.
+    """
     new_lab = start_lab(make_lab())
     shorten_restart_pauses(new_lab)
     for node in new_lab.nodes:
@@ -81,7 +94,7 @@ def lab(start_lab: StartLab, tmp_path_factory: pytest.TempPathFactory) -> Iterat
 
 
 def list_findings(lab: Lab) -> set[tuple[str, str]]:
-    """Context and id of those that stop the run."""
+    """Run ``preflight``, which must fail, and return the context and the id of each finding that stops it."""
     result = run(lab, "playbooks/preflight.yml", preflight_in_cluster="never")
     refusal = result.output.partition("must be fixed before anything is written")[2]
     assert result.code and refusal, result
@@ -97,7 +110,7 @@ def test_preflight_says_what_is_missing(lab: Lab) -> None:
 
 
 def list_pods(lab: Lab, context: str) -> list[dict[str, Any]]:
-    """Return all Pods of the product, which are not those of the lab and of the tests."""
+    """Return the Pods of this cluster that belong to the installation, and not to the lab or the tests."""
     pods = json.loads(kubectl(lab, context, "get", "pods", "-A", "-o", "json"))["items"]
     return [
         each for each in pods if each["metadata"]["namespace"] != "kube-system" and each["metadata"]["name"] != "writer"
@@ -105,13 +118,20 @@ def list_pods(lab: Lab, context: str) -> list[dict[str, Any]]:
 
 
 def list_lasting_pods(lab: Lab, context: str) -> list[dict[str, Any]]:
-    """Return the Pods of the product, without those that an earlier update has replaced and that are still ending."""
+    """Return the Pods of the installation in this cluster, without those that are being deleted.
+
+    Pods that an earlier update has replaced may still be ending.
+    """
     return [each for each in list_pods(lab, context) if not each["metadata"].get("deletionTimestamp")]
 
 
 @pytest.fixture(scope="module")
 def images(lab: Lab) -> set[str]:
-    """Run site with a registry that has only the images that the playbook images lists. Return those."""
+    """Run ``site`` with a registry that only has the images that the playbook ``images`` lists, and provide those.
+
+    The clusters and the inventory first get what the restrictions require, such as pull Secrets and PriorityClasses. At
+    the end, clients begin to write to the PostgreSQL.
+    """
     hosts = yaml.safe_load((lab.inventory / "hosts.yml").read_text())
     create_pull_secret(lab, "control", "kb-system")
     for context, variables in hosts["data_plane"]["hosts"].items():
@@ -147,6 +167,10 @@ def test_site_needs_only_the_listed_images(lab: Lab, images: set[str]) -> None:
 
 
 def check_databases(lab: Lab, priority_class: str) -> None:
+    """Check that the Pods of the databases in each data plane have the node selector and this PriorityClass.
+
+    The proxies must also have the configured memory limit, and the volumes the StorageClass ``database``.
+    """
     for context in MEMBERS:
         pods = [
             each for each in list_lasting_pods(lab, context) if each["metadata"]["namespace"] in ("etcd", NAMESPACE)
@@ -165,7 +189,10 @@ def check_databases(lab: Lab, priority_class: str) -> None:
 
 
 def check_metadata(lab: Lab, labels: dict[str, str], annotations: dict[str, str]) -> None:
-    """Assert that of the keys in SETTINGS, the Pods of databases have exactly these, and the CronJob these labels."""
+    """Check that all Pods of the databases have these labels and annotations, and the CronJob's Pods these labels.
+
+    Only the keys that occur in ``SETTINGS`` are compared.
+    """
     pods = [each for context in MEMBERS for each in list_lasting_pods(lab, context)]
     found = [each["metadata"] for each in pods if each["metadata"]["namespace"] in ("etcd", NAMESPACE)]
     assert len(found) == PODS * len(MEMBERS)
@@ -195,7 +222,10 @@ def test_playbooks_with_temporary_pods(lab: Lab) -> None:
 
 @pytest.mark.usefixtures("images")
 def test_cluster_is_lost(lab: Lab) -> None:
-    """Members must not restart for other settings meanwhile."""
+    """Check that ``failover`` and ``failback`` work in restricted clusters.
+
+    While the cluster is marked, ``site`` must refuse other settings for which members would have to restart.
+    """
     with inject_faults(lab, Fault("k8s-3", "partition")):
         marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover"))
         assert marked.code == 0, marked
@@ -216,7 +246,10 @@ def test_another_priority_class(lab: Lab) -> None:
 
 @pytest.mark.usefixtures("images")
 def test_labels_and_annotations_are_removed(lab: Lab) -> None:
-    """A label that no Pod can have is refused while all members still have their Pods."""
+    """Check that labels and annotations that have left the inventory are removed from the Pods.
+
+    A label that no Pod can have is refused while all members still have their Pods.
+    """
     refused = run(lab, SITE, kubeblocks_pod_labels={"team": "shop & bank"})
     assert refused.code and "[pods.metadata]" in refused.joined_output, refused
     set_variables(lab, kubeblocks_pod_labels={"team": "bank"}, kubeblocks_pod_annotations={})

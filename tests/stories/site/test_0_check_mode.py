@@ -1,4 +1,4 @@
-"""``site.yml --check`` on empty clusters."""
+"""Test ``site.yml --check`` on empty clusters."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``site.yml`` is killed again and again, and later everything is removed while the control plane is dead."""
+"""Test ``site.yml`` when it is killed again and again, and ``uninstall`` while the control plane is dead."""
 
 from __future__ import annotations
 
@@ -14,19 +14,26 @@ from lab.settings import Lab
 
 @pytest.fixture(scope="module", autouse=True)
 def before(empty_lab: Lab) -> set[str]:
+    """Provide all objects of the lab before ``site`` has run, each as ``CONTEXT KIND NAMESPACE/NAME``."""
     return list_before_site(empty_lab)
 
 
 def test_site_after_repeated_kills(empty_lab: Lab) -> None:
-    """After each task that writes, and during each wait of Helm. Each run finds the state that the killed one has left.
-    ``make soak`` uses a new lab for each kill, which takes much longer."""
+    """Check that ``site`` completes after it was killed after each task that writes, and in each wait of Helm.
+
+    Each run finds the state that the killed run has left. ``make soak`` uses a new lab for each kill, which takes much
+    longer.
+    """
     for task, seconds in KILL_POINTS:
         kill_run(empty_lab, task, seconds)
     check_recovery(empty_lab)
 
 
 def test_control_plane_is_cleaned_when_it_returns(empty_lab: Lab, before: set[str]) -> None:
-    """It has the records that say what belongs to it."""
+    """Check that ``uninstall`` cleans the data planes at once, and the control plane when that returns.
+
+    The control plane has the records that say which objects belong to it.
+    """
     succeed(empty_lab, "site")
     with inject_faults(empty_lab, faults.Fault("control", "partition")):
         refused = run(empty_lab, UNINSTALL)

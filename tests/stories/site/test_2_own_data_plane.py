@@ -1,4 +1,4 @@
-"""The control plane's own cluster as one of the data planes, which must be enabled explicitly.
+"""Test the control plane's own cluster as one of the data planes, which must be enabled explicitly.
 
 The contexts have names that tools give them, and that Kubernetes would not accept.
 """
@@ -40,17 +40,22 @@ pytestmark = pytest.mark.unhealed
 
 @pytest.fixture(scope="module")
 def lab(empty_lab: Lab) -> Lab:
+    """Provide the lab of empty clusters, because these tests run ``site`` with an inventory of their own."""
     return empty_lab
 
 
 @pytest.fixture(scope="module", autouse=True)
 def before(lab: Lab) -> set[str]:
+    """Provide all objects of the lab before ``site`` has run, each as ``CONTEXT KIND NAMESPACE/NAME``."""
     return list_before_site(lab)
 
 
 @pytest.fixture(scope="module")
 def inventory(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """In place of k8s-3, it has a data plane whose context leads to the control plane's cluster."""
+    """Provide the folder of an inventory whose data plane ``own`` is the cluster of the control plane.
+
+    That data plane takes the place of k8s-3. Each host has its own kubeconfig.
+    """
     kubeconfigs = tmp_path_factory.mktemp("kubeconfigs")
 
     def change_hosts(hosts: dict[str, Any]) -> None:
@@ -68,6 +73,7 @@ def inventory(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def site(lab: Lab, inventory: Path) -> PlaybookResult:
+    """Run ``site`` with the control plane as a data plane, and provide the result of this successful run."""
     result = run_playbook(lab, SITE, *ENABLED, inventory=inventory)
     assert result.code == 0, result.output
     return result
@@ -115,7 +121,10 @@ def test_second_run_changes_nothing(lab: Lab, inventory: Path) -> None:
 
 @pytest.mark.usefixtures("site")
 def test_marked_own_cluster_is_reported(lab: Lab, inventory: Path) -> None:
-    """Somebody has marked it in the operator's arguments, without failover."""
+    """Check that preflight refuses a mark on the data plane that is the control plane itself.
+
+    Somebody has set the mark in the operator's arguments, without ``failover``.
+    """
     with mark_in_operator(lab, "own"):
         refused = run_playbook(lab, "playbooks/preflight.yml", *ENABLED, inventory=inventory)
     assert refused.code != 0

@@ -1,4 +1,4 @@
-"""``site.yml`` on empty clusters creates one etcd across three of them."""
+"""Test that ``site.yml`` creates one etcd across three empty clusters, and what later runs change or refuse."""
 
 from __future__ import annotations
 
@@ -21,6 +21,10 @@ def test_site_creates_one_etcd_in_three_contexts(lab: Lab, site: PlaybookResult)
 
 
 def is_one_etcd(report: str) -> bool:
+    """Return whether the text of a status report shows a running etcd with one voter in each data plane.
+
+    Exactly one of the members must be the leader.
+    """
     rows = re.findall(r"(k8s-\d) +in use +(etcd-etcd-\d) +(leader|follower) +[\d.]+ MiB +[\d.]+ GiB", report)
     expected = [("k8s-1", "etcd-etcd-0"), ("k8s-2", "etcd-etcd-1"), ("k8s-3", "etcd-etcd-2")]
     return (
@@ -32,7 +36,10 @@ def is_one_etcd(report: str) -> bool:
 
 
 def test_progress_is_shown_while_waiting(site: PlaybookResult) -> None:
-    """What is missing, and for how long. The numbers depend on the machine."""
+    """Check that ``site`` shows which part of the etcd is still missing, and for how long it has waited.
+
+    The numbers depend on the machine.
+    """
     assert re.search(r"etcd etcd/etcd: .*\b[0-2] of 3 Pods exist.*, \d+ s", site.output)
 
 
@@ -41,8 +48,11 @@ def test_key_is_readable_in_another_cluster(lab: Lab) -> None:
 
 
 def test_second_run_changes_nothing(lab: Lab) -> None:
-    """It also sends few requests to each data plane: most objects are read once, and each module verifies the identity
-    of the cluster. There are more requests if a member responds late or an election is in progress."""
+    """Check that a second ``site`` changes nothing, and sends at most 64 requests to each data plane.
+
+    Most objects are read once, and each module verifies the identity of the cluster. There are more requests if a
+    member responds late or an election is in progress, so the test has three attempts.
+    """
     for _try in range(3):
         audit = AuditLog(lab)
         repeated = run_playbook(lab, SITE)
@@ -57,7 +67,10 @@ def test_second_run_changes_nothing(lab: Lab) -> None:
 
 
 def test_names_of_an_older_installation_are_kept(lab: Lab, tmp_path: Path) -> None:
-    """Older versions used the names in the kubeconfig, as this lab does. Hosts with other names do not change that."""
+    """Check that ``site`` changes nothing if the hosts of the inventory get other names than their contexts.
+
+    Older versions used the names in the kubeconfig as the names in KubeBlocks, as this lab does.
+    """
 
     def rename_hosts(inventory: Any) -> None:
         hosts = inventory["data_plane"]["hosts"]
@@ -81,7 +94,7 @@ def test_role_on_one_host_at_a_time(lab: Lab) -> None:
 
 
 def test_site_reverts_manual_changes(lab: Lab) -> None:
-    """A role without rules, a changed CRD, and a deleted binding."""
+    """Check that ``site`` repairs a ClusterRole without rules, a changed CRD, and a deleted binding."""
     pod_role = ("clusterrole", "kubeblocks-cluster-pod-role")
     kubectl(lab, "k8s-2", "patch", *pod_role, "--type=merge", "-p", '{"rules": []}')
     kubectl(lab, "k8s-3", "delete", "clusterrolebinding", "kubeblocks-operator")
@@ -98,7 +111,10 @@ def test_site_reverts_manual_changes(lab: Lab) -> None:
 
 
 def test_changed_placement_is_refused(lab: Lab) -> None:
-    """By preflight before the operator is changed, and by the role etcd if it runs alone."""
+    """Check that another placement is refused, and that nothing is written.
+
+    Preflight refuses it before the operator is changed, and the role etcd refuses it if that role runs alone.
+    """
     changed = json.dumps({"etcd_placement": ["k8s-2", "k8s-1", "k8s-3"]})
     audit = AuditLog(lab)
     refused = run_playbook(lab, SITE, "-e", changed)
@@ -133,7 +149,10 @@ def test_context_with_a_member_cannot_be_removed(lab: Lab, tmp_path: Path) -> No
 
 
 def test_missing_token_is_created_without_a_restart(lab: Lab) -> None:
-    """Ten minutes is the shortest lifetime that the API server grants. The other tokens are kept."""
+    """Check that ``site`` creates a missing token and keeps the others, without a restart of the operator.
+
+    Ten minutes is the shortest lifetime that the API server grants.
+    """
 
     def get_operator_pods() -> str:
         selector = ("-n", "kb-system", "-l", "app.kubernetes.io/instance=kubeblocks")
@@ -153,11 +172,14 @@ def test_missing_token_is_created_without_a_restart(lab: Lab) -> None:
     kubectl(lab, "control", *delete)
     restored = run_playbook(lab, SITE)
     assert restored.code == 0, restored.output
-    assert "granted_seconds: 3600" in restored.output  # the API servers limit it
+    assert "granted_seconds: 3600" in restored.output  # the lab's API servers limit the lifetime
 
 
 def check_cron_job(lab: Lab) -> None:
-    """Run the CronJob once. It replaces tokens that would not last for two of its runs."""
+    """Run the CronJob for tokens once, and check that it replaces the token of k8s-1 without logging a token.
+
+    The CronJob replaces tokens that would not last for two of its runs.
+    """
     before, job = read_credentials(lab), ("-n", "kb-system", "job/renewal-test")
     kubectl(lab, "control", "create", "job", "-n", "kb-system", "renewal-test", f"--from=cronjob/{RENEWAL}")
     try:
@@ -171,5 +193,6 @@ def check_cron_job(lab: Lab) -> None:
 
 
 def read_credentials(lab: Lab) -> dict[str, str]:
+    """Return the data of the operator's Secret with its kubeconfig and tokens, still in base64."""
     data: dict[str, str] = json.loads(kubectl(lab, "control", "get", *CREDENTIALS, "-o", "json"))["data"]
     return data

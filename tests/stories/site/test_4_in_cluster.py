@@ -1,4 +1,4 @@
-"""Preflight checks from inside the clusters: by temporary Pods, by running members, and in check mode."""
+"""Test preflight's checks from inside the clusters: by temporary Pods, by running members, and in check mode."""
 
 from __future__ import annotations
 
@@ -25,6 +25,11 @@ FROM_INSIDE = {
 
 
 def run_preflight(lab: Lab, *, check: bool = False, **changed: Any) -> dict[str, Any]:
+    """Run preflight_info with its checks from inside the clusters, and return its report.
+
+    ``changed`` overrides options, and ``check`` turns on check mode. ``changed`` can also have ``servers``, which maps
+    contexts to the addresses at which the operator would reach their API servers.
+    """
     contexts = make_contexts(lab, servers=changed.pop("servers", None))
     options = make_preflight_options(contexts, **{"databases": EXISTING, **FROM_INSIDE, **changed})
     result = call_module("preflight_info", options, check=check)
@@ -33,7 +38,10 @@ def run_preflight(lab: Lab, *, check: bool = False, **changed: Any) -> dict[str,
 
 
 def summarize(report: dict[str, Any], *, infos: bool = False) -> set[tuple[str, str, str]]:
-    """ID, context and severity of each finding."""
+    """Return the id, the context and the severity of each finding in a report of preflight.
+
+    Findings with the severity ``info`` are left out unless ``infos`` is true.
+    """
     return {
         (finding["id"], finding["context"], finding["severity"])
         for finding in report["findings"]
@@ -42,15 +50,20 @@ def summarize(report: dict[str, Any], *, infos: bool = False) -> set[tuple[str, 
 
 
 def get_vantages(report: dict[str, Any]) -> dict[str, str]:
+    """Return the method by which preflight has checked from each vantage, such as ``probe`` or ``member``."""
     return {name: vantage["method"] for name, vantage in report["vantages"].items()}
 
 
 def await_report(lab: Lab, condition: Callable[[dict[str, Any]], bool], **changed: Any) -> dict[str, Any]:
-    """The first report that meets the condition. On a busy machine a Pod may respond too late."""
+    """Repeat preflight until its report meets the condition, and return that report.
+
+    On a busy machine, a Pod may respond too late. ``changed`` is passed to ``run_preflight``.
+    """
     return wait_for(lambda: run_preflight(lab, **changed), condition)
 
 
 def await_probe_deletion(lab: Lab) -> None:
+    """Wait until no cluster has a Job or a Pod of a probe."""
     probes = ("get", "jobs,pods", "-A", "--selector=kubeblocks.multicluster/probe", "-o", "name")
     wait_until(lambda: all(kubectl(lab, node.name, *probes) == "" for node in lab.nodes))
 
@@ -106,11 +119,12 @@ def test_check_mode_gives_the_same_report_without_pods(lab: Lab) -> None:
 
 
 def has_no_problems(report: dict[str, Any]) -> bool:
+    """Return whether a report of preflight has neither a failure nor a warning."""
     return not summarize(report)
 
 
 def select_constant_facts(report: dict[str, Any]) -> dict[str, Any]:
-    """The facts without times, which differ in each run."""
+    """Return the facts of each context in a report of preflight, without the times, which differ in each run."""
     variable = {"authority_left", "credential_left", "clock_offset", "tokens"}
     return {
         context: {key: value for key, value in facts.items() if key not in variable}
@@ -119,7 +133,10 @@ def select_constant_facts(report: dict[str, Any]) -> dict[str, Any]:
 
 
 def test_data_plane_that_only_the_host_reaches(lab: Lab) -> None:
-    """The Ansible host uses the address in its kubeconfig. The operator uses another one, which is wrong here."""
+    """Check that preflight fails for a data plane that the Ansible host reaches, but the operator would not.
+
+    The Ansible host uses the address in its kubeconfig. The operator uses another address, which is wrong here.
+    """
     report = await_report(
         lab,
         lambda report: summarize(report) == {("reach.control_plane", "k8s-2", "fail")},
@@ -149,7 +166,10 @@ def test_pod_without_a_shell(lab: Lab) -> None:
 
 
 def test_slow_connection_is_reported(lab: Lab) -> None:
-    """The severity depends on the measured time, and so on the machine."""
+    """Check that preflight reports a slow round trip between data planes.
+
+    The severity is not compared, because it depends on the measured time, and so on the machine.
+    """
 
     def is_slow(report: dict[str, Any]) -> bool:
         slow = [finding for finding in report["findings"] if finding["id"] == "round_trip.slow"]
@@ -174,7 +194,7 @@ def test_site_creates_pods_only_if_the_operators_kubeconfig_changes(lab: Lab) ->
 
 
 def test_jobs_of_a_killed_run_are_deleted() -> None:
-    """The cluster deletes them, because the Jobs have a deadline and a TTL."""
+    """Check that the Job of a probe has a deadline and a TTL, so that the cluster deletes it after a killed run."""
     spec = _make_job(ProbePod("default", "x", ["true"], {}), "x", 40)["spec"]
     assert 0 < spec["activeDeadlineSeconds"] <= 60
     assert 0 < spec["ttlSecondsAfterFinished"] <= 60

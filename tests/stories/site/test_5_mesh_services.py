@@ -1,4 +1,4 @@
-"""An etcd whose peers use Services of a mesh: advertised URLs, clients in the mesh, and a marked context."""
+"""Test an etcd whose peers use Services of a mesh: advertised URLs, clients in the mesh, and a marked context."""
 
 from __future__ import annotations
 
@@ -36,7 +36,10 @@ def test_services_for_clients_in_the_mesh(lab: Lab) -> None:
 
 
 def is_any_member_healthy(lab: Lab, context: str, pod: str) -> bool:
-    """Through the Service of all members. A new Service has no backends at first."""
+    """Return whether etcdctl in this Pod reaches a healthy member through the Service of all members.
+
+    A new Service has no backends at first.
+    """
     try:
         health = exec_etcdctl(lab, context, pod, "--endpoints=https://etcd-etcd-any:2379", "endpoint", "health")
     except AssertionError:
@@ -59,4 +62,5 @@ def test_endpoints_omit_marked_context(lab: Lab) -> None:
 
 
 def list_contexts(result: dict[str, Any]) -> list[str]:
+    """Return the sorted contexts of the members in a result of endpoints_info."""
     return sorted(endpoint["context"] for endpoint in result["endpoints"])

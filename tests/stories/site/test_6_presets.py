@@ -1,6 +1,7 @@
-"""Annotations of the clouds on the Services that KubeBlocks creates: each cloud, each pair of clouds, both scopes.
+"""Test the annotations for clouds on the Services that KubeBlocks creates.
 
-No cloud controller runs here, so the Services get no address and no Pod is started. Only the annotations are checked.
+The tests cover each cloud, each pair of clouds, and both scopes. No cloud controller runs here, so the Services get no
+address and no Pod is started. Only the annotations are checked.
 """
 
 from __future__ import annotations
@@ -64,11 +65,16 @@ pytestmark = pytest.mark.unhealed
 
 
 def make_name(clouds: tuple[str, ...], scope: str) -> str:
+    """Return the name of the Cluster for these clouds and this scope, such as ``ack-aws-lan``."""
     return "-".join([*clouds, {"internal": "lan", "internet": "wan"}[scope]])
 
 
 def create_cluster(lab: Lab, **changed: Any) -> dict[str, Any]:
-    """Create a Cluster with one member, with the module that the playbooks use."""
+    """Create the Cluster of an etcd with one member behind a load balancer, and return the module's result.
+
+    This runs etcd_cluster, which the playbooks use too, with these options changed. Raises ModuleError if the module
+    refuses them.
+    """
     defaults = {key: option.get("default") for key, option in _cluster.ARGUMENT_SPEC.items()}
     access = {"kubeconfig": str(lab.kubeconfig), "context": "control", "request_timeout": 10.0}
     options = {"namespace": "etcd", "placement": ["k8s-1"], "replicas": 1, "peer_exposure": "load_balancer"}
@@ -77,7 +83,10 @@ def create_cluster(lab: Lab, **changed: Any) -> dict[str, Any]:
 
 @pytest.fixture(scope="module")
 def services(lab: Lab) -> Iterator[dict[str, dict[str, Any]]]:
-    """Creates a Cluster for each case. The Services in the data plane, by name."""
+    """Create a Cluster for each case, and provide the Services of the namespace ``etcd`` in k8s-1 by name.
+
+    The Clusters are deleted at the end.
+    """
     for clouds, scope in CASES:
         annotations = {SUBNET: "subnet-1"} if "vke" in clouds else {}
         options = {"peer_clouds": list(clouds), "peer_scope": scope, "peer_annotations": annotations}

@@ -1,4 +1,4 @@
-"""If a context leads to another cluster than recorded, every role refuses to run, and nothing is written."""
+"""Test that the roles refuse to run and write nothing if a context leads to another cluster than recorded."""
 
 from __future__ import annotations
 
@@ -16,12 +16,17 @@ ROLE = "tests/integration/role.yml"
 
 
 def get_uid(lab: Lab, context: str) -> str:
+    """Return the identity of this cluster, which is the UID of its namespace ``kube-system``."""
     return kubectl(lab, context, "get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}")
 
 
 @pytest.fixture(params=["k8s-2", "control"])
 def rebuilt(lab: Lab, request: pytest.FixtureRequest) -> Iterator[tuple[Lab, str, str, str]]:
-    """A new cluster with the same name and address: its context, the old UID and the new UID."""
+    """Replace a cluster during the test by a new one with the same name and address.
+
+    Provides the lab, the context, the old identity and the new identity. The test runs once for k8s-2, and once for the
+    control plane.
+    """
     context = request.param
     before = get_uid(lab, context)
     with inject_faults(lab, faults.Fault(context, "rebuild")):

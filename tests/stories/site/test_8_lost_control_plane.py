@@ -1,4 +1,7 @@
-"""A new cluster takes over the databases of a lost control plane. This comes last, because a data plane is hostile."""
+"""Test how a new cluster takes over the databases of a lost control plane.
+
+This file comes last, because it makes one data plane hostile.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,10 @@ pytestmark = pytest.mark.unhealed
 
 
 def list_containers(lab: Lab) -> list[str]:
-    """Each container of the members. It changes if the container restarts or gets another Pod."""
+    """Return for each data plane the IDs of the containers of its etcd Pods, separated by spaces.
+
+    An ID changes if its container restarts or gets another Pod.
+    """
     path = "jsonpath={.items[*].status.containerStatuses[*].containerID}"
     return [kubectl(lab, context, "get", "pods", "-n", "etcd", "-o", path) for context in DATA_PLANES]
 
@@ -35,8 +41,10 @@ def _attack(lab: Lab) -> None:
 
 @pytest.fixture(scope="module")
 def lost(lab: Lab) -> str:
-    """The UID of the lost control plane. Its databases go on, and an empty cluster has its name and address. One data
-    plane is hostile."""
+    """Replace the control plane by an empty cluster with its name and address, and provide the lost identity.
+
+    The databases go on. One data plane is hostile.
+    """
     uid = get_control_plane_uid(lab)
     faults.fail(lab, faults.Fault("control", "rebuild"), print)
     return uid
@@ -47,7 +55,10 @@ def test_playbooks_beside_a_hostile_data_plane(lab: Lab, tmp_path: Path) -> None
 
 
 def test_backup_and_endpoints_do_not_need_it(lab: Lab, lost: str, tmp_path: Path) -> None:
-    """The new control plane does not know the database. Most data planes have the same copy of it."""
+    """Check that ``backup`` and ``endpoints`` work while the new control plane does not know the database.
+
+    They use the copy of its description on which most data planes agree, and so ignore the hostile data plane.
+    """
     saved = run_playbook(lab, "playbooks/backup.yml", "-e", f"backup_folder={tmp_path}")
     assert saved.code == 0, saved.output
     (manifest,) = (json.loads(path.read_text()) for path in tmp_path.glob("*.json"))
@@ -57,7 +68,10 @@ def test_backup_and_endpoints_do_not_need_it(lab: Lab, lost: str, tmp_path: Path
 
 
 def test_databases_are_taken_over(lab: Lab, lost: str) -> None:
-    """Also if the run is killed several times."""
+    """Check that a new control plane takes over the etcd without a restart of its members.
+
+    The takeover must also complete if the playbook is killed several times.
+    """
     containers = list_containers(lab)
     unconfirmed = run_playbook(lab, REPLACE)
     assert unconfirmed.code != 0 and f"set control_plane_lost to {lost}" in " ".join(unconfirmed.output.split())
@@ -76,7 +90,10 @@ def test_databases_are_taken_over(lab: Lab, lost: str) -> None:
 
 
 def test_lost_control_plane_returns(lab: Lab, lost: str) -> None:
-    """Its operator has no access any more. It can become the control plane again in the same way."""
+    """Check that ``site`` refuses a lost control plane that has returned, until it takes over the databases again.
+
+    Its operator has no access any more. It can become the control plane again with the same playbook.
+    """
     succeed(lab, "replace_control_plane", control_plane_lost=lost)
     containers, present = list_containers(lab), get_control_plane_uid(lab)
     faults.heal(lab, "control", print)
