@@ -1,4 +1,4 @@
-"""The admission policy on a real API server with KubeBlocks' CRDs: what it denies while a context is marked."""
+"""Test what the admission policy denies while a context is marked, on a real API server with KubeBlocks' CRDs."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
 
 NAMESPACE = "protected"
-MANY = [f"databases/orders-{number}" for number in range(9000)]  # Clusters; too many for one expression
+MANY = [f"databases/orders-{number}" for number in range(9000)]  # too many Clusters for one CEL expression
 # Clusters that were deleted while they had members in the marked context.
 FORMER = [f"{NAMESPACE}/new-former", f"{NAMESPACE}/new-accepted"]
 CLUSTERS = f"{APPS}/namespaces/{NAMESPACE}/clusters"
@@ -65,32 +65,39 @@ Action = Callable[[Client, str], Any]
 
 
 def change_component(index: int, **changed: Any) -> list[dict[str, Any]]:
-    """The components, one of them changed."""
+    """Return the components of ``SHARDED``, with these fields changed in the component at ``index``."""
     components: list[dict[str, Any]] = [dict(each) for each in SHARDED["componentSpecs"]]
     components[index] |= changed
     return components
 
 
 def change_sharding(**changed: Any) -> list[dict[str, Any]]:
-    """The shardings, the first of them changed. ``template``: fields to change in its template."""
+    """Return the shardings of ``SHARDED``, with these fields changed in the first sharding.
+
+    The fields in ``template`` are merged into the template of that sharding.
+    """
     first, other = SHARDED["shardings"]
     template: dict[str, Any] = {**first["template"], **changed.pop("template", {})}  # type: ignore[dict-item]
     return [{**first, **changed, "template": template}, other]
 
 
 def update(**spec: Any) -> Action:
+    """Return an action that patches these fields into the spec of a Cluster."""
     return lambda client, name: client.patch(f"{CLUSTERS}/{name}", {"spec": spec})
 
 
 def update_component(index: int, **changed: Any) -> Action:
+    """Return an action that changes these fields in the component of a Cluster at ``index``."""
     return update(componentSpecs=change_component(index, **changed))
 
 
 def update_sharding(**changed: Any) -> Action:
+    """Return an action that changes these fields in the first sharding of a Cluster."""
     return update(shardings=change_sharding(**changed))
 
 
 def annotate(name: str, value: str | None) -> Action:
+    """Return an action that sets an annotation of a Cluster, or removes the annotation if ``value`` is None."""
     return lambda client, cluster: client.patch(f"{CLUSTERS}/{cluster}", {"metadata": {"annotations": {name: value}}})
 
 
@@ -168,18 +175,24 @@ ALLOWED_CHANGES: dict[str, Action] = {
 
 
 def try_change(client: Client, group: str, name: str) -> str:
-    """The denial of a change in DENIED, for its Cluster in this group."""
+    """Try the change ``name`` of ``DENIED``, and return the message of the denial, or "" if it is allowed.
+
+    Each change has Clusters of its own. ``group`` is the prefix of the name of the Cluster to change, such as ``in``.
+    """
     return get_denial(lambda: DENIED[name][0](client, f"{group}-{make_case_name(DENIED, name)}"))
 
 
 def make_case_name(cases: dict[str, Any], name: str) -> str:
-    """A name for objects of a case."""
+    """Return a short name for the objects of a case, made from its position in ``cases``, such as ``c3``."""
     return f"c{list(cases).index(name)}"
 
 
 @pytest.fixture(scope="module")
 def control(api_lab: Lab) -> Iterator[Client]:
-    """A control plane with Clusters for each case. k8s-2 is marked after they were created."""
+    """Yield a client of a control plane that has Clusters for each case, and the policy for a marked k8s-2.
+
+    The policy is applied after the Clusters were created.
+    """
     client = make_client(api_lab)
     with install_crds(client):
         delete_all(api_lab, client)
@@ -190,18 +203,20 @@ def control(api_lab: Lab) -> Iterator[Client]:
 
 
 def apply_policy(client: Client) -> None:
+    """Apply the admission policy for the marked context, and wait until the API server enforces it."""
     _policy.apply_steps(client, _policy.plan_policy(client, [MARKED], [f"{NAMESPACE}/in-c0"], FORMER))
     await_policy(client, on=True)
 
 
 def remove_policy(client: Client) -> None:
+    """Remove the admission policy, and wait until the API server no longer enforces it."""
     _policy.apply_steps(client, _policy.plan_policy(client, [], []))
     await_policy(client, on=False)
 
 
 @pytest.fixture
 def unprotected(control: Client) -> Iterator[Client]:
-    """The control plane without the policy, which the other tests get back."""
+    """Yield the client of the control plane with the policy removed, and restore the policy afterwards."""
     remove_policy(control)
     yield control
     remove_policy(control)
@@ -209,6 +224,12 @@ def unprotected(control: Client) -> Iterator[Client]:
 
 
 def make_clusters(client: Client) -> None:
+    """Create the namespace of the tests, and the Clusters for all cases.
+
+    Each denied change gets three Clusters: ``in-…`` has a member in the marked context, ``allowed-…`` also has the
+    annotation that allows changes, and ``other-…`` has no member there. Each allowed change gets ``pass-…``. The
+    Cluster ``unplaced`` has no placement, and ``ending`` is being deleted.
+    """
     client.apply(f"/api/v1/namespaces/{NAMESPACE}", make_namespace(NAMESPACE))
     for name in DENIED:
         case = make_case_name(DENIED, name)
@@ -227,18 +248,25 @@ def make_clusters(client: Client) -> None:
 
 
 def delete_all(lab: Lab, client: Client) -> None:
+    """Remove the admission policy, and delete the namespace with the Clusters of the tests."""
     remove_policy(client)
     delete_namespace(lab, "control", NAMESPACE)
 
 
 def await_policy(client: Client, *, on: bool, context: str = MARKED) -> None:
-    """Wait until a dry run is denied or allowed. An API server needs a moment to apply a policy."""
+    """Wait until a dry run of a new Cluster in ``context`` is denied if ``on`` is true, or else allowed.
+
+    An API server needs a moment to apply a policy.
+    """
     body = make_cluster("default", "probe", context)
     wait_until(lambda: bool(get_denial(lambda: client.apply(object_path(body), body, dry_run=True))) is on)
 
 
 def get_denial(request: Callable[[], Any]) -> str:
-    """The message if the policy denies a request, empty if it is allowed. Other errors are raised."""
+    """Send a request, and return the message with which the policy denies it, or "" if it is allowed.
+
+    Any other error of the API server fails the test.
+    """
     try:
         request()
     except ApiError as problem:
@@ -302,6 +330,7 @@ def test_new_clusters(control: Client, name: str) -> None:
 
 
 def make_request(kind: str, name: str, **annotations: str) -> dict[str, Any]:
+    """Return an OpsRequest of the type ``kind`` for the Cluster ``name``."""
     return {
         "apiVersion": "operations.kubeblocks.io/v1alpha1",
         "kind": "OpsRequest",
@@ -311,6 +340,7 @@ def make_request(kind: str, name: str, **annotations: str) -> dict[str, Any]:
 
 
 def try_operation(client: Client, kind: str, name: str, **annotations: str) -> str:
+    """Try to create an OpsRequest, and return the message of the denial, or "" if it is allowed."""
     return get_denial(lambda: client.create(REQUESTS, make_request(kind, name, **annotations)))
 
 
@@ -351,7 +381,10 @@ def test_complete_messages(control: Client, api_lab: Lab) -> None:
 
 
 def test_cluster_with_many_components(control: Client) -> None:
-    """If an expression exceeded the cost limit of CEL, every request would be denied."""
+    """Check that the policy works for a Cluster with 128 components and 128 shardings.
+
+    If an expression exceeded the cost limit of CEL, every request would be denied.
+    """
     components = [{"name": f"c{index}", "replicas": 3, "componentDef": f"etcd-{index}"} for index in range(128)]
     shardings = [{"name": f"s{index}", "shards": 3, "template": {"replicas": 3}} for index in range(128)]
     body = make_cluster(NAMESPACE, "many", ALL, componentSpecs=components, shardings=shardings)
@@ -382,7 +415,10 @@ def test_expressions_are_valid_for_special_characters(control: Client) -> None:
 
 
 def test_two_marked_contexts_and_removal(unprotected: Client) -> None:
-    """Removes the policy in two steps. Has its own Clusters, because the changes succeed at the end."""
+    """Check the denials for two marked contexts, and that the policy can be removed in two steps.
+
+    This test has its own Clusters, because the changes succeed at the end.
+    """
     control = unprotected
     for name in DENIED:
         control.create(CLUSTERS, make_cluster(NAMESPACE, f"own-{make_case_name(DENIED, name)}", ALL, **SHARDED))

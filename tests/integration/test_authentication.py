@@ -1,4 +1,4 @@
-"""An etcd with authentication: real members of both versions, with and without a user and a quorum."""
+"""Test an etcd with authentication, on real members of both versions, with and without a user and a quorum."""
 
 from __future__ import annotations
 
@@ -30,6 +30,7 @@ DATABASE = Database("etcd", "one", "etcd")
 
 @pytest.fixture(params=VERSIONS)
 def etcd(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[IsolatedEtcd]:
+    """Yield a running etcd of each version with three members, and with authentication still disabled."""
     started = IsolatedEtcd(tmp_path, 3, request.param)
     with started.running():
         yield started
@@ -73,7 +74,7 @@ def test_members_need_no_user(etcd: IsolatedEtcd) -> None:
     etcd.processes["2"].kill()
     wait_until(lambda: not read_sample()["linearizable"], "the quorum is lost")
     assert not is_reached()
-    # It refuses other requests as before.
+    # Without a quorum, etcd still refuses requests that have no user.
     assert "user name is empty" in etcd.etcdctl(2379, "get", "x", "--consistency=s").stderr
     view = read_view()
     assert (view["reads"], view["by_quorum"], view["peers"]) == (False, False, {"1": False, "2": False})
@@ -83,7 +84,7 @@ def test_members_need_no_user(etcd: IsolatedEtcd) -> None:
 
 @pytest.fixture(scope="module")
 def user_secret(api_lab: Lab) -> Iterator[dict[str, str]]:
-    """A Secret in a real cluster with a user of etcd."""
+    """Create a Secret with a user of etcd in a real cluster, and yield the options that locate the Secret."""
     words = ("create", "secret", "generic", "etcd-writer", "--type=kubernetes.io/basic-auth")
     kubectl(api_lab, "control", *words, "--from-literal=username=writer", f"--from-literal=password={PASSWORD}")
     yield {
@@ -97,7 +98,7 @@ def user_secret(api_lab: Lab) -> Iterator[dict[str, str]]:
 
 @pytest.fixture(params=VERSIONS)
 def protected(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[LocalEtcd]:
-    """An etcd with authentication enabled."""
+    """Yield a running etcd of each version with one member, and with authentication enabled."""
     started = SteadyEtcd(tmp_path, 1)
     started.module = request.param
     try:

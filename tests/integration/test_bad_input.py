@@ -1,4 +1,4 @@
-"""Preflight reports wrong input before anything is written. Compares the complete messages.
+"""Test that preflight reports wrong input before anything is written, and compare the complete messages.
 
 tests/stories/api has more cases with ``site.yml``.
 """
@@ -22,7 +22,7 @@ from lab.settings import Lab
 
 
 def list_contexts(lab: Lab, kubeconfig: Path | str, *more: str) -> list[dict[str, Any]]:
-    """The lab's contexts and more data planes, all in this kubeconfig."""
+    """Return the option ``contexts`` for the lab and for ``more`` data planes, all with this kubeconfig."""
     added = [{"name": name, "context": name, "plane": "data"} for name in more]
     return [{**entry, "kubeconfig": str(kubeconfig)} for entry in [*make_contexts(lab), *added]]
 
@@ -40,7 +40,10 @@ def test_missing_context(api_lab: Lab) -> None:
 
 
 def test_users_with_the_same_name(api_lab: Lab, tmp_path: Path) -> None:
-    """kubeadm calls the user in each kubeconfig kubernetes-admin."""
+    """Check that preflight explains why logins fail if several kubeconfigs have a user of the same name.
+
+    kubeadm calls the user in each kubeconfig kubernetes-admin.
+    """
     joined = split_kubeconfig(api_lab, tmp_path, user_name="kubernetes-admin")
     control, *others = joined.split(":")
     findings = [
@@ -126,7 +129,10 @@ def test_missing_helm(api_lab: Lab) -> None:
 
 
 def test_unsupported_helm(api_lab: Lab, tmp_path: Path) -> None:
-    """The lab's helm with a wrapper that reports the next major version."""
+    """Check that preflight refuses a helm whose major version is too new.
+
+    The test wraps the lab's helm in a script that reports the next major version.
+    """
     version, needed = {
         3: (
             "v4.0.1",
@@ -206,7 +212,10 @@ def test_site_stops_with_several_findings(api_lab: Lab, small_crds: str) -> None
 
 
 def test_restore_stops_at_a_typo_until_it_is_accepted(api_lab: Lab) -> None:
-    """Without its time, it would restore to the end."""
+    """Check that a misspelled variable stops the playbook ``restore`` until the finding is accepted.
+
+    Without the target time, the playbook would restore to the end of the archive.
+    """
     words = ["playbooks/restore.yml", "-e", "restore_name=db2 restore_time=2026-12-24T18:30:00Z"]
     refused = run_playbook(api_lab, *words)
     assert refused.code and "The nearest one is restore_target_time" in refused.joined_output

@@ -1,4 +1,4 @@
-"""The client against a real API server."""
+"""Test the Kubernetes client against a real API server."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from lab.settings import Lab
 
 
 def test_command_in_missing_pod(api_lab: Lab) -> None:
-    """The error contains the message of the API server."""
+    """Check that the error about a command in a missing Pod contains the message of the API server."""
     client = Client(ClientConfig("control", str(api_lab.kubeconfig)))
     with pytest.raises(ApiError) as error:
         client.execute("default", "missing", "main", ["true"], 60)

@@ -1,4 +1,4 @@
-"""A real drill breaks a cluster on purpose, so it needs the names of the contexts twice."""
+"""Test that a real drill needs the names of its contexts twice, because it breaks clusters on purpose."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from lab.settings import Lab
 
 
 def test_real_drill_needs_consent(stocked_lab: Lab, tmp_path: Path, small_crds: str) -> None:
-    """Consent for one of two contexts is not enough."""
+    """Check that a real drill of two contexts is refused, and changes nothing, with consent for only one."""
     variables = {
         "kubeblocks_crds": small_crds,
         "etcd_storage_class": "standard",

@@ -1,4 +1,7 @@
-"""What data planes have of a database, on real API servers without an operator: copies, volumes, Services and Pods."""
+"""Test how modules treat what the data planes have of a database, on real API servers without an operator.
+
+Data planes can have copies of the Cluster, volumes, Services and Pods.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +53,10 @@ PLACEMENT = ("k8s-3", "k8s-1", "k8s-2")  # not the order of the inventory
 
 @pytest.fixture(scope="module")
 def lab(api_lab: Lab) -> Iterator[Lab]:
-    """Each test uses a database with another name."""
+    """Yield the lab with KubeBlocks' CRDs in the control plane, and the namespace of the tests in all clusters.
+
+    The tests share the lab, so each test uses a database with another name.
+    """
     with install_crds(make_client(api_lab)), ExitStack() as stack:
         for node in api_lab.nodes:
             stack.enter_context(create_objects(api_lab, node.name, make_namespace(NAMESPACE)))
@@ -58,15 +64,20 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 
 
 def apply(lab: Lab, context: str, body: dict[str, Any]) -> Any:
+    """Apply an object in a context, and return the response of the API server."""
     return make_client(lab, context).apply(object_path(body), body)
 
 
 def make_part(kind: str, name: str, database: str, context: str, **labels: str) -> dict[str, Any]:
+    """Return the manifest of an object as KubeBlocks would create it for a database in a data plane."""
     return make_manifest(make_object(kind, name, database, namespace=NAMESPACE, context=context, labels=labels))
 
 
 def leave(lab: Lab, name: str, *, copies: Sequence[str] = PLACEMENT, volumes: Sequence[str] = PLACEMENT) -> None:
-    """What is left of a database without its control plane and its Pods, in these contexts."""
+    """Create what is left of a database that has lost its control plane and its Pods.
+
+    The contexts in ``copies`` get a copy of the Cluster, and the contexts in ``volumes`` get a PersistentVolumeClaim.
+    """
     for context in copies:
         save_copy(make_client(lab, context), make_cluster(NAMESPACE, name, ",".join(PLACEMENT)), dry_run=False)
     for context in volumes:
@@ -75,12 +86,14 @@ def leave(lab: Lab, name: str, *, copies: Sequence[str] = PLACEMENT, volumes: Se
 
 
 def plan(lab: Lab, module: str, name: str, **options: Any) -> dict[str, Any]:
+    """Run a module in check mode in the control plane for the database ``name``, and return its result."""
     control = {"context": "control", "kubeconfig": str(lab.kubeconfig), "request_timeout": 60}
     names = {"contexts": make_contexts(lab), "namespace": NAMESPACE, "name": name}
     return call_module(module, {**control, **names, **options}, check=True)
 
 
 def find_risks(message: str) -> list[str]:
+    """Return the risks that a message names with a hash, in the form in which they are accepted."""
     return re.findall(r"\w+\.\w+=[0-9a-f]+", message)
 
 
@@ -108,7 +121,10 @@ def test_copy_of_one_data_plane_must_be_accepted(lab: Lab) -> None:
 
 
 def test_tenant_of_all_data_planes_gets_no_cluster(lab: Lab) -> None:
-    """The inventory has its databases in another namespace."""
+    """Check that a database outside of the inventory's namespaces is only taken over if that is accepted.
+
+    Adding its namespace to those of the inventory also allows the takeover.
+    """
     leave(lab, "invented")
     key, planned = f"{NAMESPACE}/invented", partial(plan, lab, "cluster_takeover", "etcd", namespace="etcd")
     refused = planned()

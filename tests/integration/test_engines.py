@@ -1,4 +1,7 @@
-"""The general modules work with a second engine. It is made up, and its members are stand-ins: Pods without a node."""
+"""Test that the general modules work with another engine.
+
+The engine is made up, and its members are Pods without a node.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +54,10 @@ PODS = [f"one-toy-{number}" for number in range(3)]
 
 
 class ToyLeaderMove(LeaderMove):
+    """Simulate the move of a leader for the made-up engine."""
+
     def read_candidates(self) -> list[Candidate]:
+        """Return all members as ready voters, with the first member as the leader."""
         return [
             Candidate(
                 pod, self.database.get_context(pod), id=pod[-1], is_leader=pod == PODS[0], is_voter=True, is_ready=True
@@ -60,10 +66,13 @@ class ToyLeaderMove(LeaderMove):
         ]
 
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
+        """Raise a ModuleError that names both members, so that a test sees which move was requested."""
         raise ModuleError(f"{leader.pod} was asked for {target.pod}")
 
 
 class Toy(Engine):
+    """Implement a made-up engine with fixed answers, whose databases depend on a coordinator."""
+
     name = definition = "toy"
     client_port, peer_port = 7000, 7001
     leader_move = ToyLeaderMove
@@ -75,6 +84,7 @@ class Toy(Engine):
     )
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState:
+        """Return the state of a healthy member that reports the first member as the leader."""
         listed: ListedMember = {
             "id": "1",
             "name": PODS[0],
@@ -92,34 +102,46 @@ class Toy(Engine):
         }
 
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
+        """Return one problem with the number of samples, so that a test sees that this engine was asked."""
         return [f"{len(samples)} toys"]
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
+        """Return a command that does nothing."""
         return ["true"]
 
     def parse_probe(self, text: str) -> MemberView:
+        """Raise AssertionError, because a Pod without a node never runs the probe."""
         raise AssertionError("a Pod without a node runs no command")
 
     def find_alarms(self, samples: Sequence[MemberSample]) -> list[str]:
+        """Return no alarms."""
         return []
 
     find_warnings = find_alarms
 
     def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
+        """Report that no change is unfinished."""
         return []
 
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the spec of a Pod with one container of this image."""
         return {"containers": [{"name": "toy", "image": image}]}
 
     def check_replicas(self, replicas: int) -> list[Finding]:
+        """Accept any number of members."""
         return []
 
     def check_placement(self, *_placement: Any, **_named: Any) -> list[Finding]:
+        """Accept any placement."""
         return []
 
 
 @pytest.fixture(scope="module")
 def lab(api_lab: Lab) -> Iterator[Lab]:
+    """Register the made-up engine, and yield the lab with one database of that engine.
+
+    Each data plane has a copy of the Cluster, and the Pod of a member whose status says that it runs.
+    """
     ENGINES.append(Toy())
     with install_crds(make_client(api_lab)), ExitStack() as stack:
         for node in api_lab.nodes:
@@ -137,18 +159,20 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 
 
 def call(lab: Lab, module: str, **options: Any) -> dict[str, Any]:
+    """Run a module for the database of the made-up engine, and return its result."""
     names = {"namespace": NAMESPACE, "name": "one", "operator_namespace": NAMESPACE}
     return call_module(module, {"contexts": make_contexts(lab), "request_timeout": 60, **names, **options})
 
 
 def call_in_control_plane(lab: Lab, module: str, **options: Any) -> dict[str, Any]:
+    """Run a module for the database of the made-up engine in the control plane's context, and return its result."""
     return call(lab, module, context="control", kubeconfig=str(lab.kubeconfig), **options)
 
 
 @pytest.mark.parametrize("kubeconfigs", [{}, {"control": "/nowhere"}], ids=["from the Cluster", "no control plane"])
 def test_engine_is_found(lab: Lab, kubeconfigs: dict[str, str]) -> None:
     contexts = make_contexts(lab, kubeconfigs=kubeconfigs)
-    problem = "3 toys" if kubeconfigs else "engines/one: 3 toys"  # named if its coordinator is shown too
+    problem = "3 toys" if kubeconfigs else "engines/one: 3 toys"  # named if the coordinator is shown too
     assert problem in call(lab, "status_info", contexts=contexts)["status_report"]["problems"]
     assert "3 toys" in call(lab, "database_members_info", contexts=contexts)["problems"]
     refused = call(lab, "endpoints_info", contexts=contexts, deadline=60, in_cluster="members", render=["env"])

@@ -1,4 +1,7 @@
-"""Each module that writes refuses a context that leads to a wrong cluster, without a task that checks it."""
+"""Test that each module that writes refuses a context that leads to a wrong cluster.
+
+The modules do this by themselves, without a separate task that checks the identity.
+"""
 
 from __future__ import annotations
 
@@ -41,6 +44,10 @@ CHECKED = [name for name, spec in SPECS.items() if "context" in spec and name !=
 
 
 def make_options(lab: Lab, context: str, kubeconfigs: dict[str, str] | None = None) -> dict[str, Any]:
+    """Return the options of a module that runs in ``context``, for an inventory without ``STRANGER``.
+
+    ``kubeconfigs`` maps contexts to the kubeconfigs that they use instead of the lab's.
+    """
     contexts = [entry for entry in make_contexts(lab, kubeconfigs=kubeconfigs) if entry["name"] != STRANGER]
     own = {"context": context, "kubeconfig": (kubeconfigs or {}).get(context, str(lab.kubeconfig))}
     return {**own, "contexts": contexts, "operator_namespace": NAMESPACE, "request_timeout": 60.0}
@@ -48,7 +55,7 @@ def make_options(lab: Lab, context: str, kubeconfigs: dict[str, str] | None = No
 
 @pytest.fixture(scope="module")
 def lab(api_lab: Lab) -> Iterator[Lab]:
-    """A control plane that has recorded two data planes."""
+    """Yield the lab with a control plane that has recorded the identities of two data planes."""
     namespace = make_namespace(NAMESPACE)
     namespace["metadata"]["annotations"] = {CONTROL_PLANE_ANNOTATION: get_control_plane_uid(api_lab)}
     with ExitStack() as stack:
@@ -77,7 +84,10 @@ def test_context_that_the_inventory_does_not_have(lab: Lab) -> None:
 
 
 def test_only_data_planes_of_the_lost_control_plane_are_detached(lab: Lab, tmp_path: Path) -> None:
-    """The new control plane has no record, so this module compares with the UID that a person has confirmed."""
+    """Check that ``lost_control_plane`` writes nothing if the data planes belong to another control plane.
+
+    The new control plane has no record of contexts, so this module compares with the UID that a person has confirmed.
+    """
     options = make_options(lab, "control", {"control": write_kubeconfig(lab, STRANGER, "control", tmp_path / "new")})
     audit = AuditLog(lab)
     assert "and not to another" in call_module("lost_control_plane", {**options, "uid": "another"})["msg"]
@@ -103,7 +113,10 @@ def test_context_that_changes_during_a_run(lab: Lab, tmp_path: Path, own: str, c
 
 @pytest.mark.parametrize("in_process", [True, False])
 def test_cluster_that_preflight_has_not_seen(lab: Lab, in_process: bool) -> None:
-    """Nothing is recorded about it yet. The task of kubernetes.core does not run either."""
+    """Check that a role writes nothing to a cluster that has another identity than preflight saw.
+
+    Nothing is recorded about the cluster yet. The task of kubernetes.core does not run either.
+    """
     seen = {"preflight_report": {"contexts": {STRANGER: {"uid": "another"}}}}
     variables = {
         "target": STRANGER,

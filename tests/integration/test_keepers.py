@@ -1,4 +1,7 @@
-"""A keeper with its own token, on a real API server. No kubelet runs, so the tests give the Pods their states."""
+"""Test a keeper with its own token on a real API server.
+
+No kubelet runs, so the tests give the Pods their states.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +40,7 @@ HELD = {"metadata": {"finalizers": ["example.com/held"]}}
 
 @dataclass
 class Member:
-    """One member, its keeper, and an administrator of their cluster."""
+    """Hold one member of a database, its keeper, and the client of an administrator of their cluster."""
 
     client: Client
     database: Database
@@ -45,17 +48,21 @@ class Member:
 
     @property
     def pod_path(self) -> str:
+        """Return the API path of the member's Pod."""
         return get_pod_path(self.database, MEMBER)
 
     @property
     def claim_path(self) -> str:
+        """Return the API path of the member's PersistentVolumeClaim."""
         return get_claim_path(self.database, MEMBER)
 
     def create_claim(self) -> None:
+        """Create the member's PersistentVolumeClaim."""
         spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
         self.client.create(self.claim_path.rpartition("/")[0], {"metadata": {"name": f"data-{MEMBER}"}, "spec": spec})
 
     def create_pod(self) -> None:
+        """Create the member's Pod, with an InstanceSet as its owner, as the operator does."""
         volume = {"name": "data", "persistentVolumeClaim": {"claimName": f"data-{MEMBER}"}}
         spec = {"containers": [{"name": "etcd", "image": "etcd"}], "volumes": [volume]}
         owners = [OWNER | {"controller": True, "blockOwnerDeletion": True}]
@@ -63,16 +70,18 @@ class Member:
         self.client.create(self.pod_path.rpartition("/")[0], {"metadata": metadata, "spec": spec})
 
     def end_pod(self) -> None:
+        """Set the phase of the member's Pod to ``Failed``."""
         self.client.patch(f"{self.pod_path}/status", {"status": {"phase": "Failed"}})
 
     def keep(self) -> Any:
-        """Let the keeper take enough steps for anything that it would do, and return the Pod."""
+        """Let the keeper take enough steps for anything that it would do, and return the Pod, or None."""
         for _step in range(4):
             self.keeper.take_step()
         return self.client.get(self.pod_path)
 
 
 def is_allowed(keeper: keeper_pod.Keeper) -> bool:
+    """Return whether the keeper can read its objects, which shows that its permissions are in effect."""
     try:
         keeper.read()
     except OSError:
@@ -81,6 +90,7 @@ def is_allowed(keeper: keeper_pod.Keeper) -> bool:
 
 
 def is_refused(member: Member) -> bool:
+    """Return whether the API server refuses a dry run that creates the Pod which the keeper has saved."""
     saved = member.keeper.read().saved
     assert saved
     try:
@@ -94,7 +104,10 @@ def is_refused(member: Member) -> bool:
 def member(
     api_lab: Lab, request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Member]:
-    """Its keeper has saved its Pod."""
+    """Yield a member in a namespace of its own, whose keeper has already saved its Pod.
+
+    The keeper runs in the process of the test, and does not wait for the operator to create a missing Pod.
+    """
     namespace = re.sub(r"[^a-z]+", "-", request.node.name)[:50].strip("-")
     client, database = make_client(api_lab, CONTEXT), Database(namespace, "etcd", "etcd", [CONTEXT, "k8s-2"], 2)
     name, node = get_keeper_name(database), api_lab.node(CONTEXT)
@@ -178,7 +191,11 @@ def test_member_that_was_given_up_gets_no_pod_until_its_data_is_gone(member: Mem
     ids=["waiting", "running", "last copy"],
 )
 def test_old_pod_goes(member: Member, phase: str, claim_is_deleted: bool, is_withdrawn: bool) -> None:
-    """A member that was given up must not start later, but the data of one that runs can be set aside."""
+    """Check that the Pod of a member that was given up is only deleted if it has not started yet.
+
+    Such a member must not start later, but the data of a member that runs can be set aside. The Pod also stays if its
+    PersistentVolumeClaim is being deleted.
+    """
     client, database, module = member.client, member.database, Module({})
     client.patch(f"{member.pod_path}/status", {"status": {"phase": phase}})
     if claim_is_deleted:

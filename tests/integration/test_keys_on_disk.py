@@ -1,4 +1,7 @@
-"""The lab's kubeconfig contains private keys, but OpenSSL reads them only from files."""
+"""Test that modules leave no temporary files with private keys behind.
+
+The lab's kubeconfig contains private keys, but OpenSSL reads them only from files.
+"""
 
 from __future__ import annotations
 

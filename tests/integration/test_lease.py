@@ -1,4 +1,4 @@
-"""The Lease of runs that change Helm releases, on a real API server."""
+"""Test the Lease of runs that change Helm releases, on a real API server."""
 
 from __future__ import annotations
 
@@ -27,6 +27,7 @@ ONE, OTHER = "host/b00t/1/10/4026531836", "host/b00t/1/10/4026532000"  # two con
 
 
 def lock(lab: Lab, run_id: str, **options: Any) -> dict[str, Any]:
+    """Run the module ``helm_release_lock`` in the control plane as the run ``run_id``, and return its result."""
     auth = {"context": "control", "kubeconfig": str(lab.kubeconfig), "request_timeout": 60}
     return call_module(
         "helm_release_lock", {**auth, "namespace": NAMESPACE, "releases": [RELEASE], "run_id": run_id, **options}
@@ -34,7 +35,7 @@ def lock(lab: Lab, run_id: str, **options: Any) -> dict[str, Any]:
 
 
 def read_lease(lab: Lab, field: str, namespace: str = NAMESPACE) -> str:
-    """A field of its spec. Empty if it is not set."""
+    """Return a field of the Lease's spec as a string, or "" if the field is not set."""
     path = f"/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases/kubeblocks-multicluster"
     return str(make_client(lab).get(path)["spec"].get(field) or "")
 
@@ -68,7 +69,10 @@ def test_only_one_run_holds_the_lease(api_lab: Lab) -> None:
 
 
 def test_workers_end_with_a_killed_playbook(api_lab: Lab) -> None:
-    """The next run takes over the Lease at once, so the killed one must not continue."""
+    """Check that the worker processes of Ansible end when their playbook is killed.
+
+    The next run takes over the Lease at once, so the killed run must not continue.
+    """
     options = {"contexts": make_contexts(api_lab), "window": 120, "samples": 60}
     play = {"hosts": "localhost", "gather_facts": False, "tasks": [{f"{COLLECTION}.context_health_info": options}]}
     command = [str(BIN / "ansible-playbook"), "-i", "localhost,", "-c", "local", "/dev/stdin"]
@@ -85,7 +89,7 @@ def test_workers_end_with_a_killed_playbook(api_lab: Lab) -> None:
 
 
 def test_runs_that_begin_at_the_same_time(api_lab: Lab) -> None:
-    """Only one of them acquires the Lease."""
+    """Check that only one of several runs that begin at the same time acquires the Lease."""
     client = Module({"context": "control", "kubeconfig": str(api_lab.kubeconfig), "request_timeout": 60}).client()
 
     def acquire(number: int) -> str:
@@ -106,7 +110,10 @@ def test_runs_that_begin_at_the_same_time(api_lab: Lab) -> None:
 
 
 def test_run_that_has_lost_its_lease_writes_nothing_more(api_lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Somebody was wrong when he confirmed that it had ended."""
+    """Check that a run writes nothing more after another run has taken over its Lease.
+
+    This happens if a person wrongly confirms that the first run has ended.
+    """
     monkeypatch.setattr(_lock, "_CHECK_SECONDS", 60)  # a busy machine must not look like a dead control plane
     auth = {"context": "control", "kubeconfig": str(api_lab.kubeconfig), "request_timeout": 60}
     module = Module({**auth, "run_id": ONE, "accept": []})

@@ -1,4 +1,4 @@
-"""Links on real API servers, where the tests give the load balancers their addresses."""
+"""Test links on real API servers, where the tests give the load balancers their addresses."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ _SERVICES = "/api/v1/namespaces/{}/services/{}"
 
 
 class Network:
-    """A PostgreSQL in two data planes, whose etcd has one member. The third data plane has no member."""
+    """Simulate the network of a PostgreSQL with three members in two data planes, and an etcd with one member.
+
+    The third data plane has no member. The constructor creates the load balancer of the etcd's member.
+    """
 
     def __init__(self, lab: Lab, namespace: str) -> None:
         self.clients, self.namespace = {name: make_client(lab, name) for name in DATA_PLANES}, namespace
@@ -36,22 +39,30 @@ class Network:
         self.clients["k8s-1"].create(_SERVICES.format(namespace, ""), body)
 
     def give(self, context: str, name: str, **ingress: str) -> None:
+        """Write an ``ip`` or a ``hostname`` into the status of a load balancer, as a cloud would."""
         status = {"status": {"loadBalancer": {"ingress": [ingress]}}}
         self.clients[context].patch(_SERVICES.format(self.namespace, f"{name}/status"), status)
 
     def connect(self, *accept: str) -> bool:
+        """Write the load balancers and links with these risks accepted, and return whether anything changed.
+
+        Raises ModuleError at once if a load balancer has no usable address.
+        """
         module = Module({"wait_timeout": 0, "accept": accept})
         return bool(connect_members(module, self.clients, render(self.database, self.setup, "").cluster)["changed"])
 
     def check(self) -> str:
+        """Return the problems of the links as one text, or "" if there are none."""
         return " ".join(check_links(self.clients, list_links(self.database, self.setup)))
 
     def list_names(self, context: str) -> list[str]:
+        """Return the names of the Services that the test's namespace has in a context."""
         return [each["metadata"]["name"] for each in self.clients[context].list(_SERVICES.format(self.namespace, ""))]
 
 
 @pytest.fixture
 def network(api_lab: Lab, request: pytest.FixtureRequest) -> Iterator[Network]:
+    """Yield a ``Network`` in a namespace of its own, which is named after the test."""
     namespace = request.node.name.replace("_", "-")[:40].strip("-")
     with ExitStack() as stack:
         for context in DATA_PLANES:
@@ -70,7 +81,11 @@ def test_no_load_balancer_is_made_on_the_internet_without_an_acceptance(network:
 
 
 def test_links_follow_addresses_and_host_names(network: Network) -> None:
-    """A data plane that reports the address of the nodes' own services does not stop the others."""
+    """Check that links follow the IP address or host name of their load balancer when it changes.
+
+    A data plane that reports the address of the nodes' own services (169.254.169.254) does not stop the links to the
+    other members.
+    """
     network.give("k8s-1", "etcd-etcd-0", ip="10.0.0.1")
     with pytest.raises(ModuleError, match="db-postgresql-1: no load balancer with an address"):
         network.connect()

@@ -1,4 +1,4 @@
-"""The Secrets of applications, in namespaces that their teams control."""
+"""Test the Secrets with the logins of applications, in namespaces that their teams control."""
 
 from __future__ import annotations
 
@@ -30,6 +30,7 @@ NEW = "the new password"
 
 @pytest.fixture
 def lab(api_lab: Lab) -> Iterator[Lab]:
+    """Yield the lab with the certificates of a PostgreSQL, and with the namespaces of two teams in a data plane."""
     files = create_authority().make_files(["db"], has_clients=False)
     certificates = tls.make_secret(DATABASE, tls.get_files_name("db"), files)
     with ExitStack() as stack:
@@ -41,11 +42,13 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 
 
 def make_secrets(lab: Lab) -> LoginSecrets:
+    """Return a ``LoginSecrets`` that writes to the data plane with the namespaces of the teams."""
     params = {"context": "control", "kubeconfig": str(lab.kubeconfig), "request_timeout": 60, "members_timeout": 60}
     return LoginSecrets(Module(params), {PLANE: make_client(lab, PLANE)}, DATABASE, bool)
 
 
 def get_secret(lab: Lab, namespace: str, name: str = NAME) -> Any:
+    """Return a Secret of the data plane with the namespaces of the teams, or None if it does not exist."""
     return make_client(lab, PLANE).get(f"/api/v1/namespaces/{namespace}/secrets/{name}")
 
 
@@ -56,8 +59,8 @@ def test_only_the_secrets_that_were_written_are_deleted(lab: Lab) -> None:
     text = "\n".join(line for line in text.splitlines() if "resourceVersion" not in line and "uid" not in line)
     for copy in (text.replace("team-a", "team-b"), text.replace(NAME, "mine")):
         kubectl(lab, PLANE, "create", "-f", "-", stdin=copy)
-    secrets.delete_obsolete({"shop": Login("password", "shop", None)})  # as a new control plane knows it
-    secrets.delete_obsolete({})  # the record is lost
+    secrets.delete_obsolete({"shop": Login("password", "shop", None)})  # a new control plane knows no namespaces
+    secrets.delete_obsolete({})  # the record of logins is lost
     assert get_secret(lab, "team-a")
     secrets.delete_obsolete({"shop": Login("password", "shop", [])})
     assert not get_secret(lab, "team-a")
@@ -65,7 +68,7 @@ def test_only_the_secrets_that_were_written_are_deleted(lab: Lab) -> None:
 
 
 def test_no_new_secret_leads_to_a_database_that_is_not_ready(lab: Lab) -> None:
-    """One that already leads there still gets the new password."""
+    """Check that no Secret is created for a database that is not ready, but an existing one gets the password."""
     secrets = make_secrets(lab)
     secrets.write("shop", Login("the old password", "shop", ["team-a"]))
     secrets.write("shop", Login(NEW, "shop", TEAMS), is_ready=False)
@@ -73,7 +76,10 @@ def test_no_new_secret_leads_to_a_database_that_is_not_ready(lab: Lab) -> None:
 
 
 def test_no_team_keeps_a_cluster_from_returning(lab: Lab) -> None:
-    """Its Secret can neither be changed nor replaced."""
+    """Check that a team's Secret that can neither be changed nor replaced only causes warnings.
+
+    The Secret of the other team still gets the new password.
+    """
     secrets = make_secrets(lab)
     secrets.write("shop", Login("the old password", "shop", TEAMS))
     patch = ["patch", "secret", "-n", "team-a", NAME, "-p"]

@@ -1,4 +1,4 @@
-"""Data planes are only detached from a control plane if this is safe, and then it has no access any more."""
+"""Test that data planes are only detached from a control plane if this is safe, and that it then has no access."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ANNOTATION = "kubeblocks.multicluster/control-plane"
 
 
 def make_pod(placement: str) -> dict[str, Any]:
-    """A member whose context had this name in KubeBlocks."""
+    """Return the Pod of a member whose context had the name ``placement`` in KubeBlocks."""
     labels = {"app.kubernetes.io/managed-by": "kubeblocks", "app.kubernetes.io/instance": "one"}
     annotations = {"apps.kubeblocks.io/multi-cluster-placement": placement}
     metadata = {"namespace": NAMESPACE, "name": "one-etcd-0", "labels": labels, "annotations": annotations}
@@ -30,6 +30,7 @@ def make_pod(placement: str) -> dict[str, Any]:
 
 @pytest.fixture
 def lab(api_lab: Lab) -> Iterator[Lab]:
+    """Yield the lab with data planes that belong to a lost control plane, and have its operator's ServiceAccount."""
     metadata = {"name": NAMESPACE, "annotations": {ANNOTATION: LOST}}
     account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"namespace": NAMESPACE, "name": ACCOUNT}}
     with ExitStack() as stack:
@@ -40,7 +41,10 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 
 
 def detach(lab: Lab, uid: str = LOST, control: str = "control", **options: Any) -> dict[str, Any]:
-    """``control``: the context of the new control plane."""
+    """Run the module ``lost_control_plane`` for the control plane with this UID, and return its result.
+
+    ``control`` is the context of the new control plane.
+    """
     entries = [entry for entry in make_contexts(lab) if entry["context"] == control or entry["plane"] == "data"]
     contexts = [{**entry, "plane": "control" if entry["context"] == control else "data"} for entry in entries]
     common = {"context": control, "kubeconfig": str(lab.kubeconfig), "contexts": contexts, "request_timeout": 30.0}
@@ -48,6 +52,7 @@ def detach(lab: Lab, uid: str = LOST, control: str = "control", **options: Any) 
 
 
 def read_annotations(lab: Lab) -> list[str | None]:
+    """Return the UID of the control plane that each data plane has recorded, or None where there is none."""
     bodies = [make_client(lab, each).get(f"/api/v1/namespaces/{NAMESPACE}") for each in DATA_PLANES]
     return [body["metadata"].get("annotations", {}).get(ANNOTATION) for body in bodies]
 

@@ -1,4 +1,4 @@
-"""The module mesh_certificates on real API servers: the CA of the mesh and its certificates."""
+"""Test how the module ``mesh_certificates`` writes the CA of the mesh and its certificates to real API servers."""
 
 from __future__ import annotations
 
@@ -24,11 +24,13 @@ CERTIFICATES = [f"clustermesh-apiserver-{name}-cert" for name in ("admin", "loca
 
 @pytest.fixture(scope="module")
 def lab_with_nodes(api_lab: Lab) -> Iterator[Lab]:
+    """Yield the lab with the Node objects that a mesh needs."""
     with create_mesh_nodes(api_lab):
         yield api_lab
 
 
 def make_options(lab: Lab, context: str) -> dict[str, Any]:
+    """Return the options of ``mesh_certificates`` for a context, with managed certificates."""
     return {
         "kubeconfig": str(lab.kubeconfig),
         "context": context,
@@ -43,11 +45,12 @@ def make_options(lab: Lab, context: str) -> dict[str, Any]:
 def run_certificates(
     lab: Lab, context: str, *, check: bool = False, plugin: str = "direct", **options: Any
 ) -> dict[str, Any]:
-    """The result of mesh_certificates."""
+    """Run the module ``mesh_certificates`` for a context with these changed options, and return its result."""
     return run_module(lab, "mesh_certificates", make_options(lab, context) | options, plugin=plugin, check=check)
 
 
 def read_secrets(lab: Lab, context: str) -> dict[str, dict[str, bytes]]:
+    """Return the decoded data of each Secret in the mesh's namespace of a context, by the name of the Secret."""
     items = make_client(lab, context).list(SECRETS)
     return {
         item["metadata"]["name"]: {key: base64.b64decode(value) for key, value in item["data"].items()}
@@ -56,11 +59,13 @@ def read_secrets(lab: Lab, context: str) -> dict[str, dict[str, bytes]]:
 
 
 def read_ca(lab: Lab, context: str) -> dict[str, bytes]:
+    """Return the decoded data of the Secret with the mesh's CA in a context."""
     return read_secrets(lab, context)[CA]
 
 
 @pytest.fixture
 def clean_lab(lab_with_nodes: Lab) -> Iterator[Lab]:
+    """Yield the lab, and delete all Secrets in the mesh's namespace of each cluster afterwards."""
     yield lab_with_nodes
     for node in lab_with_nodes.nodes:
         make_client(lab_with_nodes, node.name).delete(SECRETS)
@@ -107,7 +112,10 @@ def test_second_run_writes_nothing_and_keys_are_hidden(clean_lab: Lab) -> None:
 
 
 def test_existing_ca_of_one_cluster_is_used_if_accepted(clean_lab: Lab) -> None:
-    """The user may have created it, an earlier Cilium, or somebody who has broken into this cluster."""
+    """Check that a CA that only one cluster has is not used for the mesh until that risk is accepted.
+
+    The CA may come from the user, from an earlier Cilium, or from somebody who has broken into this cluster.
+    """
     existing = signing.create_ca("existing")
     store_ca(clean_lab, "k8s-2", existing)
     refused = run_certificates(clean_lab, "k8s-1")
@@ -119,7 +127,7 @@ def test_existing_ca_of_one_cluster_is_used_if_accepted(clean_lab: Lab) -> None:
 
 
 def test_existing_ca_of_most_clusters_is_used(clean_lab: Lab) -> None:
-    """As after the control plane was replaced."""
+    """Check that a CA that most clusters have is used for the mesh, as after the control plane was replaced."""
     existing = signing.create_ca("existing")
     store_ca(clean_lab, "k8s-1", {**existing, "more": b"of one cluster"})
     store_ca(clean_lab, "k8s-2", existing)
@@ -128,7 +136,10 @@ def test_existing_ca_of_most_clusters_is_used(clean_lab: Lab) -> None:
 
 
 def test_secrets_of_another_helm_release_are_kept(clean_lab: Lab) -> None:
-    """Helm would delete them, because the values of this collection do not contain them."""
+    """Check that existing Secrets of a Helm release get the annotation that makes Helm keep them.
+
+    Helm would delete them, because the values of this collection do not contain them.
+    """
     run_certificates(clean_lab, "k8s-1")
     names = [CA, *CERTIFICATES]
     secrets = ("secrets", "-n", NAMESPACE, *names)
@@ -141,7 +152,10 @@ def test_secrets_of_another_helm_release_are_kept(clean_lab: Lab) -> None:
 
 
 def test_private_key_of_the_ca_is_only_where_certificates_are_signed(clean_lab: Lab) -> None:
-    """Cilium's Job signs in every cluster. With managed certificates, only this host does."""
+    """Check that a data plane only has the private key of the CA while certificates are signed there.
+
+    Cilium's Job signs in every cluster. With managed certificates, only the Ansible host signs.
+    """
     run_certificates(clean_lab, "k8s-1")
     before, ca = read_secrets(clean_lab, "k8s-1"), read_ca(clean_lab, "control")
     assert run_certificates(clean_lab, "k8s-1", managed=False)["changed"]
@@ -193,7 +207,7 @@ def test_control_plane_with_another_uid(clean_lab: Lab) -> None:
 
 
 def test_no_ca_is_created_if_a_cluster_is_unreachable(clean_lab: Lab) -> None:
-    """The unreachable cluster may already have a CA."""
+    """Check that no CA is created while a cluster is unreachable, because that cluster may already have one."""
     contexts = make_mesh_contexts(clean_lab)
     contexts[2]["kubeconfig"] = "/nowhere/kubeconfig"
     result = run_certificates(clean_lab, "k8s-1", contexts=contexts)

@@ -1,4 +1,4 @@
-"""The module mesh_peers on real API servers: it disconnects dead clusters and reconnects them when they return."""
+"""Test that ``mesh_peers`` disconnects dead clusters and reconnects them when they return, on real API servers."""
 
 from __future__ import annotations
 
@@ -35,18 +35,20 @@ ACCOUNT: dict[str, Any] = {
 
 
 def make_config_map(name: str, **data: Any) -> dict[str, Any]:
+    """Return a ConfigMap in the operator's namespace, with each value of ``data`` encoded as JSON."""
     metadata = {"name": name, "namespace": NAMESPACE}
     text = {key: json.dumps(value) for key, value in data.items()}
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": text}
 
 
 def make_secret(name: str, entries: dict[str, str]) -> dict[str, Any]:
+    """Return a Secret in ``kube-system`` with these entries."""
     data = {key: base64.b64encode(value.encode()).decode() for key, value in entries.items()}
     return {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "namespace": SYSTEM}, "data": data}
 
 
 def make_pod(program: str) -> dict[str, Any]:
-    """A Pod of Cilium. It never runs, because these clusters have no kubelet."""
+    """Return a Pod of a program of Cilium, which never runs because these clusters have no kubelet."""
     metadata = {"name": f"{program}-x", "namespace": SYSTEM, "labels": {"k8s-app": program}}
     container = {"name": "x", "image": "lab.invalid/nothing:1"}
     spec = {"containers": [container], "serviceAccountName": ACCOUNT["metadata"]["name"]}
@@ -54,7 +56,7 @@ def make_pod(program: str) -> dict[str, Any]:
 
 
 def make_lease(holder: str) -> dict[str, Any]:
-    """Of a run on another host."""
+    """Return the Lease of this collection, just renewed by ``holder``, which is a run on another host."""
     metadata = {"name": "kubeblocks-multicluster", "namespace": NAMESPACE}
     now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
     spec = {"holderIdentity": holder, "leaseDurationSeconds": 1200, "renewTime": now}
@@ -62,17 +64,21 @@ def make_lease(holder: str) -> dict[str, Any]:
 
 
 def read_uid(lab: Lab, context: str) -> str:
+    """Return the identity of the cluster to which a context leads."""
     return str(make_client(lab, context).get(f"/api/v1/namespaces/{SYSTEM}")["metadata"]["uid"])
 
 
 def make_entries(context: str, name: str) -> dict[str, str]:
-    """The entries of a complete peer list."""
+    """Return the entries that the peer list ``name`` has in a context while no peer is disconnected."""
     return {other: f"{name} of {other}" for other in MEMBERS if other != context}
 
 
 @pytest.fixture
 def peers_lab(api_lab: Lab) -> Iterator[Lab]:
-    """Three clusters with the peer lists that Cilium's chart creates. k8s-2 is marked as dead."""
+    """Yield the lab with a mesh of three clusters, of which k8s-2 is marked as dead.
+
+    The two other clusters have Pods of Cilium, and the peer lists that Cilium's chart creates.
+    """
     with ExitStack() as stack:
         for context in ALIVE:
             bodies = [
@@ -91,11 +97,16 @@ def peers_lab(api_lab: Lab) -> Iterator[Lab]:
 
 
 def write_marks(lab: Lab, **entry: str) -> None:
+    """Write the record of marks with this entry for k8s-2, or without any mark if no entry is given."""
     body = make_config_map("kubeblocks-multicluster-marks", marks={DEAD: entry} if entry else {}, history=[])
     write_objects(lab, "control", body)
 
 
 def write_record(lab: Lab, **changed: str) -> None:
+    """Write the record of contexts with the identities of the three clusters.
+
+    An argument such as ``k8s_2="other"`` records another UID for that context, and "" leaves the context out.
+    """
     uids = {context: changed.get(context.replace("-", "_"), read_uid(lab, context)) for context in MEMBERS}
     entries = {context: {"uid": uid, "server": "", "ca_hash": ""} for context, uid in uids.items() if uid}
     body = make_config_map("kubeblocks-multicluster-contexts", contexts=entries)
@@ -104,7 +115,7 @@ def write_record(lab: Lab, **changed: str) -> None:
 
 @pytest.fixture
 def unreachable(api_lab: Lab, tmp_path: Path) -> str:
-    """A kubeconfig with a closed port as the address of every API server."""
+    """Return the path of a kubeconfig that has a closed port as the address of every API server."""
     kubeconfig = json.loads(api_lab.kubeconfig.read_text())
     for cluster in kubeconfig["clusters"]:
         cluster["cluster"]["server"] = "https://127.0.0.1:9"
@@ -124,8 +135,11 @@ def update_peers(
     assume_dead: tuple[str, ...] = (),
     mesh_name: str = DEAD,
 ) -> dict[str, Any]:
-    """The result of mesh_peers. ``dead_kubeconfig``: kubeconfig of the dead cluster. ``unmanaged``: a context where
-    Cilium is not managed. ``mesh_name``: the name of the dead cluster in the mesh."""
+    """Run the module ``mesh_peers``, and return its result.
+
+    ``dead_kubeconfig`` is the kubeconfig of the dead cluster. Without it, that cluster responds. ``unmanaged`` is a
+    context in which Cilium is not managed, and ``mesh_name`` is the name of the dead cluster in the mesh.
+    """
     contexts = make_contexts(lab)[:3]
     for number, context in enumerate(contexts, 1):
         context["mesh"] = {"id": number, "manage": context["name"] != unmanaged}
@@ -139,7 +153,7 @@ def update_peers(
 
 
 def read_peers(lab: Lab, context: str) -> dict[str, dict[str, str]]:
-    """The entries of each peer list."""
+    """Return the decoded entries of each peer list in a context, by the name of its Secret."""
     entries = {}
     for name in PEER_SECRETS:
         body = make_client(lab, context).get(f"{SECRETS}/{name}")
@@ -148,13 +162,16 @@ def read_peers(lab: Lab, context: str) -> dict[str, dict[str, str]]:
 
 
 def read_annotations(lab: Lab, context: str) -> set[str]:
-    """The disconnected peers in the annotations of Cilium's Pods."""
+    """Return the values of the annotation that names the disconnected peers on Cilium's Pods in a context.
+
+    A Pod without that annotation counts as "".
+    """
     pods = make_client(lab, context).list(f"/api/v1/namespaces/{SYSTEM}/pods", labels="k8s-app")
     return {(body["metadata"].get("annotations") or {}).get(_ANNOTATION, "") for body in pods}
 
 
 def is_restored(lab: Lab) -> bool:
-    """Whether all peer lists are complete, and nothing else is left of the disconnection."""
+    """Return whether the living clusters have complete peer lists, and nothing is left of a disconnection."""
     return all(
         read_peers(lab, context) == {name: make_entries(context, name) for name in PEER_SECRETS}
         and read_annotations(lab, context) == {""}
@@ -218,8 +235,10 @@ def test_only_clusters_marked_as_dead_are_disconnected(peers_lab: Lab, unreachab
 
 
 def test_assume_dead(peers_lab: Lab, unreachable: str) -> None:
-    """In check mode no marks are written, so the role passes the contexts that it would mark. Otherwise the option is
-    ignored."""
+    """Check that the option ``assume_dead`` only counts in check mode, and for a cluster that does not respond.
+
+    In check mode no marks are written, so the role passes the contexts that it would mark.
+    """
     write_marks(peers_lab)
     checked = update_peers(peers_lab, unreachable, check=True, assume_dead=(DEAD,))
     assert (checked.get("msg"), checked["changed"], checked["disconnected"]) == (None, True, [DEAD])
@@ -248,7 +267,10 @@ def test_peers_of_unrecorded_cluster_are_not_changed(peers_lab: Lab, unreachable
 
 
 def test_killed_run_is_completed(peers_lab: Lab, unreachable: str) -> None:
-    """The killed run had saved one entry and changed one list, but no Pods."""
+    """Check that the next run completes a disconnection that a killed run has begun.
+
+    The killed run had saved one entry and changed one peer list, but no Pods.
+    """
     key = f"{PEER_SECRETS[0]}.{DEAD}"
     body = make_secret(KEPT_SECRET, {key: make_entries("k8s-1", PEER_SECRETS[0])[DEAD]})
     write_objects(peers_lab, "k8s-1", body)
@@ -261,7 +283,10 @@ def test_killed_run_is_completed(peers_lab: Lab, unreachable: str) -> None:
 
 
 def test_state_connected_never_disconnects(peers_lab: Lab, unreachable: str) -> None:
-    """If the API server of a returning cluster responds late, the cluster stays connected or disconnected as it was."""
+    """Check that the state ``connected`` does not change the peer lists while the marked cluster is unreachable.
+
+    If the API server of a returning cluster responds late, the cluster stays connected or disconnected as it was.
+    """
     assert not update_peers(peers_lab, unreachable, state="connected")["changed"]
     assert is_restored(peers_lab)
     update_peers(peers_lab, unreachable)
@@ -272,8 +297,10 @@ def test_state_connected_never_disconnects(peers_lab: Lab, unreachable: str) -> 
 
 
 def test_returned_cluster_with_old_data_stays_disconnected(peers_lab: Lab, unreachable: str) -> None:
-    """It has a member that was given up in a restore, and that could answer clients. failback connects it, because the
-    database was deleted since."""
+    """Check that a returned cluster stays disconnected while it has a member that was given up in a restore.
+
+    That member could answer clients. ``failback`` connects the cluster, because the database was deleted since.
+    """
     restore = {"uid": "a Cluster", "finished": True, "given_up": {"one-etcd-1": DEAD}, "source": "one-etcd-0"}
     restores = {"db/one": {**restore, "cluster_id": "1", "new_id": "2"}}
     body = make_config_map("kubeblocks-multicluster-restores", restores=restores)
@@ -295,7 +322,10 @@ def test_returned_cluster_with_old_data_stays_disconnected(peers_lab: Lab, unrea
 
 @pytest.mark.parametrize("phase", ["", "Failed"])
 def test_cluster_returns_if_the_old_member_has_no_pod(peers_lab: Lab, unreachable: str, phase: str) -> None:
-    """Or was evicted. It responds to nobody, and members of other databases there have to catch up."""
+    """Check that a returned cluster is reconnected if the member that was given up has no Pod, or an evicted one.
+
+    That member responds to nobody, and members of other databases in the cluster have to catch up.
+    """
     restore = {"uid": "a Cluster", "finished": True, "given_up": {"one-etcd-1": DEAD}, "source": "one-etcd-0"}
     body = make_config_map("kubeblocks-multicluster-restores", restores={"db/one": {**restore, "new_id": "2"}})
     pod = {**make_pod("one-etcd"), "metadata": {"name": "one-etcd-1", "namespace": "db"}}
@@ -312,7 +342,7 @@ def test_cluster_returns_if_the_old_member_has_no_pod(peers_lab: Lab, unreachabl
 
 
 def test_peer_list_of_returned_cluster_is_restored(peers_lab: Lab) -> None:
-    """It had another cluster disconnected when it failed."""
+    """Check that a returned cluster gets back the entries of a peer that was disconnected when it failed."""
     kept = {f"{name}.k8s-1": f"{name} of k8s-1" for name in PEER_SECRETS}
     bodies = [
         *(make_secret(name, {"control": f"{name} of control"}) for name in PEER_SECRETS),

@@ -1,4 +1,4 @@
-"""Which contexts read_operator_state queries, on real API servers."""
+"""Test which contexts ``read_operator_state`` queries, on real API servers."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ PARAMS = {"operator_namespace": "nowhere", "operator_release": "nothing", "secre
 
 @pytest.fixture(autouse=True)
 def long_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The machine may be busy."""
+    """Allow 60 seconds for reading the identity of a cluster, because the machine may be busy."""
     monkeypatch.setattr(operator_state, "_UID_TIMEOUT", 60.0)
 
 

@@ -1,4 +1,4 @@
-"""Finds, adopts and deletes orphans on real API servers."""
+"""Test how orphans are found, adopted and deleted, on real API servers."""
 
 from __future__ import annotations
 
@@ -48,11 +48,12 @@ CLAIMS = {f"{NAMESPACE}/data-old-etcd-1", f"{NAMESPACE}/data-etcd-etcd-4"}
 
 
 def make_body(kind: str, name: str, cluster: str = "etcd", component: str = "etcd", **fields: Any) -> dict[str, Any]:
+    """Return an object that KubeBlocks has made for a component of a Cluster, in the namespace of the tests."""
     return make_object(kind, name, cluster, component, namespace=NAMESPACE, **fields)
 
 
 def make_database_objects(cluster: str, *ordinals: int) -> list[dict[str, Any]]:
-    """The objects on k8s-2 of a database that has these members there."""
+    """Return the objects that k8s-2 has of a database whose members with these ordinals run there."""
     base, no_cluster = f"{cluster}-etcd", {INSTANCE: "", COMPONENT: ""}
     bodies = [
         make_manifest(
@@ -74,46 +75,53 @@ def make_database_objects(cluster: str, *ordinals: int) -> list[dict[str, Any]]:
 
 
 def make_all_objects() -> list[dict[str, Any]]:
-    """Objects of an existing database with a member beyond its replicas, of a deleted one, and of a shard."""
+    """Return the objects that the data plane has at the start of each test.
+
+    They belong to an existing database with a member beyond its replicas, to a deleted database, and to a shard.
+    """
     shard = make_manifest(make_body("Pod", "split-part-x7k-1", "split", "part-x7k"))
     return [*make_database_objects("etcd", 1, 4), *make_database_objects("old", 1), shard]
 
 
 def describe(body: dict[str, Any]) -> str:
+    """Return the kind, namespace and name of an object, such as ``Pod orphans/etcd-etcd-1``."""
     return f"{body['kind']} {NAMESPACE}/{body['metadata']['name']}"
 
 
 @dataclass(frozen=True)
 class Setup:
-    """The control plane with its Clusters, and a data plane with their objects."""
+    """Hold the clients of the control plane with its Clusters, and of the data plane with their objects."""
 
     lab: Lab
     control: Client
     data: Client
 
     def find_orphans(self) -> list[Orphan]:
+        """Return the orphans that the data plane has now."""
         objects = _orphans.list_kubeblocks_objects(self.data)
         return find_orphans(objects, _orphans.read_clusters(self.control), CONTEXT)
 
     def list_names(self) -> set[str]:
-        """The objects of KubeBlocks in the namespace."""
+        """Return ``Kind namespace/name`` for each object of KubeBlocks in the data plane's test namespace."""
         bodies = [
             body for body in _orphans.list_kubeblocks_objects(self.data) if body["metadata"]["namespace"] == NAMESPACE
         ]
         return {describe(body) for body in bodies}
 
     def create_missing(self) -> list[dict[str, Any]]:
-        """Create those objects of the test that do not exist."""
+        """Create those objects of the tests that the data plane does not have, and return them."""
         existing = self.list_names()
         return [self.create(body) for body in make_all_objects() if describe(body) not in existing]
 
     def create(self, body: dict[str, Any]) -> dict[str, Any]:
+        """Create an object in the data plane, and return it as the API server has saved it."""
         created: dict[str, Any] = self.data.create(object_path(body).rpartition("/")[0], body)
         return created
 
 
 @pytest.fixture(scope="module")
 def clusters(api_lab: Lab) -> Iterator[Setup]:
+    """Yield a ``Setup`` whose control plane has the CRDs and Clusters that all tests share."""
     setup = Setup(api_lab, make_client(api_lab), make_client(api_lab, CONTEXT))
     with install_crds(setup.control):
         create_clusters(setup)
@@ -125,7 +133,11 @@ def clusters(api_lab: Lab) -> Iterator[Setup]:
 
 
 def create_clusters(setup: Setup) -> None:
-    """One Cluster with components, and one with shards, whose Components are not in its spec."""
+    """Create the namespace of the tests in both clusters, and two Clusters in the control plane.
+
+    One Cluster has components. The other has a shard, whose Component is created too, because the spec of a Cluster
+    does not name the Components of its shards.
+    """
     for client in (setup.control, setup.data):
         client.apply(f"/api/v1/namespaces/{NAMESPACE}", make_namespace(NAMESPACE))
     clusters = f"{APPS}/namespaces/{NAMESPACE}/clusters"
@@ -139,12 +151,14 @@ def create_clusters(setup: Setup) -> None:
 
 @pytest.fixture
 def setup(clusters: Setup) -> Iterator[Setup]:
+    """Yield a ``Setup`` whose data plane has all objects of the tests, and delete the objects afterwards."""
     clusters.create_missing()
     yield clusters
     delete_objects(clusters)
 
 
 def delete_objects(setup: Setup) -> None:
+    """Delete the tests' objects in the data plane regardless of finalizers, and wait until they are gone."""
     for body in _orphans.list_kubeblocks_objects(setup.data):
         if body["metadata"]["namespace"] == NAMESPACE:
             with suppress(ApiError):  # a PersistentVolumeClaim may be deleted at any moment
@@ -154,6 +168,7 @@ def delete_objects(setup: Setup) -> None:
 
 
 def add_namespace(*names: str) -> list[str]:
+    """Insert the namespace of the tests into each name, so that ``Pod a`` becomes ``Pod orphans/a``."""
     return [f"{name.replace(' ', f' {NAMESPACE}/')}" for name in names]
 
 
@@ -165,7 +180,7 @@ OLD = add_namespace(
     "Secret old-etcd-account-root",
     "PersistentVolumeClaim data-old-etcd-1",
 )
-# Not the ServiceAccount and its RoleBinding: the existing database may still use them.
+# The ServiceAccount and its RoleBinding are no orphans, because the existing database may still use them.
 SCALED_IN = add_namespace("Service etcd-etcd-4", "Pod etcd-etcd-4", "PersistentVolumeClaim data-etcd-etcd-4")
 
 
@@ -223,7 +238,10 @@ def test_deletion(setup: Setup) -> None:
 
 
 def await_deletion(setup: Setup, names: set[str]) -> None:
-    """Kubernetes deletes a PersistentVolumeClaim only after it has seen that no Pod uses it."""
+    """Wait until none of these objects exists in the data plane.
+
+    Kubernetes deletes a PersistentVolumeClaim only after it has seen that no Pod uses it.
+    """
     wait_for(lambda: names & setup.list_names(), lambda left: not left)
 
 
@@ -249,11 +267,11 @@ def test_other_finalizers_are_kept(setup: Setup) -> None:
 
 
 class Killed(Exception):
-    """Stands for a run that is killed."""
+    """Signal that the simulated run was killed."""
 
 
 class KilledClient(Client):
-    """A client that is killed after this number of writes."""
+    """Simulate a killed run, by raising ``Killed`` after ``writes_left`` patches and deletions."""
 
     writes_left = 0
 
@@ -298,14 +316,17 @@ def test_objects_created_again_are_not_changed(setup: Setup) -> None:
 
 
 class ConcurrentClient(Client):
-    """Changes one of these objects after each list, like another client at the same time. An object with ``new`` is
-    deleted and replaced by that."""
+    """Simulate another client that changes one of the ``concurrent`` objects after each list request.
+
+    An object with the key ``new`` is deleted and replaced by the value of that key. Others get an annotation.
+    """
 
     def __init__(self, client: Client, concurrent: list[dict[str, Any]]) -> None:
         super().__init__(client.config)
         self.concurrent = concurrent
 
     def list(self, path: str, **more: Any) -> list[dict[str, Any]]:
+        """List objects, then change or replace the last ``concurrent`` object, and return the outdated list."""
         objects = super().list(path, **more)
         if self.concurrent:
             body = self.concurrent.pop()

@@ -1,4 +1,4 @@
-"""Two hosts know a cluster by different addresses. On real API servers."""
+"""Test two Ansible hosts that know a cluster by different addresses, on real API servers."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ NAMESPACE, CONTEXT = "address-test", "k8s-2"
 
 @contextmanager
 def open_other_address(lab: Lab) -> Iterator[str]:
-    """Forwards connections from a loopback address, which the certificate of the API server has too."""
+    """Forward a loopback port to the API server of k8s-2, and yield its URL.
+
+    The certificate of the API server is also valid for the loopback address.
+    """
     target = urlsplit(lab.node(CONTEXT).server)
 
     def copy(source: socket.socket, sink: socket.socket) -> None:
@@ -28,7 +31,7 @@ def open_other_address(lab: Lab) -> Iterator[str]:
             sink.shutdown(socket.SHUT_WR)
 
     def accept(listener: socket.socket) -> None:
-        with suppress(OSError):  # it was closed
+        with suppress(OSError):  # the listener was closed
             while True:
                 client, _address = listener.accept()
                 server = socket.create_connection((target.hostname, target.port))
@@ -42,7 +45,11 @@ def open_other_address(lab: Lab) -> Iterator[str]:
 
 
 def run_site_modules(lab: Lab, kubeconfig: Path) -> tuple[list[bool], list[str]]:
-    """Whether the record and the operator's credentials changed, and the address of k8s-2 in both."""
+    """Run the module ``operator_contexts`` with this kubeconfig, and return two lists with two items each.
+
+    The first list says whether the record of contexts and the operator's credentials changed. The second list has the
+    address of k8s-2 in the record and in the credentials.
+    """
     auth = {"context": "control", "kubeconfig": str(kubeconfig), "request_timeout": 60}
     contexts = [{**entry, "kubeconfig": str(kubeconfig)} for entry in make_contexts(lab)]
     options: dict[str, Any] = {**auth, "operator_namespace": NAMESPACE, "contexts": contexts}

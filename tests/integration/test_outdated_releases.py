@@ -1,4 +1,4 @@
-"""Helm is only left out for a release that it would not change."""
+"""Test that Helm is only skipped for a release that it would not change."""
 
 from __future__ import annotations
 

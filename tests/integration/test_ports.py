@@ -1,4 +1,4 @@
-"""The NetworkPolicy of an etcd and the record of its check, with API servers that run no Pods."""
+"""Test the NetworkPolicy of an etcd and the record of its check, with API servers that run no Pods."""
 
 from __future__ import annotations
 
@@ -25,16 +25,21 @@ NAMESPACE, CONTEXT = "ports", "k8s-1"
 
 @pytest.fixture(scope="module")
 def lab(api_lab: Lab) -> Iterator[Lab]:
+    """Yield the lab with the namespace of the tests in one data plane."""
     with create_objects(api_lab, CONTEXT, make_namespace(NAMESPACE)):
         yield api_lab
 
 
 def make_ports(lab: Lab, name: str) -> ports._Ports:
-    """Each test uses a database with another name."""
+    """Return the ``_Ports`` of an etcd with one member.
+
+    The tests share a namespace, so each test uses a database with another name.
+    """
     return ports._Ports(make_client(lab, CONTEXT), Database(NAMESPACE, name, "etcd", [CONTEXT], 1))
 
 
 def make_module(*accept: str) -> Module:
+    """Return a module that accepts these risks, waits for nothing, and has the default options for Pods."""
     return Module(
         {
             "accept": accept,
@@ -46,6 +51,7 @@ def make_module(*accept: str) -> Module:
 
 
 def read_spec(of: ports._Ports) -> Any:
+    """Return the spec of an etcd's NetworkPolicy in the cluster, or None if the policy does not exist."""
     return (of.client.get(object_path(rules.make_policy(of.database))) or {}).get("spec")
 
 
@@ -81,7 +87,10 @@ def test_fields_of_others_are_removed(lab: Lab) -> None:
 
 
 def test_check_that_could_not_run_is_tried_again(lab: Lab) -> None:
-    """Even if that is accepted, or status would say it for ever."""
+    """Check that a check of the ports with an unknown result is tried again, even if that risk is accepted.
+
+    Otherwise ``status`` would report the unknown result for ever.
+    """
     unchecked, module = make_ports(lab, "unchecked"), make_module("network_policy.unchecked")
     ports._close(module, unchecked)
     unchecked.write_result(rules.UNKNOWN)

@@ -1,4 +1,4 @@
-"""Probe Pods in a namespace that accepts few Pods, on a real API server with its controllers."""
+"""Test probe Pods in a namespace with strict rules for Pods, on a real API server with its controllers."""
 
 from __future__ import annotations
 
@@ -28,6 +28,7 @@ OPERATOR: dict[str, Any] = {
 
 
 def make_object(api: str, kind: str, name: str, **fields: Any) -> dict[str, Any]:
+    """Return an object with these fields, in the namespace of the test unless it is a Namespace itself."""
     namespaced = {"namespace": NAMESPACE} if kind != "Namespace" else {}
     return {"apiVersion": api, "kind": kind, "metadata": {"name": name, **namespaced}, **fields}
 

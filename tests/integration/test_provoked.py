@@ -1,6 +1,7 @@
-"""Prepares real API servers so that preflight has exactly one kind of finding.
+"""Test preflight on real API servers that are prepared to cause one kind of finding at a time.
 
-These clusters have no kubelets, so the tests create the Node objects.
+These clusters have no kubelets, so the tests create the Node objects. Each case has a function that changes the lab
+until its stack is closed, and returns options for preflight.
 """
 
 from __future__ import annotations
@@ -38,14 +39,17 @@ from lab.settings import Lab
 
 
 def make_token(seconds_left: int, lifetime: int) -> str:
-    """A token with valid claims. Its signature is not checked."""
+    """Return a token that has this lifetime and expires in ``seconds_left`` seconds.
+
+    Its signature is invalid, which preflight does not check.
+    """
     now = int(time.time())
     claims = json.dumps({"iat": now + seconds_left - lifetime, "exp": now + seconds_left}).encode()
     return ".".join(["e30", base64.urlsafe_b64encode(claims).decode().rstrip("="), "x"])
 
 
 def create_equal_nodes(**status: Any) -> Setup:
-    """Nodes with the same status on two data planes."""
+    """Return a change of the lab that gives two data planes a Node with the same ``status``."""
 
     def enter(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
         for context in ("k8s-1", "k8s-2"):
@@ -56,13 +60,13 @@ def create_equal_nodes(**status: Any) -> Setup:
 
 
 def use_ipv6(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """A node whose Pods have IPv6 addresses."""
+    """Give k8s-1 a Node whose own address and whose Pod network are IPv6."""
     stack.enter_context(create_node(lab, "k8s-1", pods="fd01::/64", address="fd02::1"))
     return {}
 
 
 def share_storage(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """Two data planes with the same NFS server."""
+    """Give two data planes a StorageClass with the same NFS server."""
     body = {
         "apiVersion": "storage.k8s.io/v1",
         "kind": "StorageClass",
@@ -76,7 +80,7 @@ def share_storage(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
 
 
 def delete_namespace(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """A namespace that cannot be deleted because of a finalizer."""
+    """Delete the namespace ``etcd`` in k8s-1, where a finalizer keeps it terminating until the stack is closed."""
     body: dict[str, Any] = {"apiVersion": "v1", "kind": "ConfigMap"}
     body |= {"metadata": {"namespace": "etcd", "name": "held", "finalizers": ["lab.invalid/held"]}}
     write_objects(lab, "k8s-1", make_namespace("etcd"), body)
@@ -88,7 +92,7 @@ def delete_namespace(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any
 
 
 def change_pod_role(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """The ClusterRole of database Pods, without rules on one data plane."""
+    """Create the ClusterRole of database Pods with a rule in the control plane, and without rules in k8s-2."""
     body: dict[str, Any] = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole"}
     body |= {"metadata": {"name": "kubeblocks-cluster-pod-role"}}
     rules = [{"apiGroups": [""], "resources": ["events"], "verbs": ["create"]}]
@@ -98,7 +102,7 @@ def change_pod_role(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]
 
 
 def expire_operator_tokens(lab: Lab, stack: ExitStack, _folder: Path) -> dict[str, Any]:
-    """One token of the operator has expired, and one expires soon."""
+    """Give the operator one token that has expired, one that expires soon, and one that is still new."""
     stack.enter_context(create_objects(lab, "control", make_namespace("kb-system")))
     tokens = {
         "token-k8s-1": make_token(-60, 6000),
@@ -112,7 +116,10 @@ def expire_operator_tokens(lab: Lab, stack: ExitStack, _folder: Path) -> dict[st
 
 
 def use_short_credential(lab: Lab, stack: ExitStack, folder: Path) -> dict[str, Any]:
-    """A kubeconfig with a token for one context that is valid for an hour."""
+    """Return options with a kubeconfig whose token for k8s-3 is valid for only an hour.
+
+    The token belongs to a new ServiceAccount that may do everything in that cluster.
+    """
     stack.enter_context(
         create_objects(
             lab,
@@ -133,13 +140,13 @@ def use_short_credential(lab: Lab, stack: ExitStack, folder: Path) -> dict[str, 
 
 
 def use_failing_plugin(lab: Lab, _stack: ExitStack, folder: Path) -> dict[str, Any]:
-    """A kubeconfig with a credential plugin for one context that fails."""
+    """Return options with a kubeconfig whose credential plugin for k8s-3 fails."""
     plugin = {"apiVersion": "client.authentication.k8s.io/v1", "command": "false"}
     return {"kubeconfig": {"k8s-3": str(change_kubeconfig(lab, folder, user={"exec": plugin}))}}
 
 
 def use_expiring_ca(lab: Lab, _stack: ExitStack, folder: Path) -> dict[str, Any]:
-    """A kubeconfig with an additional CA that expires in five days."""
+    """Return options with a kubeconfig that has an additional CA for k8s-3, which expires in five days."""
     path = folder / "ca.pem"
     words = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=short", "-days", "5"]
     command = ["openssl", *words, "-keyout", str(folder / "ca.key"), "-out", str(path)]
@@ -151,7 +158,10 @@ def use_expiring_ca(lab: Lab, _stack: ExitStack, folder: Path) -> dict[str, Any]
 
 
 def change_kubeconfig(lab: Lab, folder: Path, **parts: dict[str, Any]) -> Path:
-    """A copy of the kubeconfig with another user or cluster for k8s-3."""
+    """Write a copy of the lab's kubeconfig with changes for k8s-3 into a folder, and return its path.
+
+    ``user`` replaces the user of that context, and ``cluster`` is merged into its cluster.
+    """
     kubeconfig = json.loads(lab.kubeconfig.read_text())
     if "user" in parts:
         kubeconfig["users"][3]["user"] = parts["user"]
@@ -162,7 +172,7 @@ def change_kubeconfig(lab: Lab, folder: Path, **parts: dict[str, Any]) -> Path:
 
 
 def shift_clock(lab: Lab, stack: ExitStack, folder: Path) -> dict[str, Any]:
-    """A proxy for one API server that makes its clock appear 40 s late."""
+    """Return options that lead to k8s-3 through an HTTP proxy, which makes its clock appear 40 seconds late."""
     server = stack.enter_context(run_proxy(lab, "k8s-3", 40))
     path = change_kubeconfig(lab, folder, cluster={"server": server})
     return {"kubeconfig": {"k8s-3": str(path)}, "servers": {"k8s-3": lab.node("k8s-3").server}}
@@ -170,7 +180,10 @@ def shift_clock(lab: Lab, stack: ExitStack, folder: Path) -> dict[str, Any]:
 
 @contextmanager
 def run_proxy(lab: Lab, context: str, seconds: int) -> Iterator[str]:
-    """An HTTP proxy on a loopback address that changes the Date in the responses."""
+    """Run an HTTP proxy for the API server of a context on a loopback address, and yield its URL.
+
+    The header ``Date`` of its responses is ``seconds`` in the past.
+    """
     pki = lab.node(context).folder / "pki"
     pool = urllib3.PoolManager(
         ca_certs=str(pki / "ca.crt"), cert_file=str(pki / "lab.crt"), key_file=str(pki / "lab.key")

@@ -1,6 +1,6 @@
-"""Services for clients that get an address on the internet, although an internal one was requested.
+"""Test Services for clients that get an address on the internet, although an internal one was requested.
 
-No cloud is here, so the test writes the addresses into the Services, as the controller of a cloud does.
+The lab has no cloud, so the test writes the addresses into the Services, as the controller of a cloud does.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ PATH = f"/api/v1/namespaces/{NAMESPACE}/services/{SERVICE}"
 
 @pytest.fixture(scope="module", autouse=True)
 def database(api_lab: Lab) -> Iterator[None]:
+    """Create the Cluster of an etcd in the control plane, and its namespace in k8s-1, for all tests."""
     with ExitStack() as stack:
         stack.enter_context(install_crds(make_client(api_lab)))
         cluster = make_cluster(NAMESPACE, "etcd", placement="k8s-1,k8s-2,k8s-3")
@@ -33,7 +34,7 @@ def database(api_lab: Lab) -> Iterator[None]:
 
 
 def expose_clients(lab: Lab, address: str, **options: Any) -> dict[str, Any]:
-    """Run the module while the Service gets this address."""
+    """Run ``etcd_services`` in k8s-1 while its load balancer gets this address, and return the module's result."""
     client = make_client(lab, "k8s-1")
 
     def assign_address() -> None:
@@ -68,7 +69,10 @@ def test_address_on_the_internet(api_lab: Lab) -> None:
 
 @pytest.mark.parametrize(("replicas", "expected"), [(3, []), (5, [1])])
 def test_disruption_budget_only_for_several_members(api_lab: Lab, replicas: int, expected: list[int]) -> None:
-    """It is deleted with the Service of a member."""
+    """Check that only a cluster with several members of an etcd gets a PodDisruptionBudget.
+
+    The PodDisruptionBudget is deleted with the Service of a member.
+    """
     client, budgets = make_client(api_lab, "k8s-1"), f"/apis/policy/v1/namespaces/{NAMESPACE}/poddisruptionbudgets"
     cluster = make_cluster(
         NAMESPACE, "many", "k8s-1,k8s-2,k8s-3", componentSpecs=[{"name": "etcd", "replicas": replicas}]

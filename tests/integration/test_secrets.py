@@ -1,6 +1,7 @@
-"""Secrets of users never appear in the output, whatever the verbosity. They are planted wherever users have them.
+"""Test that the secrets of users never appear in the output, whatever the verbosity.
 
-The successful run also shows that unusual ways to configure Ansible and the kubeconfig work.
+The secrets are planted wherever users have them. The successful run also shows that unusual ways to configure Ansible
+and the kubeconfig work.
 """
 
 from __future__ import annotations
@@ -33,12 +34,13 @@ VALUES = {"image": {"imagePullSecrets": [{"name": "pull"}]}, "extra": {"password
 
 
 def make_secret(name: str, data: dict[str, str]) -> dict[str, Any]:
+    """Return a Secret in the operator's namespace with this data."""
     metadata = {"namespace": "kb-system", "name": name}
     return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data}
 
 
 def make_admin(name: str) -> list[dict[str, Any]]:
-    """A ServiceAccount that may do everything."""
+    """Return a ServiceAccount, and a ClusterRoleBinding that allows it to do everything."""
     return [
         {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "namespace": "default"}},
         {
@@ -53,7 +55,11 @@ def make_admin(name: str) -> list[dict[str, Any]]:
 
 @pytest.fixture
 def secrets(stocked_lab: Lab, tmp_path: Path) -> Iterator[tuple[dict[str, str], str]]:
-    """Where a secret is → its text, and a kubeconfig with a kind of user for each context."""
+    """Plant secrets in the clusters and in kubeconfigs, and yield the secrets and a value for ``KUBECONFIG``.
+
+    The secrets are a dictionary from a description of each secret to its text. Each context has another kind of user: a
+    key in a file, a credential plugin, a token in a file, or a key in the kubeconfig.
+    """
     lab = stocked_lab
     key = (lab.node("control").folder / "pki" / "lab.key").read_text()
     certificate = (lab.node("control").folder / "pki" / "lab.crt").read_text()
@@ -90,7 +96,10 @@ def secrets(stocked_lab: Lab, tmp_path: Path) -> Iterator[tuple[dict[str, str], 
 
 
 def assert_hidden(planted: dict[str, str], result: PlaybookResult) -> None:
-    """Neither as text nor in base64. Tokens and keys have no line breaks or spaces."""
+    """Assert that the output of a playbook has none of the planted secrets, either as text or in base64.
+
+    Line breaks and spaces in the output are ignored, because tokens and keys have none.
+    """
     output = "".join(result.output.split())
     for name, text in planted.items():
         encoded = base64.b64encode(text.encode()).decode().rstrip("=")[:-1]
@@ -102,7 +111,10 @@ def assert_hidden(planted: dict[str, str], result: PlaybookResult) -> None:
 def test_successful_runs(
     stocked_lab: Lab, tmp_path: Path, secrets: tuple[dict[str, str], str], small_crds: str
 ) -> None:
-    """With several kubeconfigs, relative paths, become for all hosts, and another strategy."""
+    """Check that ``site``, ``status`` and ``preflight`` show no secrets and write nothing in check mode.
+
+    They run with several kubeconfigs, relative paths, ``become`` for all hosts, and another strategy.
+    """
     planted, kubeconfig = secrets
     become = {"ansible_become": True, "ansible_become_exe": "/bin/false"}
     folder = tmp_path / "inventory"
@@ -128,7 +140,7 @@ def test_successful_runs(
 
 
 def test_failing_run(stocked_lab: Lab, tmp_path: Path, small_crds: str) -> None:
-    """Errors about credentials, charts and proxies."""
+    """Check that errors about credentials, charts and HTTP proxies show no secrets."""
     oidc = {"client-id": "a", "client-secret": "planted-1", "refresh-token": "planted-2", "idp-issuer-url": "https://a"}
     plugin = {"apiVersion": PLUGIN, "command": "sh", "args": ["-c", 'echo "bad $0" >&2; exit 1', "--token=planted-3"]}
     users: dict[str, dict[str, Any]] = {
@@ -154,11 +166,13 @@ def test_failing_run(stocked_lab: Lab, tmp_path: Path, small_crds: str) -> None:
 
 
 def make_plugin(**status: str) -> dict[str, Any]:
+    """Return a user of a kubeconfig whose credential plugin prints an ExecCredential with this status."""
     answer = json.dumps({"apiVersion": PLUGIN, "kind": "ExecCredential", "status": status})
     return {"exec": {"apiVersion": PLUGIN, "command": "printf", "args": ["%s", answer]}}
 
 
 def encode(text: str) -> str:
+    """Return a text in base64."""
     return base64.b64encode(text.encode()).decode()
 
 
@@ -177,7 +191,10 @@ USERS: dict[str, Callable[[str], dict[str, Any]]] = {
 
 @pytest.mark.parametrize("form", USERS)
 def test_damaged_credentials(api_lab: Lab, tmp_path: Path, form: str) -> None:
-    """Libraries print what they refuse. One module fails, and the other reports the error and succeeds."""
+    """Check that a damaged credential is hidden, although libraries print what they refuse.
+
+    One of the two modules fails, and the other reports the error and succeeds.
+    """
     for text in ("planted-9", "planted-9\r\n", "planted-\nplanted-9", "planted-\N{HORIZONTAL ELLIPSIS}"):
         (tmp_path / "secret").write_text(text)
         kubeconfig, lines = split_kubeconfig(api_lab, tmp_path, {"k8s-1": USERS[form](text)}), list[str]()

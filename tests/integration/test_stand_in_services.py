@@ -1,4 +1,4 @@
-"""Creates, moves and deletes stand-in Services on real API servers."""
+"""Test how stand-in Services are created, moved and deleted, on real API servers."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ MEMBERS = {"stand/one": [{"name": f"one-etcd-{n}", "peer_url": f"http://192.0.2.
 
 
 def make_peer_service(number: int) -> dict[str, Any]:
-    """The Service that KubeBlocks creates for a member."""
+    """Return the load balancer that KubeBlocks creates for the member with this ordinal."""
     return {
         "apiVersion": "v1",
         "kind": "Service",
@@ -59,6 +59,7 @@ def make_peer_service(number: int) -> dict[str, Any]:
 
 @pytest.fixture(scope="module")
 def namespace(api_lab: Lab) -> Iterator[None]:
+    """Create the namespace of the database in all data planes, and delete it after the last test."""
     for context in PLANES:
         kubectl(api_lab, context, "create", "namespace", "stand")
     yield
@@ -68,6 +69,10 @@ def namespace(api_lab: Lab) -> Iterator[None]:
 
 @pytest.fixture
 def clients(api_lab: Lab, namespace: None) -> Iterator[dict[str, Client]]:
+    """Create the load balancer of each member, and yield the clients of the data planes by context.
+
+    All Services in the namespace are deleted afterwards.
+    """
     for number, context in enumerate(PLANES):
         write_objects(api_lab, context, make_peer_service(number))
     yield {context: Client(ClientConfig(context, str(api_lab.kubeconfig))) for context in PLANES}
@@ -77,7 +82,7 @@ def clients(api_lab: Lab, namespace: None) -> Iterator[dict[str, Client]]:
 
 
 def update_stand_ins(clients: dict[str, Client], *marked: str) -> _stand_ins.StandInPlan:
-    """Plan and apply. The marked contexts do not respond."""
+    """Plan and write the stand-in Services as if the ``marked`` contexts did not respond, and return the plan."""
     reachable = {context: client for context, client in clients.items() if context not in marked}
     plan = _stand_ins.plan_stand_ins(reachable, DATABASES, marked, MEMBERS)
     uids = {context: read_cluster_uid(client) for context, client in reachable.items()}
@@ -86,7 +91,10 @@ def update_stand_ins(clients: dict[str, Client], *marked: str) -> _stand_ins.Sta
 
 
 def list_stand_ins(clients: dict[str, Client]) -> dict[str, list[str]]:
-    """Context → its stand-ins, each with the address in its status."""
+    """Return the stand-in Services of each context, each as its name and the address in its status.
+
+    An example is ``one-etcd-1 192.0.2.1``.
+    """
     return {
         context: [
             f"{body['metadata']['name']} {body['status']['loadBalancer']['ingress'][0]['ip']}"
@@ -113,14 +121,20 @@ def test_stand_ins_move_if_their_context_is_marked(clients: dict[str, Client]) -
 
 
 def test_ip_mode_is_proxy(clients: dict[str, Client]) -> None:
-    """Otherwise nodes would drop packets of their own Pods to the address."""
+    """Check that the address of a stand-in Service has the ``ipMode`` ``Proxy``.
+
+    Otherwise nodes would drop the packets of their own Pods to that address.
+    """
     assert update_stand_ins(clients, "k8s-2").missing == []
     (body,) = _stand_ins.list_stand_ins(clients["k8s-1"], DATABASE)
     assert body["status"]["loadBalancer"]["ingress"] == [{"ip": "192.0.2.1", "ipMode": "Proxy"}]
 
 
 def test_name_of_context_is_longer_than_a_label(clients: dict[str, Client]) -> None:
-    """Older versions used the names in the kubeconfig."""
+    """Check that a stand-in Service is created for a context whose name is too long for a label.
+
+    Older versions of this collection used the names in the kubeconfig, which can be that long.
+    """
     name = "gke_acme-production-databases_europe-west1_databases-production-west"
     database = Database("stand", "one", "etcd", ["k8s-1", name, "k8s-3"], 3, definition="etcd-3")
     reachable = {context: clients[context] for context in ("k8s-1", "k8s-3")}

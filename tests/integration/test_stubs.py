@@ -1,4 +1,4 @@
-"""The stubs that KubeBlocks 0.9 needs, beside the real garbage collector of Kubernetes."""
+"""Test the stubs that KubeBlocks 0.9 needs, beside the real garbage collector of Kubernetes."""
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ NAMESPACE, CONTEXTS = "stubs", ["k8s-1", "k8s-2"]
 
 @pytest.fixture(scope="module")
 def lab(api_lab: Lab) -> Iterator[Lab]:
+    """Yield the lab with the namespace of the tests in two data planes."""
     namespace = make_namespace(NAMESPACE)
     with create_objects(api_lab, "k8s-1", namespace), create_objects(api_lab, "k8s-2", namespace):
         yield api_lab
@@ -36,17 +37,23 @@ def _delete_stubs(lab: Lab) -> Iterator[None]:
 
 
 def create(lab: Lab, name: str) -> bool:
+    """Create the stubs of the etcd ``name`` in both data planes, and return whether anything changed."""
     params = {"kubeconfig": str(lab.kubeconfig), "context": "control", "contexts": make_contexts(lab)}
     module = Module(params | {"operator_namespace": NAMESPACE, "request_timeout": 60.0})
     return bool(stubs.create_stubs(module, Database(NAMESPACE, name, "etcd", CONTEXTS, 2, line=OLDER))["changed"])
 
 
 def delete(lab: Lab, context: str, *names: str) -> list[str]:
+    """Delete the stubs with these names in a context, and return a description of each deleted object."""
     return stubs.delete_stubs(make_client(lab, context), lambda key: key.partition("/")[2] in names, dry_run=False)
 
 
 def make_secret(owner: str) -> dict[str, Any]:
-    """Of a version that is never served: the garbage collector remembers the CRD of an earlier test for a while."""
+    """Return a Secret whose owner is an object of KubeBlocks of the kind ``owner``.
+
+    The owner has an API version that is never served, because the garbage collector remembers the CRD of an earlier
+    test for a while.
+    """
     reference = {"apiVersion": "apps.kubeblocks.io/v9", "kind": owner, "name": "other", "uid": "of-the-control-plane"}
     metadata = {"namespace": NAMESPACE, "name": "login", "ownerReferences": [reference]}
     return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
@@ -70,7 +77,7 @@ def test_refused_where_kubernetes_would_delete_something(lab: Lab) -> None:
 
 
 def test_real_crd_is_neither_changed_nor_deleted(lab: Lab) -> None:
-    """Also one that was applied over ours, and has kept its label."""
+    """Check that a real CRD of Clusters is left alone, even if it was applied over ours and has kept our label."""
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     versions = [stubs.CRD["spec"]["versions"][0] | {"schema": schema}]
     with create_objects(lab, "k8s-2", stubs.CRD | {"spec": stubs.CRD["spec"] | {"versions": versions}}):

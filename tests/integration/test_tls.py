@@ -1,4 +1,4 @@
-"""The CA and the certificates of a database, on real API servers without Pods."""
+"""Test the CA and the certificates of a database, on real API servers without Pods."""
 
 from __future__ import annotations
 
@@ -44,6 +44,7 @@ PLACEMENT = DATA_PLANES[:2]
 
 @pytest.fixture(scope="module")
 def lab(api_lab: Lab) -> Iterator[Lab]:
+    """Yield the lab with KubeBlocks' CRDs, the operator's namespace, and the tests' namespace in all clusters."""
     with install_crds(make_client(api_lab)), ExitStack() as stack:
         for node in api_lab.nodes:
             stack.enter_context(create_objects(api_lab, node.name, make_namespace(NAMESPACE)))
@@ -53,7 +54,7 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 
 
 class Etcd:
-    """It has certificates, and members in two of the three data planes."""
+    """Represent an etcd that has certificates, and members in two of the three data planes."""
 
     def __init__(self, lab: Lab, name: str) -> None:
         self.lab, self.names = lab, {"namespace": NAMESPACE, "name": name}
@@ -63,6 +64,7 @@ class Etcd:
         self.access = {"context": "control", "kubeconfig": str(lab.kubeconfig), "request_timeout": 60}
 
     def create(self) -> None:
+        """Create the Cluster and certificates without their CA, and assert that they cannot be renewed."""
         self.apply("control", self.cluster)
         files = create_authority().make_files(["etcd"], has_clients=True)
         self.apply("control", rules.make_secret(self.database, f"{self.database.name}-tls", files))
@@ -71,22 +73,29 @@ class Etcd:
         assert find_ca_risks(earlier["msg"]) == []
 
     def apply(self, context: str, body: dict[str, Any]) -> None:
+        """Apply an object in a context."""
         make_client(self.lab, context).apply(object_path(body), body)
 
     def update(self, *accept: str, check: bool = False) -> dict[str, Any]:
+        """Run the module ``etcd_certificates`` with these risks accepted, and return its result."""
         options = {**self.access, "contexts": make_contexts(self.lab), **self.names, "accept": [*accept]}
         return call_module("etcd_certificates", options, check=check)
 
     def change_ca(self) -> dict[str, Any]:
+        """Run ``etcd_certificates``, then run it again accepting the CA it names, and return that result."""
         return self.update(*find_ca_risks(json.dumps(self.update())))
 
     def read(self, context: str = "control") -> dict[str, str]:
+        """Return the files in the Secret with the etcd's certificates in a context."""
         return read_secret(self.lab, self.names, context=context)
 
 
 @pytest.fixture
 def etcd(lab: Lab, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[Etcd]:
-    """There are no members to restart."""
+    """Yield a new ``Etcd`` that is named after the test, and delete its Cluster afterwards.
+
+    The restart of members is disabled, because there are no Pods.
+    """
     monkeypatch.setattr(f"{tls.__package__.rpartition('.')[0]}._etcd.tls.restart_members", lambda *_arguments: None)
     made = Etcd(lab, request.node.originalname.replace("_", "-")[5:30].strip("-"))
     made.create()
@@ -95,6 +104,7 @@ def etcd(lab: Lab, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPat
 
 
 def list_secrets(lab: Lab, context: str) -> str:
+    """Return all Secrets and ConfigMaps that the namespace of the tests has in a context, as one JSON text."""
     return kubectl(lab, context, "get", "secrets,configmaps", "-n", NAMESPACE, "-o", "json")
 
 
@@ -124,6 +134,7 @@ def test_one_data_plane_does_not_choose_the_certificates(lab: Lab, etcd: Etcd) -
 
 
 def add_load_balancer(etcd: Etcd, context: str, ingress: dict[str, str]) -> None:
+    """Create a load balancer of the etcd in a context, with ``ingress`` as the address in its status."""
     metadata = {"namespace": NAMESPACE, "name": etcd.database.name, "labels": rules.make_labels(etcd.database)}
     spec = {"type": "LoadBalancer", "ports": [{"port": 2379}]}
     service = {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}
@@ -133,7 +144,7 @@ def add_load_balancer(etcd: Etcd, context: str, ingress: dict[str, str]) -> None
 
 
 def test_addresses_of_load_balancers_are_added(etcd: Etcd) -> None:
-    """Only those of clusters with a member."""
+    """Check that the certificate gets the addresses of load balancers, but only from clusters with a member."""
     etcd.change_ca()
     before = read_names(etcd.read()[rules.CERTIFICATE].encode())
     for context, ingress in zip(
@@ -145,7 +156,10 @@ def test_addresses_of_load_balancers_are_added(etcd: Etcd) -> None:
 
 
 def test_brought_ca_signs_no_name_for_a_data_plane(etcd: Etcd) -> None:
-    """It is put into the Secret that site has made, with its labels."""
+    """Check that the user's own CA does not sign a host name that only a data plane has reported.
+
+    The CA is put into the Secret that ``site`` has made, so it has the labels of this collection.
+    """
     etcd.change_ca()
     secret = make_ca_secret(etcd.names, trustme.CA())
     make_client(etcd.lab).patch(object_path(secret), {"data": secret["data"]})
@@ -155,7 +169,10 @@ def test_brought_ca_signs_no_name_for_a_data_plane(etcd: Etcd) -> None:
 
 
 def renew(ca: trustme.CA, signer: trustme.CA, *limits: x509.ExtensionType) -> trustme.CA:
-    """The same name and key in another certificate."""
+    """Return a CA with the name and key of ``ca`` in a new certificate, which ``signer`` has signed.
+
+    ``limits`` are added to the extensions of the certificate.
+    """
     old, key = x509.load_pem_x509_certificate(ca.cert_pem.bytes()), ca.private_key_pem.bytes()
     dates = (old.not_valid_before_utc, old.not_valid_after_utc)
     new = x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), 1, *dates, [*old.extensions])
@@ -195,7 +212,10 @@ def test_cluster_of_a_tenant_gets_no_key_of_the_etcd_that_it_names(lab: Lab, etc
 
 
 def test_copies_of_secrets_outlive_a_deleted_postgresql(lab: Lab) -> None:
-    """A person has saved the CA and the passwords under other names, and with their labels."""
+    """Check that a person's copies of Secrets are not deleted with the remains of a PostgreSQL.
+
+    The person has saved the CA and the passwords under other names, but with their labels.
+    """
     database = Database(NAMESPACE, "deleted", "postgresql", DATA_PLANES, 3)
     setup = Setup("x", "etcd/gone", [], {}, 18, "", "1Gi", {}, "spilo", "haproxy", [], {}, 3)
     control = make_client(lab)
@@ -216,7 +236,10 @@ def test_copies_of_secrets_outlive_a_deleted_postgresql(lab: Lab) -> None:
 
 
 def test_only_the_recorded_cluster_gets_keys_when_it_returns(lab: Lab, etcd: Etcd, tmp_path: Path) -> None:
-    """The second context leads to the third cluster."""
+    """Check that a returning context only gets the TLS keys if it leads to the recorded cluster.
+
+    In this test, the context k8s-2 leads to the cluster of k8s-3.
+    """
     control, name = make_client(lab), f"{etcd.database.workload}-tls-certs"
     record = {each.name: read_cluster_identity(make_client(lab, each.name)) for each in lab.nodes}
     metadata = {"namespace": "kb-system", "name": RECORD_CONFIG_MAP}

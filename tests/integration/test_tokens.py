@@ -1,4 +1,4 @@
-"""The renewal of the operator's tokens shows none of them, and gives no other access."""
+"""Test that the renewal of the operator's tokens shows none of them, and gives no other access."""
 
 from __future__ import annotations
 
@@ -44,7 +44,10 @@ def test_tokens_are_renewed_at_half_of_their_lifetime(token_lab: Lab, token_file
 
 @contextmanager
 def endless_answers() -> Iterator[str]:
-    """A stand-in for a hostile API server, because a real one never answers with 20 MB. Yields its address."""
+    """Simulate a hostile API server that returns a token of 20 MB, and yield its URL.
+
+    A real API server never gives such a response.
+    """
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
@@ -75,7 +78,7 @@ def test_one_cluster_does_not_stop_the_renewal_of_others(token_lab: Lab, token_f
 
 
 def test_removed_context_has_no_token(token_lab: Lab, token_files: Path) -> None:
-    """Also if the CronJob has written it last."""
+    """Check that the token of a removed context is deleted, even if the CronJob has written the Secret last."""
     run_cron_job(token_lab, token_files)
     assert update_secret(token_lab, data_planes=2)["changed"]
     assert set(read_secret(token_lab)) == {"kubeconfig", "token-k8s-1", "token-k8s-2"}

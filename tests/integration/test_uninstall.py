@@ -1,4 +1,4 @@
-"""What uninstall does after a loss: with databases that only the data planes know, and with a Pod on a lost node."""
+"""Test ``uninstall`` after a loss: with databases that only the data planes know, and with a Pod on a lost node."""
 
 from __future__ import annotations
 
@@ -35,12 +35,13 @@ Uninstall = Callable[..., dict[str, Any]]
 
 
 def make_postgresql(namespace: str, name: str, policy: str = "Delete") -> dict[str, Any]:
-    """Each has an etcd of its own."""
+    """Return the Cluster of a PostgreSQL with this termination policy, whose coordinator is ``of-<name>``."""
     setup = Setup(name, f"{OWN}/of-{name}", [], {}, 18, "", "1Gi", {}, "spilo", "haproxy", [], {}, 3)
     return render(Database(namespace, name, "postgresql", DATA_PLANES, 3), setup, policy).cluster
 
 
 def leave(lab: Lab, cluster: dict[str, Any], *, has_volumes: bool = True) -> None:
+    """Give each data plane a copy of this Cluster, and a PersistentVolumeClaim of it if ``has_volumes`` is true."""
     namespace, name = cluster["metadata"]["namespace"], cluster["metadata"]["name"]
     for context in DATA_PLANES:
         client = make_client(lab, context)
@@ -52,6 +53,11 @@ def leave(lab: Lab, cluster: dict[str, Any], *, has_volumes: bool = True) -> Non
 
 @pytest.fixture(scope="module")
 def lab(api_lab: Lab) -> Iterator[Lab]:
+    """Yield the lab with five PostgreSQL databases that only the data planes know.
+
+    Three are in the inventory's namespace: an ordinary one, a protected one, and one without volumes. Two are in the
+    namespace of a tenant, and one of those has an invalid setup.
+    """
     with ExitStack() as stack:
         for context in DATA_PLANES:
             stack.enter_context(create_objects(api_lab, context, make_namespace(OWN), make_namespace(OF_TENANT)))
@@ -67,7 +73,10 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 
 @pytest.fixture
 def uninstall(lab: Lab, tmp_path: Path) -> Uninstall:
-    """In check mode. Its record says that these clusters belong together."""
+    """Return a function that runs the module ``uninstall`` in check mode for some databases, and returns its result.
+
+    The module gets a journal which says that the clusters of the lab belong to one installation.
+    """
     uids = {node.name: read_cluster_uid(make_client(lab, node.name)) for node in lab.nodes}
     write_journal(tmp_path / "record", Journal(uids, [], []))
     options = {"contexts": make_contexts(lab), "record": str(tmp_path / "record"), "request_timeout": 60}
@@ -127,7 +136,10 @@ def test_unused_data_plane_keeps_its_volumes(uninstall: Uninstall) -> None:
 
 
 def test_operator_that_site_has_not_installed_stays(lab: Lab, uninstall: Uninstall) -> None:
-    """Its release is there without the Lease that site creates first."""
+    """Check that an operator that ``site`` has not installed is only removed if that risk is accepted.
+
+    The Helm release of such an operator exists without the Lease that ``site`` creates first.
+    """
     risk, namespace = "uninstall.earlier_operator", "earlier-operator"
     labels = {"owner": "helm", "name": "kubeblocks", "version": "1"}
     metadata = {"name": "sh.helm.release.v1.kubeblocks.v1", "namespace": namespace, "labels": labels}
@@ -146,7 +158,10 @@ def test_database_without_a_copy_waits_for_the_control_plane(lab: Lab, uninstall
 
 
 def test_pod_of_a_lost_node_is_given_up_only_when_it_is_overdue(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """These clusters have no kubelets, so nothing confirms that the Pod has ended."""
+    """Check that the deletion of a Pod on a lost node is only forced when it is overdue.
+
+    These clusters have no kubelets, so nothing confirms that the Pod has ended.
+    """
     spec = {"nodeName": "node", "terminationGracePeriodSeconds": 1, "containers": [{"name": "a", "image": "a"}]}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": OWN, "name": "stuck"}, "spec": spec}
     client = make_client(lab, "k8s-1")

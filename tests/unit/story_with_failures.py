@@ -1,4 +1,7 @@
-"""A story for test_stages.py, whose lab is only a number. Its fourth lab does not start."""
+"""Provide a story with failing tests, which test_stages.py runs.
+
+The lab of this story is only a number, and the fourth lab does not start.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +15,10 @@ NUMBERS = count(1)
 
 @pytest.fixture(scope="session")
 def lab() -> Iterator[int]:
+    """Yield the next number as a simulated lab, and print when it starts and ends.
+
+    The teardown always fails, and so does the start of the fourth lab.
+    """
     number = next(NUMBERS)
     print(f"<up {number}>")
     assert number < 4
@@ -22,6 +29,7 @@ def lab() -> Iterator[int]:
 
 @pytest.fixture
 def bad_end() -> Iterator[None]:
+    """Fail in the teardown of the test."""
     yield
     pytest.fail("in the teardown")
 

@@ -1,4 +1,4 @@
-"""Which options modules take from the inventory."""
+"""Test which options the modules take from the inventory."""
 
 from __future__ import annotations
 
@@ -22,7 +22,11 @@ OF_HOST = {"context": "east", "kubeconfig": "/east", "operator_namespace": "oper
 
 
 def read_inventory(name: str, options: dict[str, Any], **changed: Any) -> Any:
-    """The filter ``contexts`` needs a running Ansible. All tests of playbooks use it."""
+    """Return what the action ``name`` reads from the inventory for a task with these options.
+
+    ``changed`` overrides the host's variables. The task gets an empty option ``contexts``, because the filter
+    ``contexts`` needs a running Ansible. All tests of playbooks use that filter.
+    """
     kind = import_module(f"ansible_collections.kubeblocks.multicluster.plugins.action.{name}").ActionModule
     action, variables = kind.__new__(kind), VARIABLES | changed
     action._task, action._templar = SimpleNamespace(args={"contexts": [], **options}), Templar(variables=variables)

@@ -1,4 +1,4 @@
-"""Consistency between files: roles and their argument specs, modules and actions, options and documentation."""
+"""Test that files agree: roles and their argument specs, modules and actions, options and documentation."""
 
 from __future__ import annotations
 
@@ -31,6 +31,7 @@ SOURCES = ("plugins", "lab", "roles", "playbooks", "tests")
 
 @cache
 def read_yaml(path: Path) -> Any:
+    """Return the parsed content of a YAML file, which is cached and must not be changed."""
     return yaml.safe_load(path.read_text())
 
 
@@ -38,6 +39,7 @@ def read_yaml(path: Path) -> Any:
 
 
 def read_entry_points(role: str) -> dict[str, dict[str, Any]]:
+    """Return the argument spec of each entry point of a role, by the name of the entry point."""
     path = ROOT / "roles" / role / "meta" / "argument_specs.yml"
     specs: dict[str, dict[str, Any]] = read_yaml(path)["argument_specs"]
     return specs
@@ -55,13 +57,17 @@ def test_defaults_and_argument_specs_have_the_same_keys(role: str) -> None:
 
 @pytest.mark.parametrize("role", [*ROLES, "common"])
 def test_argument_specs_show_the_defaults(role: str) -> None:
-    """ansible-doc and the reference read them there. An expression is shown as its result for an empty inventory."""
+    """Check that the argument spec of a role has the same defaults as the role.
+
+    ansible-doc and the reference read the defaults from the argument spec. An expression is shown there as its result
+    for an empty inventory.
+    """
     files = ("common/vars", "common/defaults", f"{role}/defaults")
     loaded = [
         DataLoader().load_from_file(str(ROOT / "roles" / name / "main.yml"), trusted_as_template=True) for name in files
     ]
     facts = {name: name.upper() for name in ("inventory_hostname", "inventory_dir", "inventory_file")}
-    # Their filters are not loaded here.
+    # The filters that compute these variables are not loaded here.
     filtered = {"__common_databases": [{"namespace": "etcd"}], "__common_of_version": version_defaults("1.0.2")}
     templar = Templar(variables=facts | loaded[0] | loaded[1] | loaded[2] | filtered)
     options = variables.read_spec(role)["options"]
@@ -84,7 +90,10 @@ def test_names_of_variables_and_entry_points(role: str) -> None:
 
 
 def test_shared_variables_are_documented() -> None:
-    """Those of other hosts have no default, because the filter ``contexts`` would not see it."""
+    """Check that the argument spec of the role ``common`` lists exactly the variables that all roles share.
+
+    Variables that are read from other hosts have no default, because the filter ``contexts`` would not see it.
+    """
     of_hosts = {"kubeblocks_name", "kubeblocks_server", "kubeblocks_control_plane_is_data_plane", "failure_domain"}
     of_hosts.add("kubeblocks_storage_classes")
     assert variables.read_spec("common")["options"].keys() == {
@@ -112,7 +121,10 @@ def test_actions_use_run_and_arguments_of_their_module(name: str) -> None:
 
 
 def read_documented_options(name: str) -> dict[str, Any]:
-    """The options in a module's documentation and its fragments."""
+    """Return the options in the documentation of a module and in its fragments, by name.
+
+    Also asserts that the documentation names this module, and that all descriptions consist of strings.
+    """
     documentation = yaml.safe_load(importlib.import_module(f"{COLLECTION}.modules.{name}").DOCUMENTATION)
     assert documentation["module"] == name
     options: dict[str, Any] = dict(documentation.get("options", {}))
@@ -130,7 +142,10 @@ def read_documented_options(name: str) -> dict[str, Any]:
 
 
 def normalize(option: dict[str, Any], inner: str) -> dict[str, Any]:
-    """The keys of an option that argument specs and documentation have in common."""
+    """Return those keys of an option that argument specs and documentation have in common.
+
+    ``inner`` is the key under which the option has its nested options, which are normalized too.
+    """
     common = {key: option.get(key) for key in ("default", "elements", "choices")}
     nested = option.get(inner) or {}
     return {
@@ -152,8 +167,11 @@ def test_documentation_matches_the_argument_spec(name: str) -> None:
 
 @pytest.mark.parametrize("name", MODULES)
 def test_no_option_is_a_secret(name: str) -> None:
-    """Actions do not remove secret options from results. Secrets are read from Secrets and files instead. Only Helm
-    values may contain them, which are not returned, and users, whose module hides their passwords."""
+    """Check that no option of a module has ``no_log``, except for Helm values and the passwords of users.
+
+    Actions do not remove secret options from results, so secrets are read from Secrets and files instead. Helm values
+    may contain secrets, but are not returned. The module for users hides their passwords.
+    """
     options = list(importlib.import_module(f"{COLLECTION}.modules.{name}").ARGUMENT_SPEC.items())
     for key, option in options:
         assert not option.get("no_log") or key in ("operator_values", "values", "password")
@@ -167,8 +185,11 @@ def test_authentication_options_are_those_of_kubernetes_core() -> None:
 
 @pytest.mark.parametrize("name", MODULES)
 def test_modules_that_write_have_what_the_check_of_identity_needs(name: str) -> None:
-    """The first only writes files. The other three also work without a control plane, and check what they write to
-    themselves. tests/integration/test_identity.py tries the others."""
+    """Check that each module that writes has the options with which a cluster's identity is checked.
+
+    ``client_certificates`` is exempt because it only writes files. The other three exempt modules also work without a
+    control plane, and check for themselves what they write to. tests/integration/test_identity.py tries the others.
+    """
     spec = importlib.import_module(f"{COLLECTION}.modules.{name}").ARGUMENT_SPEC
     assert (
         name.endswith("_info")
@@ -178,7 +199,10 @@ def test_modules_that_write_have_what_the_check_of_identity_needs(name: str) -> 
 
 
 def test_list_of_fatal_findings() -> None:
-    """Where the class depends on the case, test_documents.py compares it."""
+    """Check that ``NEVER_ACCEPTED`` has the id of every FatalFinding in the code, and of no ordinary Finding.
+
+    Where the class of a finding depends on the case, test_documents.py compares it.
+    """
     ids: dict[str, set[Any]] = {"Finding": set(), "FatalFinding": set()}
     for path in (ROOT / "plugins").glob("module*/**/*.py"):
         for node in ast.walk(ast.parse(path.read_text())):
@@ -194,7 +218,7 @@ def test_list_of_fatal_findings() -> None:
 
 
 def read_files() -> Iterator[tuple[Path, str]]:
-    """All text files that git does not ignore."""
+    """Yield the relative path and the content of each text file that git does not ignore."""
     command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "-z"]
     listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split("\0")
     for name in sorted({*listed} - {""}):
@@ -207,7 +231,7 @@ def read_files() -> Iterator[tuple[Path, str]]:
 
 
 # Assembled here, because this file is checked too.
-_FOLDERS = re.compile(r"(?<![\w.:/$}-])/(?:%s)/" % "|".join(["work", "root"]))  # noqa: UP031 - the pattern has many braces
+_FOLDERS = re.compile(r"(?<![\w.:/$}-])/(?:%s)/" % "|".join(["work", "root"]))  # noqa: UP031 - the pattern has braces
 
 
 def test_pattern_of_local_folders() -> None:
@@ -224,7 +248,7 @@ def test_no_file_names_a_local_folder() -> None:
 
 
 def test_git_ignores_no_source() -> None:
-    """A pattern for build folders could also match a package."""
+    """Check that git ignores no source file, since a pattern for build folders could also match a package."""
     paths = [path.relative_to(ROOT) for top in SOURCES for path in (ROOT / top).rglob("*")]
     sources = [
         path for path in paths if path.suffix in (".py", ".yml", ".go") and path.parts[:2] != ("tests", "output")

@@ -1,4 +1,4 @@
-"""The names of contexts in KubeBlocks: from the inventory for new ones, and never changed for recorded ones."""
+"""Test the names of contexts in KubeBlocks, which come from the inventory and never change once recorded."""
 
 from __future__ import annotations
 
@@ -26,6 +26,11 @@ INVALID_NAMES = (KUBEADM, EKS, LONG, "x" * 64, "k8s-", "_k8s", "k8s 1", "k8s/1",
 
 
 def make_context(host: str, context: str = "", name: str = "") -> dict[str, Any]:
+    """Return the entry of a host in the option ``contexts``.
+
+    ``context`` is its context in the kubeconfig, by default the name of the host. ``name`` is the name that is
+    requested for it in KubeBlocks, if any.
+    """
     return {"name": host, "context": context or host, **({"operator_name": name} if name else {})}
 
 
@@ -106,7 +111,10 @@ def test_names(name: str) -> None:
 
 
 def record(contexts: list[dict[str, Any]], names: dict[str, str]) -> dict[str, str]:
-    """What the module operator_contexts records."""
+    """Return what the module ``operator_contexts`` records about the chosen ``names`` of these contexts.
+
+    The result maps each name in KubeBlocks to its host, or to "" if it is also the name in the kubeconfig.
+    """
     return {
         names[context["name"]]: "" if names[context["name"]] == context["context"] else context["name"]
         for context in contexts
@@ -114,8 +122,11 @@ def record(contexts: list[dict[str, Any]], names: dict[str, str]) -> dict[str, s
 
 
 def test_names_never_change() -> None:
-    """All inventories of two hosts, as new installations, and as those of versions that used the kubeconfig's names.
-    Later, requested names are added, removed and changed."""
+    """Check that recorded names of contexts stay when requested names are added, removed and changed.
+
+    The cases are all inventories of two hosts, as new installations, and as installations of versions that used the
+    names in the kubeconfig.
+    """
     contexts, requests = (A, B, "x", EKS), ("", A, "x", "y")
     count = 0
     for first, second, *requested in itertools.product(contexts, contexts, requests, requests, requests, requests):
@@ -161,7 +172,10 @@ def test_names_that_people_type() -> None:
 
 
 def test_modules_with_contexts_know_where_the_record_is() -> None:
-    """Otherwise they would look for it in the namespace of a database."""
+    """Check that each module with the option ``contexts`` also has the option ``operator_namespace``.
+
+    Otherwise the module would look for the record of contexts in the namespace of a database.
+    """
     folder = Path(__file__).parents[2] / "plugins" / "modules"
     collection = "ansible_collections.kubeblocks.multicluster.plugins"
     specs = {

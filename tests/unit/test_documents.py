@@ -1,4 +1,4 @@
-"""Findings and links in the documents."""
+"""Test that the documents list all findings, and that their hyperlinks lead somewhere."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from helpers.mutations import load_module
 
 ROOT = Path(__file__).parents[2]
 REFUSALS = ROOT / "docs" / "reference" / "refusals.md"
-# Of the findings of preflight.
+# The prefixes of the ids of preflight's findings.
 _PREFIXES = (
     "access|address|api|ca|chart|clock|context|crds|credential|exposure|failure_domain|helm|identity|image|inventory|"
     "load_balancer|mark|mesh|namespace|network_policy|nodes|operator|orphans|placement|pod_role|pods|probe|reach|"
     "release|round_trip|server|storage|token|values|version"
 )
-# What only looks like an id.
+# Strings that only look like the id of a finding.
 _FILE_NAME = r".*\.(cfg|conf|crt|db|env|gz|ini|json|key|pem|pgpass|pid|py|signal|socket|txt|yaml|yml)"
 _NO_ID = re.compile(
     rf"{_FILE_NAME}|.*\.(internal|invalid|io)|(control_plane_values|kubeblocks|metadata|pg_\w+|raft)\..*"
@@ -31,6 +31,7 @@ FAILURE_DOMAINS = {f"failure_domain.{key}" for key in ("boot_id", "machine_id", 
 
 
 def find_ids_in_code() -> set[str]:
+    """Return the ids of all findings, by searching the modules and their utilities for strings of that form."""
     text = "\n".join(path.read_text() for path in (ROOT / "plugins").glob("module*/**/*.py"))
     return {
         name for name in re.findall(r'"([a-z_]+\.[a-z_]+)(?:"|={)', text) if not _NO_ID.fullmatch(name)
@@ -43,7 +44,10 @@ def test_each_id_has_a_row_on_the_page_of_refusals() -> None:
 
 
 def test_findings_are_tested_in_the_lab() -> None:
-    """Except those about versions of Kubernetes that the lab cannot run. They have unit tests."""
+    """Check that the id of each finding of preflight occurs in a test that is not a unit test.
+
+    The exceptions are about versions of Kubernetes that the lab cannot run. They have unit tests.
+    """
     folders = [ROOT / "tests" / name for name in ("etcd", "integration", "e2e", "stories", "helpers")]
     texts = "\n".join(path.read_text() for folder in folders for path in folder.rglob("*.py"))
     findings = {name for name in find_ids_in_code() if re.match(rf"({_PREFIXES})\.", name)}
@@ -52,7 +56,7 @@ def test_findings_are_tested_in_the_lab() -> None:
 
 
 def exists(folder: Path, link: str) -> bool:
-    """Whether the file of this link exists, and has its heading."""
+    """Return whether the target of a relative hyperlink exists, and has the heading that its anchor names."""
     name, _, anchor = link.partition("#")
     path = folder / name
     if not anchor or not path.is_file():
@@ -62,7 +66,10 @@ def exists(folder: Path, link: str) -> bool:
 
 
 def test_no_module_returns_results() -> None:
-    """In a loop, Ansible takes the key results for its own list of items, and then shows no diff of the module."""
+    """Check that no module returns or documents the key ``results``.
+
+    In a loop, Ansible takes that key for its own list of items, and then shows no diff of the module.
+    """
     sources = {path: path.read_text() for path in ROOT.glob("plugins/**/*.py")}
     assert [path for path, source in sources.items() if re.search(r'^results:|"results"', source, re.MULTILINE)] == []
 

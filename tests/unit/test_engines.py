@@ -1,4 +1,4 @@
-"""Which engine a Cluster has."""
+"""Test which engine a Cluster has."""
 
 from __future__ import annotations
 

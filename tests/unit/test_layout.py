@@ -1,4 +1,4 @@
-"""Layers of the code: imports between packages, and rules that do not use the API client."""
+"""Test the layers of the code: the imports between packages, and that rules do not use the API client."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ PLUGINS = Path(__file__).parents[2] / "plugins"
 COLLECTION = "ansible_collections.kubeblocks.multicluster.plugins."
 ENGINES = {path.parent.name for path in PLUGINS.glob("module_utils/*/engine.py")} - {
     "_kubeblocks"
-}  # which has the contract
+}  # its engine.py only has the contract that engines implement
 # From the lowest layer up. Packages of one layer do not import each other.
 LAYERS: list[set[str]] = [
     {"_report", "_context_names"},
@@ -36,7 +36,7 @@ CLIENT = PLUGINS / "module_utils" / "_kube" / "client.py"
 
 @cache
 def get_imports(path: Path) -> frozenset[Path]:
-    """The files of this collection that a file imports, other than for annotations."""
+    """Return the files of this collection that a file imports with ``from``, other than for type annotations."""
     imports = set()
     body = ast.parse(path.read_text()).body
     executed = [each for each in body if not (isinstance(each, ast.If) and ast.unparse(each.test) == "TYPE_CHECKING")]
@@ -56,13 +56,14 @@ def get_imports(path: Path) -> frozenset[Path]:
 
 
 def get_layer(path: Path) -> int:
+    """Return the position in ``LAYERS`` of the package or module to which a file belongs."""
     parts = path.relative_to(PLUGINS).with_suffix("").parts
     name = parts[1] if parts[0] == "module_utils" else parts[0]
     return next(number for number, names in enumerate(LAYERS) if name in names)
 
 
 def get_all_imports(path: Path, known: frozenset[Path] = frozenset()) -> frozenset[Path]:
-    """Direct and indirect imports."""
+    """Return the files of this collection that a file imports directly or indirectly, together with ``known``."""
     for target in get_imports(path) - known:
         known = get_all_imports(target, known | {target})
     return known
@@ -83,7 +84,7 @@ def test_rules_do_not_import_the_client(path: Path) -> None:
 
 @pytest.mark.parametrize("engine", sorted(ENGINES))
 def test_only_the_list_of_engines_imports_an_engine(engine: str) -> None:
-    """Besides its own package, and the modules with its name."""
+    """Check that only ``_engines.py`` imports an engine, besides its own package and the modules with its name."""
     users = [path for path in FILES if any(engine in target.parts for target in get_imports(path))]
     general = [path.name for path in users if engine not in path.parts and not path.name.startswith(f"{engine[1:]}_")]
     assert general == ["_engines.py"]

@@ -1,4 +1,4 @@
-"""Results of modules and actions, and hiding of secrets in them."""
+"""Test the results of modules and actions, and how secrets are hidden in them."""
 
 from __future__ import annotations
 
@@ -27,6 +27,7 @@ BEARER = ".".join(["eyJ" + "hbGciOiJSUzI1" * 2, "eyJ" + "pc3MiOiJrdWJl" * 3, "c2
 
 
 def make_pem(kind: str) -> str:
+    """Return a PEM block of this kind, such as ``PRIVATE KEY``, with made-up content."""
     body = "\n".join([base64.b64encode(bytes(range(48))).decode()] * 3)
     return f"-----BEGIN {kind}-----\n{body}\n-----END {kind}-----"
 
@@ -56,10 +57,13 @@ RETURN_VALUES: dict[str, tuple[Any, Any]] = {
 
 
 def make_run(**result: Any) -> Callable[[Module], dict[str, Any]]:
+    """Return the ``run`` function of a module that returns this result."""
     return lambda _module: result
 
 
 def make_failing_run(error: Exception) -> Callable[[Module], dict[str, Any]]:
+    """Return the ``run`` function of a module that raises this error."""
+
     def run(_module: Module) -> dict[str, Any]:
         raise error
 
@@ -94,7 +98,10 @@ def test_api_errors_are_failures() -> None:
 
 
 def test_unexpected_exceptions_show_no_secrets() -> None:
-    """A library may put the credential into its message, as http.client does with a header that it refuses."""
+    """Check that the message and the traceback of an unexpected exception hide a known credential.
+
+    A library may put the credential into its message, as http.client does with a header that it refuses.
+    """
     remember_secrets(["of-an-administrator"])
     result = execute(make_failing_run(ValueError("Invalid header b'Bearer of-an-administrator\\n'")), Module({}))
     assert result["failed"] and "ValueError: Invalid header b'Bearer *** hidden ***" in result["msg"]
@@ -102,7 +109,10 @@ def test_unexpected_exceptions_show_no_secrets() -> None:
 
 
 def test_errors_in_successful_results_show_no_secrets() -> None:
-    """status reports the error of one context, and succeeds."""
+    """Check that secrets are also hidden in the errors that a successful result contains.
+
+    For example, ``status`` reports the error of one context, and succeeds.
+    """
     remember_secrets(["of-an-administrator", "sesame"])
     run = make_run(contexts={"a": "bad of-an-administrator"}, problems=["bad sesame"], kubeconfig="/sesame/config")
     expected = {"contexts": {"a": f"bad {HIDDEN}"}, "problems": [f"bad {HIDDEN}"], "kubeconfig": "/sesame/config"}
@@ -177,7 +187,10 @@ def test_displayed_lines_have_no_secrets() -> None:
 
 @pytest.fixture
 def made(monkeypatch: pytest.MonkeyPatch) -> list[Module]:
-    """Return a list for the attempts of a module. Each of them takes 5 s, as a connection that gets no answer does."""
+    """Return a list to which a test appends each attempt of a module.
+
+    Each attempt advances the clock by 5 seconds, as a connection that gets no answer does.
+    """
     attempts = list[Module]()
     monkeypatch.setattr(_execute, "time", SimpleNamespace(monotonic=lambda: 5 * len(attempts)))
     return attempts
@@ -217,7 +230,7 @@ def test_task_of_site_is_repeated_after_a_timeout(
     ],
 )
 def test_timeout_within_another_error(made: list[Module], message: str, wait_timeout: int, calls: int) -> None:
-    """A task that has used up its time is not repeated."""
+    """Check that a task is repeated if its error message mentions a request's timeout, unless its time is used up."""
 
     def run(module: Module) -> dict[str, Any]:
         made.append(module)

@@ -1,4 +1,4 @@
-"""Conditions of the most dangerous rules are removed or changed in turn, and the named test must fail.
+"""Remove or change each condition of the most dangerous rules in turn, and check that the named test then fails.
 
 The changes are in the folder mutations. They quote the source, so a renamed variable breaks them. That price is only
 paid for rules that delete data (objects, volumes, data of members, backups) or choose a leader or survivor.

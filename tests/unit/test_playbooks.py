@@ -1,4 +1,7 @@
-"""Playbooks with --limit, --tags, become and other strategies. Those that are refused need no cluster."""
+"""Test playbooks with ``--limit``, ``--tags``, ``become`` and other strategies.
+
+The playbooks that are run here are refused or fail early, so they need no cluster.
+"""
 
 from __future__ import annotations
 
@@ -21,12 +24,16 @@ LIMIT_CHECK = "common/require_hosts.yml"
 
 @cache
 def read_yaml(path: Path) -> Any:
+    """Return the parsed content of a YAML file, which is cached and must not be changed."""
     return yaml.safe_load(path.read_text())
 
 
 @pytest.mark.parametrize("path", PLAYBOOKS, ids=lambda path: path.stem)
 def test_plays_do_not_depend_on_the_configuration_of_ansible(path: Path) -> None:
-    """With become, root's kubeconfig would be used. With the strategy free, run_once is ignored."""
+    """Check that each play sets the strategy ``linear`` and turns ``become`` off.
+
+    With ``become``, root's kubeconfig would be used. With the strategy ``free``, ``run_once`` is ignored.
+    """
     for play in (each for each in read_yaml(path) if "hosts" in each):
         assert (play["strategy"], play["vars"]["ansible_become"]) == ("ansible.builtin.linear", False), play["name"]
 
@@ -39,7 +46,10 @@ def test_playbooks_of_the_control_plane_check_the_limit(path: Path) -> None:
 
 
 def test_included_tasks_have_the_tags_of_their_role() -> None:
-    """An include does not pass on its own tags, so --tags would skip the included tasks."""
+    """Check that each ``include_tasks`` applies the tag of its role to the included tasks.
+
+    An include does not pass on its own tags, so ``--tags`` would skip the included tasks.
+    """
     includes = 0
     for path in (ROOT / "roles").glob("*/tasks/*.yml"):
         for line, text in enumerate(lines := path.read_text().splitlines()):
@@ -50,7 +60,7 @@ def test_included_tasks_have_the_tags_of_their_role() -> None:
 
 
 def run(folder: Path, playbook: str, *words: str) -> str:
-    """The output of a playbook on one line. There is no kubeconfig."""
+    """Run a playbook without a kubeconfig, assert that it fails, and return its output on one line."""
     inventory = {"control_plane": {"hosts": {"control": None}}, "data_plane": {"hosts": {"a": None, "b": None}}}
     (folder / "hosts.yml").write_text(yaml.safe_dump(inventory))
     command = [str(Path(sys.executable).parent / "ansible-playbook"), "-i", str(folder / "hosts.yml")]
@@ -70,7 +80,10 @@ def run(folder: Path, playbook: str, *words: str) -> str:
 
 @pytest.mark.parametrize("playbook", ["status", "failover"])
 def test_limit_without_the_control_plane(playbook: str, tmp_path: Path) -> None:
-    """Ansible alone would do nothing and report success."""
+    """Check that a playbook fails if ``--limit`` excludes the control plane.
+
+    Ansible alone would do nothing and report success.
+    """
     message = "Nothing was done, because --limit excludes control. Run this playbook without --limit, or include it."
     assert message in run(tmp_path, playbook, "--limit", "a")
 
@@ -87,7 +100,11 @@ SITE: Mapping[str, tuple[list[str], list[str], str]] = {
 
 @pytest.mark.parametrize("name", SITE)
 def test_parts_of_site(name: str, tmp_path: Path) -> None:
-    """Preflight is skipped and its result is given. If site continues, the kubeconfig is missing."""
+    """Check whether ``site`` stops or continues if only parts of it run.
+
+    Preflight is skipped, and its result is given as a variable. If ``site`` continues, it fails because the kubeconfig
+    is missing.
+    """
     new, words, expected = SITE[name]
     report = {"marked": [], "new_data_planes": new}
     variables = json.dumps({"preflight_result": {"preflight_report": report}})

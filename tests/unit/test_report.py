@@ -1,4 +1,4 @@
-"""The text of a finding."""
+"""Test the text of a finding, and how long errors are shortened for tables."""
 
 from __future__ import annotations
 

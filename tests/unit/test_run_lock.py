@@ -1,4 +1,4 @@
-"""The lock of Helm releases: IDs of runs, the holder of the Lease, and interrupted releases. With real processes."""
+"""Test the lock of Helm releases with real processes: IDs of runs, the Lease's holder, and interrupted releases."""
 
 from __future__ import annotations
 
@@ -60,19 +60,23 @@ RUN_IDS: dict[str, RunId | None] = {
 
 
 def get_run_of_process(pid: int) -> RunId:
+    """Return the ID that a run would have if it were this process on this host."""
     return RunId(HOST, _read_boot_id(), pid, _get_start_time(pid), _read_pid_namespace())
 
 
 @pytest.fixture
 def process() -> Iterator[subprocess.Popen[bytes]]:
-    """A process that runs until the end of the test."""
+    """Yield a process that sleeps for a minute, and kill it at the end of the test."""
     with subprocess.Popen(["sleep", "60"]) as running:
         yield running
         running.kill()
 
 
 def make_lease(holder: str, age: float = 0, **changed: Any) -> dict[str, Any]:
-    """A Lease that ``holder`` renewed ``age`` seconds before NOW."""
+    """Return a Lease for two releases that ``holder`` renewed ``age`` seconds before ``NOW``.
+
+    ``changed`` overrides fields of its spec.
+    """
     renewed = (NOW - datetime.timedelta(seconds=age)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
     spec = {"holderIdentity": holder, "leaseDurationSeconds": LEASE_SECONDS, "renewTime": renewed, **changed}
     return {"metadata": {"annotations": {RELEASES: "kb-addon-etcd,kubeblocks"}}, "spec": spec}
@@ -184,7 +188,10 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can create 
 
 
 def run_program(folder: Path, *words: str, name: str = "ansible-playbook", container: Sequence[str] = ()) -> list[str]:
-    """The output of PROGRAM under this name."""
+    """Run ``PROGRAM`` under this file name, and return what it prints: its process ID, and then IDs of runs.
+
+    ``words`` are its arguments, and ``container`` is a command that runs it in other Linux namespaces.
+    """
     program = folder / name
     program.write_text(PROGRAM)
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
@@ -205,7 +212,10 @@ def test_processes_of_one_playbook_have_the_same_run_id(tmp_path: Path, name: st
 
 @needs_root
 def test_playbooks_that_are_process_1_of_a_container(tmp_path: Path) -> None:
-    """Two containers with the same host name do not know whether the other one still runs."""
+    """Check that playbooks that are process 1 in two containers with the same host name get different run IDs.
+
+    Such a playbook does not know whether the other one still runs.
+    """
     (pid, *runs), (_, *others) = (run_program(tmp_path, container=NEW_PID_NAMESPACE) for _ in range(2))
     assert (pid, len(runs), len({*runs}), len({*others})) == ("1", 3, 1, 1)
     run = RunId.parse(runs[0])
@@ -216,7 +226,7 @@ def test_playbooks_that_are_process_1_of_a_container(tmp_path: Path) -> None:
 
 @needs_root
 def test_workers_have_the_same_run_id_without_proc(tmp_path: Path) -> None:
-    """As on macOS."""
+    """Check that a playbook and its forked workers have the same run ID without /proc, as on macOS."""
     (_, *runs), (_, *others) = (run_program(tmp_path, "fork", container=WITHOUT_PROC) for _ in range(2))
     assert (len(runs), len({*runs}), len({*others})) == (2, 1, 1)
     assert runs[0] != others[0]
@@ -229,12 +239,12 @@ def test_without_a_playbook_every_call_has_another_run_id() -> None:
 
 
 def _wait_for_command_line(pid: int) -> None:
-    """Right after its start a process has no command line."""
+    """Wait until a process has a command line, which it lacks right after its start."""
     wait_until(Path(f"/proc/{pid}/cmdline").read_bytes, "a command line", timeout=60)
 
 
 def make_client(folder: Path, context: str, server: str) -> Client:
-    """A client that sends no requests."""
+    """Return a client for tests that send no requests, with a CA that is derived from the address ``server``."""
     kubeconfig = folder / f"{context} {server.partition('://')[2]}"
     authority = base64.b64encode(server.encode()).decode()
     cluster = {"name": "c", "cluster": {"server": server, "certificate-authority-data": authority}}
@@ -246,7 +256,7 @@ def make_client(folder: Path, context: str, server: str) -> Client:
 
 
 def use_other_address(folder: Path, client: Client) -> Client:
-    """A client for the same cluster, which is recognised by its CA, at another address."""
+    """Return a client for the same cluster at another address, where the cluster is recognised by its CA."""
     text = Path(client.config.kubeconfig).read_text().replace("https://here.invalid", "https://other.invalid")
     (folder / "other").write_text(text)
     return Client(ClientConfig(client.context, str(folder / "other")))
@@ -254,7 +264,10 @@ def use_other_address(folder: Path, client: Client) -> Client:
 
 @pytest.mark.parametrize("readable", [True, False])
 def test_find_running_helm_processes(tmp_path: Path, readable: bool) -> None:
-    """If the kubeconfig of a process is gone, only the name of the context is compared."""
+    """Check that a running helm is found by its release, its context and its cluster.
+
+    If the kubeconfig of the process is gone, the clusters cannot be compared, and the name of the context is enough.
+    """
     client, other_server = make_client(tmp_path, "control", "https://here.invalid"), "https://elsewhere.invalid"
     command = ["helm", "-c", SLEEP, "upgrade", "kubeblocks"]
     kubeconfig = client.config.kubeconfig if readable else str(tmp_path / "gone")
@@ -283,7 +296,10 @@ LOCK = "kubeblocks.multicluster.helm_release_lock"
 @pytest.mark.parametrize("releases", [1, 2])
 @pytest.mark.parametrize("timeout", [1, 300, 5000])
 def test_lease_outlasts_helm(releases: int, timeout: int) -> None:
-    """Helm may wait this long for the hooks of each release, and then for its Pods."""
+    """Check that the Lease lasts longer than two timeouts for each release.
+
+    Helm may wait for the whole timeout for the hooks of each release, and then again for its Pods.
+    """
     variables = {"kubeblocks_wait_timeout": timeout, "__common_releases": releases * ["one"]}
     assert int(Template(RELEASE_TASKS[0][LOCK]["duration"]).render(variables)) > releases * 2 * timeout
 

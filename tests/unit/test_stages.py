@@ -1,4 +1,4 @@
-"""How the tests are run: no test is left out by mistake, all failures are listed, and the oldest stories come first."""
+"""Test the runner of the tests: no test is left out, all failures are listed, and the oldest stories come first."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ STORY = ROOT / "tests/unit/story_with_failures.py"
 
 
 def list_selections(stages: list[Stage]) -> set[tuple[str, str]]:
-    """Return the folder of each command with pytest, and its expression of markers if it has one."""
+    """Return the folder and the expression of markers, or "", of each pytest command in these stages."""
     commands = [command.words for stage in stages for command in stage.commands if command.words[0] == "pytest"]
     return {(words[1], words[words.index("-m") + 1] if "-m" in words else "") for words in commands}
 
 
 def test_each_file_of_tests_belongs_to_a_stage_or_a_story() -> None:
-    """Except those of make soak."""
+    """Check that a stage or a story runs each file of tests, except the files of ``make soak``."""
     stages = [*suites.TEST_OF_CODE, *suites.TEST_OF_PROGRAMS, *suites.CI, *map(suites.make_story, suites.STORIES)]
     folders = {ROOT / folder for folder, _markers in list_selections(stages)}
     left_out = [path for path in ROOT.glob("tests/**/test_*.py") if not folders & {*path.parents}]
@@ -63,7 +63,10 @@ def test_everything_runs_after_a_failure(tmp_path: Path) -> None:
 
 
 def test_story_gets_a_new_lab_after_each_failure(tmp_path: Path) -> None:
-    """A lab that does not start is not made again, because the next one would fail in the same way."""
+    """Check that a story gets a new lab after each test that fails.
+
+    A lab that does not start is not made again, because the next one would fail in the same way.
+    """
     command = ["pytest", "-p", "helpers.healing", "--noconftest", "--capture=no", f"--basetemp={tmp_path}", str(STORY)]
     variables = os.environ | {"PYTHONPATH": f"{ROOT}:{TREE}:{ROOT / 'tests'}"}
     output = subprocess.run(command, env=variables, capture_output=True, text=True, check=False).stdout
@@ -105,6 +108,7 @@ def test_table_has_a_row_for_each_story() -> None:
 
 
 def commit_file(root: Path, name: Path | str, text: str) -> str:
+    """Write a file, commit it in the git repository ``root``, which is created if needed, and return the commit."""
     (root / name).parent.mkdir(parents=True, exist_ok=True)
     (root / name).write_text(text)
     person = ("-c", "user.name=test", "-c", "user.email=test@example.invalid", "-c", "commit.gpgsign=false")
@@ -144,6 +148,9 @@ def test_oldest_stories_come_first() -> None:
     ("minutes", "expected"), [(math.inf, "abcde"), (36, "abcde"), (30, "abce"), (20, "abc"), (10, "bc"), (4, "")]
 )
 def test_stories_fit_into_the_minutes_on_two_lanes(minutes: float, expected: str) -> None:
-    """The story d is solitary."""
+    """Check which stories are chosen for a number of minutes if two stories run at once.
+
+    The story ``d`` is solitary, so it takes both lanes.
+    """
     known = {name: Pass(minutes=each) for name, each in zip("abcde", (20, 10, 10, 11, 5), strict=True)}
     assert passes.choose_stories([*known], known, "d", minutes, 2) == [*expected]

@@ -1,4 +1,7 @@
-"""What boto3 sends to a store. The requests end here; ``tests/etcd/test_backup_s3.py`` has a real store."""
+"""Test the requests that boto3 would send to a store.
+
+The requests are intercepted. tests/etcd/test_backup_s3.py has a real store.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ STORE = "https://store.example.com"
 
 
 def write_and_capture(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **options: Any) -> AWSPreparedRequest:
-    """The request that uploads a small file."""
+    """Write a small file to a bucket with these options, and return the request instead of sending it."""
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "tester")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "only for this test")
     monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "none"))
@@ -35,7 +38,10 @@ def write_and_capture(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **options
 
 
 def test_other_stores_get_plain_requests(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """Several of them refuse an upload in chunks with a checksum at the end, which is boto3's default."""
+    """Check that uploads to stores other than AWS have neither chunks nor a checksum.
+
+    Several stores refuse an upload in chunks with a checksum at the end, which is boto3's default.
+    """
     request = write_and_capture(monkeypatch, tmp_path, endpoint_url=STORE)
     assert request.url == f"{STORE}/backups/a.json"
     assert "aws-chunked" not in str(request.headers) and "checksum" not in str(request.headers)

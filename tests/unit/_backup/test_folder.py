@@ -1,4 +1,4 @@
-"""Backups in a folder: permissions, partial files, and several runs."""
+"""Test backups in a folder: their permissions, partial files, and several runs."""
 
 from __future__ import annotations
 
@@ -32,6 +32,7 @@ BACKUP = Backup(make_backup_name("db_one_etcd", TIME, "0" * 8), "db_one_etcd", T
 
 
 def save(folder: Path) -> Folder:
+    """Save the snapshot and the manifest of ``BACKUP`` in a directory, and return its ``Folder``."""
     store = Folder(str(folder))
     path = store.prepare(BACKUP.snapshot)
     path.write_bytes(b"data")
@@ -75,7 +76,7 @@ def test_interrupted_deletion_is_recorded(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 def test_interrupted_backup_that_uses_all_space(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nothing can be written until its partial file is deleted."""
+    """Check that an interrupted backup can be deleted if nothing can be written until its partial file is gone."""
     store, saving = Folder(str(tmp_path)), replace(BACKUP, state=SAVING)
     write_manifest(store, saving)
     partial = store.prepare(BACKUP.snapshot)
@@ -92,7 +93,10 @@ def test_interrupted_backup_that_uses_all_space(tmp_path: Path, monkeypatch: pyt
 
 
 def test_latest_backup_is_not_that_of_another_etcd(tmp_path: Path) -> None:
-    """The database was lost and created again, and then its empty successor was saved."""
+    """Check that the latest backup is refused if an earlier backup of another etcd has a higher revision.
+
+    This happens if the database was lost and created again, and then its empty successor was saved.
+    """
     store = Folder(str(tmp_path))
     for day, (cluster_id, revision) in enumerate([("old", 9000), ("new", 12), ("new", 9001)], 1):
         time = f"2026010{day}T000000Z"

@@ -1,4 +1,4 @@
-"""The program of the connectivity test, run over loopback, and the evaluation of its answers."""
+"""Test the program of the connectivity test over loopback, and the evaluation of its answers."""
 
 from __future__ import annotations
 
@@ -27,6 +27,7 @@ PEERS = {"a": "192.0.2.1", "b": "192.0.2.2", "c": "192.0.2.3"}
 
 @pytest.fixture
 def port() -> Iterator[int]:
+    """Run the servers of the connectivity test as the cluster ``a`` on a loopback address, and yield their port."""
     servers = connectivity_pod.serve("a", LOOPBACK, 0)
     yield int(servers[0].server_address[1])
     for server in servers:
@@ -36,7 +37,7 @@ def port() -> Iterator[int]:
 
 @pytest.fixture
 def closed() -> int:
-    """A port without a listener."""
+    """Return a loopback port on which nothing listens."""
     with socket.create_server((LOOPBACK, 0)) as server:
         return int(server.getsockname()[1])
 
@@ -44,11 +45,18 @@ def closed() -> int:
 def make_question(
     check: str, port: int, *expected: str, host: str = LOOPBACK, target: str = "a"
 ) -> connectivity_pod.Question:
+    """Return a question for one check of a host and port.
+
+    ``expected`` names the clusters that must respond, by default ``a``.
+    """
     return {"check": check, "target": target, "host": host, "port": port, "expected": list(expected or "a")}
 
 
 def run_check(check: str, port: int, *expected: str, host: str = LOOPBACK, retry_seconds: float = 0) -> dict[str, Any]:
-    """``retry_seconds``: for checks that must succeed, since they may fail at first on a busy machine."""
+    """Run one check of the connectivity test against a host and port, and return its answer.
+
+    Checks that must succeed need ``retry_seconds``, since they may fail at first on a busy machine.
+    """
     (answer,) = connectivity_pod.run_questions([make_question(check, port, *expected, host=host)], retry_seconds)
     return answer
 
@@ -85,7 +93,10 @@ def test_unknown_name(port: int) -> None:
 
 @pytest.mark.parametrize("limit", [0, 600, 1400])
 def test_a_large_packet_is_lost(limit: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The server replies only to small datagrams, as if the network dropped large ones."""
+    """Check that the answer names the largest packet that arrives if the network drops large ones.
+
+    The server simulates that network by replying only to small datagrams.
+    """
     monkeypatch.setattr(connectivity_pod, "TIMEOUT", 1.0)
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as server:
         server.bind((LOOPBACK, 0))
@@ -124,11 +135,11 @@ def test_failed_check_is_retried(closed: int) -> None:
 
 
 def test_late_question_is_retried_too(monkeypatch: pytest.MonkeyPatch) -> None:
-    """10 seconds for the first question, at least 5 for each, and 60 for all."""
+    """Check that retries take 10 seconds for the first question, at least 5 for each later one, and 60 for all."""
     clock, tries = Clock(), Counter[str]()
 
     def check(question: connectivity_pod.Question) -> connectivity_pod.CheckResult:
-        """``port``: seconds after which the check succeeds."""
+        """Count the try, and succeed once the clock has reached the seconds in the question's ``port``."""
         tries[question["target"]] += 1
         return clock.now >= question["port"], None, ""
 
@@ -178,7 +189,10 @@ def test_every_check_has_a_title() -> None:
 
 
 def test_program_runs_like_in_a_pod() -> None:
-    """As in the Pod: the program in a variable, the arguments on the command line, and only the answers are printed."""
+    """Check that the program runs as it does in a Pod, and prints only its answers.
+
+    Its source is in an environment variable, and its arguments are on the command line.
+    """
     arguments = {"source": "a", "peers": {"a": LOOPBACK}, "service": "localhost"}
     command = [sys.executable, "-I", "-c", mesh_connectivity.RUN_PROGRAM, "ask", json.dumps(arguments)]
     environment = {
@@ -195,7 +209,10 @@ def test_program_runs_like_in_a_pod() -> None:
 
 
 def make_answers(failures: dict[tuple[str, str, str], str] | None = None) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Questions and their answers. ``failures``: source, target and check → reason; other checks succeed."""
+    """Return the questions of each cluster and made-up answers to them, both by the name of the cluster.
+
+    ``failures`` maps the source, target and check of a question to the reason why it fails. Other checks succeed.
+    """
     questions_by_source = {name: connectivity_pod.make_questions(name, PEERS, "test-{}.space") for name in PEERS}
     answers = {
         name: [

@@ -1,4 +1,4 @@
-"""Commands in a member's Pod: what the API server gets to see, and errors."""
+"""Test commands in the Pod of an etcd member: what the API server gets to see of them, and their errors."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ CREDENTIALS = Credentials("root", "s3cret")
 
 
 class Recorder:
-    """A client that records the command and gives one answer."""
+    """Simulate a client that remembers the last command, and always returns the same exit code and output."""
 
     context = "k8s-1"
 
@@ -27,16 +27,18 @@ class Recorder:
     def execute(
         self, _namespace: str, _pod: str, _container: str, command: Sequence[str], _timeout: float, stdin: str = ""
     ) -> tuple[int, str]:
+        """Remember the command and its input, and return the fixed exit code and output."""
         self.command, self.stdin = list(command), stdin
         return self.answer
 
 
 def make_pod(client: Any, credentials: Credentials | None = None) -> MemberPod:
+    """Return the ``MemberPod`` of an etcd member that is reached through this client."""
     return MemberPod(client, "db", "one-etcd-0", credentials=credentials)
 
 
 def test_the_password_is_not_in_the_command() -> None:
-    """API servers log the command."""
+    """Check that the password is passed as input, because API servers log the command."""
     client = Recorder(0, '{"members":[]}')
     pod = make_pod(client, CREDENTIALS)
     assert pod.etcdctl("member", "list") == {"members": []}

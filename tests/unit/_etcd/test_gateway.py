@@ -1,4 +1,4 @@
-"""Requests to etcd's JSON gateway: addresses, the outcome of a write by response, the order of endpoints, and TLS."""
+"""Test requests to etcd's JSON gateway: addresses, the outcomes of writes, the order of endpoints, and TLS."""
 
 from __future__ import annotations
 
@@ -87,7 +87,10 @@ def test_passwords_in_addresses_are_hidden(text: str) -> None:
 
 
 def read_request(client: socket.socket) -> None:
-    """Read the whole request. Closing a connection with unread data would reset it."""
+    """Read a whole request whose body is ``{}`` from a connection.
+
+    Closing a connection with unread data would reset it.
+    """
     text = b""
     while b"\r\n\r\n{}" not in text and (received := client.recv(65536)):
         text += received
@@ -95,7 +98,10 @@ def read_request(client: socket.socket) -> None:
 
 @contextmanager
 def run_server(*responses: bytes | None) -> Iterator[Endpoint]:
-    """A server that sends one response per connection and closes it. With None it does not respond."""
+    """Run a server that sends one of these responses on each connection and ends it, and yield its endpoint.
+
+    For None, the server leaves the connection open and does not respond.
+    """
     clients: list[socket.socket] = []
     with socket.create_server(("127.0.0.1", 0)) as server:
 
@@ -117,7 +123,7 @@ def run_server(*responses: bytes | None) -> Iterator[Endpoint]:
 
 
 def make_response(status: int, body: Any, missing: int = 0) -> bytes:
-    """An HTTP response, without its last ``missing`` bytes."""
+    """Return an HTTP response without its last ``missing`` bytes, with the body as JSON unless it is a string."""
     text = body if isinstance(body, str) else json.dumps(body)
     response = f"HTTP/1.1 {status} x\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode()
     return response[: len(response) - missing]
@@ -174,6 +180,7 @@ def test_outcome_by_response(name: str) -> None:
 
 
 def find_closed_endpoint() -> Endpoint:
+    """Return a loopback endpoint on which nothing listens."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         return Endpoint("http", "127.0.0.1", server.getsockname()[1])
 
@@ -240,7 +247,7 @@ def test_retries_until_a_response_or_the_end() -> None:
 
 @pytest.fixture
 def keys(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A directory with a CA, a server certificate for 127.0.0.1 and a client certificate."""
+    """Return a directory with a CA, a server certificate for 127.0.0.1 and a client certificate."""
     monkeypatch.setattr("lab.settings.STATE_ROOT", tmp_path)
     node = Lab("x").nodes[0]
     pki.create(node)
@@ -249,7 +256,11 @@ def keys(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @contextmanager
 def run_tls_server(keys: Path, name: str, requires_certificate: bool = False) -> Iterator[Endpoint]:
-    """A TLS server that responds to one request, if the handshake succeeds."""
+    """Run a TLS server that responds to one request if the handshake succeeds, and yield its endpoint.
+
+    The server uses the certificate ``name`` in ``keys``. With ``requires_certificate``, it only accepts clients with a
+    certificate of the CA in that directory.
+    """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(keys / f"{name}.crt", keys / f"{name}.key")
     if requires_certificate:

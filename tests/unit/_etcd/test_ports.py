@@ -1,4 +1,7 @@
-"""An agent that does not answer another Pod may be closed, or may just not run."""
+"""Test when the port of KubeBlocks' agent counts as closed.
+
+An agent that does not answer another Pod may be closed, or may just not run.
+"""
 
 from __future__ import annotations
 
@@ -17,6 +20,7 @@ PEER, AGENT, OWN_AGENT = ("probe", f"{ADDRESS}:2380"), ("probe", f"{ADDRESS}:350
 
 
 def make_pod(uid: str = "first", **agent: Any) -> dict[str, Any]:
+    """Return the Pod of a member whose agent has started, with the changes in ``agent`` in that container's status."""
     containers = [{"name": "kbagent", "started": True, "restartCount": 0, **agent}]
     return {"metadata": {"name": MEMBER, "uid": uid}, "status": {"podIP": ADDRESS, "containerStatuses": containers}}
 

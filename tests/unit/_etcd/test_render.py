@@ -1,4 +1,4 @@
-"""The same lists of endpoints in each format."""
+"""Test how the same lists of etcd endpoints are rendered in each format."""
 
 from __future__ import annotations
 
@@ -143,6 +143,7 @@ KUBERNETES: dict[str, list[tuple[str, str, int, Pairs]]] = {
 
 
 def render(kind: str, name: str, settings: RenderSettings = SETTINGS) -> list[str]:
+    """Render the list of endpoints ``name`` in the format ``kind``, and return the lines."""
     text = FORMATS[kind](ENDPOINT_LISTS[name], settings)
     assert text.endswith("\n")
     return text.splitlines()
@@ -264,7 +265,7 @@ def test_bind_address(bind: str) -> None:
 
 @pytest.mark.parametrize("kind", ["envoy", "kubernetes"])
 def test_names_are_quoted_in_yaml(kind: str) -> None:
-    """A line break in the name of a context does not end a comment."""
+    """Check that names stay strings in YAML, and that a line break in a context's name does not end a comment."""
     text = FORMATS[kind](
         [endpoint(1, context="a\nb: {", host="2001:db8::1")], RenderSettings("1", "null", "z", 1, "127.0.0.1:2379")
     )

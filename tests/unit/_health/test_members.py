@@ -1,4 +1,4 @@
-"""How the wait for the members of a database ends, when they work and KubeBlocks does not say Running."""
+"""Test how the wait for the members of a database ends if they work, but KubeBlocks does not say ``Running``."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ WAIT = {"wait": True, "wait_phase": True, "wait_timeout": 0, "wait_sleep": 0}
 def test_change_that_the_operator_has_not_finished_is_a_problem(
     monkeypatch: pytest.MonkeyPatch, phase: str, unavailable: list[str], is_healthy: bool
 ) -> None:
-    """When the operator stops in the middle of a change, a keeper gives the member its old Pod back."""
+    """Check that a database that stays ``Updating`` is not healthy, unless one of its members is unavailable.
+
+    When the operator stops in the middle of a change, a keeper gives the member its old Pod back.
+    """
     state = members.MembersState([], [], phase, unavailable, [], get_engine("etcd-3"))
     monkeypatch.setattr(members, "read_members_state", lambda _params: state)
     assert members.check_members(Module({}), PARAMS | WAIT)["healthy"] is is_healthy

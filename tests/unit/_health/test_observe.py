@@ -1,5 +1,7 @@
-"""When sampling ends: after a window in which all verdicts were stable, and after two windows at the latest. Shorter
-windows than the minimum are refused."""
+"""Test when the sampling of clusters ends, and that windows shorter than the minimum are refused.
+
+Sampling ends after a window in which all verdicts were stable, and after two windows at the latest.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +22,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.modules import context_
 
 
 def make_verdict(verdict: str, seconds: float, samples: int = 5) -> Verdict:
+    """Return a verdict that has been the same for this many seconds and samples."""
     return Verdict(verdict, "", seconds, samples)
 
 
@@ -29,16 +32,16 @@ def make_verdict(verdict: str, seconds: float, samples: int = 5) -> Verdict:
         ([make_verdict(ALIVE, 60), make_verdict(DEAD, 60)], 5, 60, True),
         ([make_verdict(ALIVE, 59), make_verdict(DEAD, 59)], 5, 59, False),
         ([make_verdict(ALIVE, 60, 4), make_verdict(DEAD, 60, 4)], 4, 60, False),
-        # It failed during the window, so its last verdict is too recent or has too few samples.
+        # A cluster failed during the window, so its last verdict is too recent or has too few samples.
         ([make_verdict(ALIVE, 60, 6), make_verdict(UNKNOWN, 45)], 6, 60, False),
         ([make_verdict(ALIVE, 60), make_verdict(UNKNOWN, 60, 4)], 5, 75, False),
         ([make_verdict(ALIVE, 75, 6), make_verdict(DEAD, 60)], 6, 75, True),
-        # It failed in the last sample of the first window, so a second window is needed.
+        # A cluster failed in the last sample of the first window, so a second window is needed.
         ([make_verdict(ALIVE, 120, 9), make_verdict(UNKNOWN, 45, 4)], 9, 120, False),
         ([make_verdict(ALIVE, 135, 10), make_verdict(DEAD, 60)], 10, 135, True),
         # The vantages disagreed during the whole window, and more samples would not help.
         ([make_verdict(ALIVE, 60), make_verdict(UNKNOWN, 60)], 5, 60, True),
-        # It changes all the time.
+        # The verdict on a cluster changes all the time.
         ([make_verdict(ALIVE, 119, 10), make_verdict(UNKNOWN, 15, 2)], 10, 119, False),
         ([make_verdict(ALIVE, 135, 10), make_verdict(UNKNOWN, 15, 2)], 10, 135, True),
         ([], 5, 60, True),
@@ -65,7 +68,7 @@ MODULES: dict[str, tuple[Any, dict[str, Any]]] = {
 
 @pytest.mark.parametrize("name", MODULES)
 def test_too_short_window_is_refused(name: str) -> None:
-    """Before any cluster is contacted."""
+    """Check that each module refuses a window that is too short, before any cluster is contacted."""
     module, options = MODULES[name]
     result = execute(module.run, Module({"contexts": [], "window": 0.0, "samples": 0, **options}))
     assert result["msg"] == (

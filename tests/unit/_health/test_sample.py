@@ -1,4 +1,4 @@
-"""The timeout of a sample, and the order in which members are queried."""
+"""Test the timeout of a sample, and the order in which members are queried."""
 
 from __future__ import annotations
 
@@ -26,6 +26,7 @@ DATA_PLANES = ["k8s-1", "k8s-2", "k8s-3"]
 
 
 def make_contexts(request_timeout: float) -> Contexts:
+    """Return the ``Contexts`` of three data planes, with this timeout for requests in seconds."""
     entries = [{"context": name, "plane": "data"} for name in DATA_PLANES]
     return Contexts({"contexts": entries, "request_timeout": request_timeout})
 
@@ -64,14 +65,16 @@ def test_errors_say_what_responded(answer: dict[str, object] | None, expected: s
 
 
 class SlowClient:
-    """A client of an API server that takes too long to list Pods."""
+    """Simulate the client of an API server that responds, but takes too long to list Pods."""
 
     context, has_credential, server = "k8s-1", True, "https://k8s-1"
 
     def get(self, _path: str, **_options: bool) -> dict[str, Any]:
+        """Return an object that serves both as the version of the API server and as a namespace with a UID."""
         return {"gitVersion": "v1", "metadata": {"uid": "a"}}
 
     def list(self, _path: str, **_options: str) -> list[dict[str, Any]]:
+        """Raise the ApiError of a request that has timed out."""
         raise ApiError(self.context, "list", "Pods", "Read timed out")
 
 
@@ -85,7 +88,10 @@ def test_api_server_that_is_slow_for_large_lists_responds() -> None:
 
 
 def test_pods_query_the_recorded_addresses() -> None:
-    """The inventory has one for k8s-1, and k8s-3 was never recorded."""
+    """Check that the recorded address of an API server is used unless the inventory has one.
+
+    The inventory has an address for k8s-1, and k8s-3 was never recorded.
+    """
     entries = [{"context": name, "plane": "data"} for name in DATA_PLANES]
     contexts = Contexts(
         {"contexts": [{**entries[0], "server": "https://inventory"}, *entries[1:]], "request_timeout": 3}

@@ -1,4 +1,4 @@
-"""Which versions of helm are supported."""
+"""Test which versions of helm are supported."""
 
 from __future__ import annotations
 

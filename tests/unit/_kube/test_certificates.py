@@ -1,4 +1,4 @@
-"""The CA of a mesh and the certificates that it signs."""
+"""Test the CA of a mesh and the certificates that it signs."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def test_a_new_ca_can_sign() -> None:
 
 
 def test_rotated_ca() -> None:
-    """The kubeconfig has the new one and the expired old one."""
+    """Check that an expired CA in a kubeconfig is ignored if the kubeconfig also has a valid CA."""
 
     def get_days_left(*days: int) -> int:
         pem = b"".join(certificates.create_ca("one", days=each)["ca.crt"] for each in days)
@@ -78,6 +78,7 @@ def test_certificates_of_a_server_and_a_client() -> None:
 
 
 def get_purposes(certificate: x509.Certificate) -> list[object]:
+    """Return the extended key usages of a certificate."""
     return list(certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value)
 
 
@@ -112,7 +113,10 @@ def test_days_left_and_fingerprint() -> None:
 
 
 def test_chain_to_a_root_that_has_signed_itself_with_sha1(tmp_path: Path) -> None:
-    """The file also has a second root, as during a change of roots."""
+    """Check that the chain of a CA is found and works if its root has signed itself with SHA-1.
+
+    The file also has other roots, as during a change of roots.
+    """
     new = ["openssl", "req", "-x509", "-nodes", "-newkey", "rsa:2048"]
     for options in (
         ["-sha1", "-subj", "/CN=root", "-keyout", "root.key", "-out", "root.crt"],

@@ -1,4 +1,4 @@
-"""Addresses of nodes in clusters with IPv4, IPv6 or both, and which CAs sign for anybody."""
+"""Test the addresses of nodes in clusters with IPv4, IPv6 or both, and which CAs count as public."""
 
 from __future__ import annotations
 
@@ -27,6 +27,7 @@ PRIVATE_CA = certificates.create_ca("kubernetes")["ca.crt"]
 
 
 def make_node(*addresses: str, networks: list[str] | None = None) -> dict[str, Any]:
+    """Return a Node with these internal IP addresses, and with ``networks`` as its Pod networks."""
     entries = [{"type": "Hostname", "address": "node"}, *({"type": "InternalIP", "address": one} for one in addresses)]
     return {"spec": {"podCIDRs": networks} if networks else {}, "status": {"addresses": entries}}
 

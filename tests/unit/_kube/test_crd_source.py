@@ -1,4 +1,4 @@
-"""Reads CRDs from files and directories. Preflight reports those that ``site`` could not apply."""
+"""Test how CRDs are read from files and directories, and that preflight reports those that ``site`` cannot apply."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ UNUSABLE = {
 
 
 def test_files_of_a_directory(tmp_path: Path) -> None:
-    """The files need no separators between them."""
+    """Check that the YAML files of a directory are read as CRDs, and need no separators between them."""
     names = sorted(_NEEDED)
     for name in names:
         (tmp_path / f"{name}.yaml").write_text(f"{CRD}\nmetadata: {{name: {name}}}\nstatus: 1")

@@ -1,5 +1,7 @@
-"""Credential plugins of kubeconfigs. Scripts stand in for those of the clouds, and a small HTTP server for the API
-server."""
+"""Test the credential plugins of kubeconfigs.
+
+Scripts stand in for the plugins of the clouds, and a small HTTP server for the API server.
+"""
 
 from __future__ import annotations
 
@@ -34,9 +36,10 @@ echo '{"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential"
 
 
 class Handler(BaseHTTPRequestHandler):
-    """Returns an object to the user with the token ``good``, and refuses all others."""
+    """Simulate an API server that only accepts the user with the token ``good``."""
 
     def do_GET(self) -> None:
+        """Send a version or an object for the right token, and otherwise refuse the user as anonymous."""
         accepted = self.headers.get("Authorization") == "Bearer good"
         anonymous = 'namespaces is forbidden: User "system:anonymous" cannot list resource "namespaces"'
         answer = {"gitVersion": "v1.33.0"} if self.path == "/version" else {"metadata": {"uid": "a"}}
@@ -52,6 +55,7 @@ class Handler(BaseHTTPRequestHandler):
 
 @pytest.fixture
 def server() -> Iterator[str]:
+    """Run the simulated API server, and yield its URL."""
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as running:
         threading.Thread(target=running.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()
         yield f"http://127.0.0.1:{running.server_port}"
@@ -63,7 +67,11 @@ MakeKubeconfig = Callable[..., str]
 
 @pytest.fixture
 def make_kubeconfig(server: str, tmp_path: Path) -> MakeKubeconfig:
-    """A kubeconfig with a context for each script, which is its credential plugin."""
+    """Return a function that writes a kubeconfig for the simulated API server, and returns its path.
+
+    Each keyword argument names a context, and has the shell script that is its credential plugin. ``settings`` are
+    added to the ``exec`` entry of each user.
+    """
 
     def make(settings: Mapping[str, Any] = {}, **scripts: str) -> str:
         for name, script in scripts.items():
@@ -86,6 +94,7 @@ def make_kubeconfig(server: str, tmp_path: Path) -> MakeKubeconfig:
 
 
 def read_version(kubeconfig: str, context: str) -> Any:
+    """Return the response to a request for ``/version`` from a new client of this context."""
     return Client(ClientConfig(context, kubeconfig)).get("/version")
 
 
@@ -101,7 +110,7 @@ def test_token_is_used_until_it_expires(make_kubeconfig: MakeKubeconfig, tmp_pat
 
 
 def test_input_of_the_plugin(make_kubeconfig: MakeKubeconfig, server: str, tmp_path: Path) -> None:
-    """Environment, arguments and the description of the cluster are those that kubectl passes."""
+    """Check that a plugin gets the environment, arguments and description of the cluster that kubectl passes."""
     settings = {"args": ["get-token"], "env": [{"name": "PROFILE", "value": "one"}], "provideClusterInfo": True}
     script = f'echo "$1 $PROFILE $KUBERNETES_EXEC_INFO" > {tmp_path}/input\n' + ANSWER % ""
     read_version(make_kubeconfig(settings, plugin=script), "plugin")
@@ -173,8 +182,10 @@ def test_anonymous_users_are_not_to_be_granted_anything(make_kubeconfig: MakeKub
 def test_health_with_unusable_plugins(
     make_kubeconfig: MakeKubeconfig, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A plugin that hangs or fails delays nobody, and does not make an API server look dead. It is killed at the
-    end."""
+    """Check that a plugin that hangs or fails neither delays a sample nor makes an API server look dead.
+
+    The plugin that hangs is killed at the end.
+    """
     hanging = 'sleep 60 & echo $$ $! > "$0.pids"; wait'
     kubeconfig = make_kubeconfig(control=ANSWER % "", hanging=hanging, failing="exit 1")
     contexts = [

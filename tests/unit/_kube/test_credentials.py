@@ -1,4 +1,4 @@
-"""The operator's credentials: claims and renewal of tokens, and the kubeconfig that uses them."""
+"""Test the operator's credentials: the claims and renewal of its tokens, and the kubeconfig that uses them."""
 
 from __future__ import annotations
 
@@ -24,15 +24,17 @@ UID = "5f0c"
 
 
 def encode(body: Any) -> str:
+    """Return a value as a part of a JSON Web Token: JSON in URL-safe base64 without padding."""
     return base64.urlsafe_b64encode(json.dumps(body).encode()).decode().rstrip("=")
 
 
 def make_token(body: Any) -> str:
-    """A token with this payload."""
+    """Return a JSON Web Token with this payload and a made-up signature."""
     return f"{encode({'alg': 'RS256'})}.{encode(body)}.c2lnbmF0dXJl"
 
 
 def make_claims(lifetime: int = 3000, uid: str = UID) -> dict[str, Any]:
+    """Return the claims of a token that lasts ``lifetime`` seconds, for the ServiceAccount with this UID."""
     return {"iat": ISSUED, "exp": ISSUED + lifetime, "kubernetes.io": {"serviceaccount": {"name": "x", "uid": uid}}}
 
 
@@ -125,7 +127,10 @@ def test_kubeconfig_has_a_cluster_and_token_for_each_context() -> None:
 
 
 def test_kubeconfig_changes_only_with_the_servers() -> None:
-    """The operator restarts if the hash of the kubeconfig changes."""
+    """Check that the operator's kubeconfig is the same for the same API servers, and differs for others.
+
+    The operator restarts if the hash of the kubeconfig changes.
+    """
     moved = SERVERS | {"k8s-1": {"server": "https://10.9.9.9:6443", "ca": "Q0Ex"}}
     assert render_kubeconfig(dict(SERVERS)) == render_kubeconfig(SERVERS)
     assert len({render_kubeconfig(SERVERS), render_kubeconfig(moved), render_kubeconfig({})}) == 3

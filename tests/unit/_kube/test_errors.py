@@ -1,4 +1,4 @@
-"""Texts of errors and API paths, parallel queries, and the table of the status."""
+"""Test the texts of errors and of API paths, parallel queries, and the advice for errors of the client."""
 
 from __future__ import annotations
 
@@ -80,7 +80,10 @@ def test_descriptions_of_subresources() -> None:
 
 
 def test_permissions_on_subresources() -> None:
-    """Permission on serviceaccounts is not enough to create a token."""
+    """Check that the name of a permission includes the subresource.
+
+    Permission on serviceaccounts is not enough to create a token.
+    """
     assert describe_resource(ACCOUNT_PATH) == "serviceaccounts/token in namespace kb-system"
     assert describe_resource("/api/v1/nodes/one/status") == "nodes/status"
 
@@ -94,7 +97,7 @@ def test_fixes_of_http_errors() -> None:
 
 
 def write_kubeconfig(folder: Path, filename: str, *contexts: str) -> str:
-    """A kubeconfig with these contexts. Their server is never contacted."""
+    """Write a kubeconfig with these contexts, whose server is never contacted, and return its path."""
     body = {
         "apiVersion": "v1",
         "kind": "Config",
@@ -137,7 +140,10 @@ def test_error_with_become(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_error_of_an_incomplete_user_hides_its_secrets(tmp_path: Path) -> None:
-    """The package kubernetes prints the whole entry."""
+    """Check that the error about an incomplete user in a kubeconfig does not show that user's secrets.
+
+    The package kubernetes prints the whole entry.
+    """
     path = Path(write_kubeconfig(tmp_path, "one", "a"))
     body = json.loads(path.read_text())
     secrets = {"client-secret": "PLANTED-1", "refresh-token": "PLANTED-2"}
@@ -184,7 +190,10 @@ def test_a_slow_query_ends_at_the_deadline() -> None:
 
 
 def test_problems_have_the_order_of_the_keys() -> None:
-    """Otherwise messages would differ between runs."""
+    """Check that the problems of parallel queries have the order of their keys, whichever query fails first.
+
+    Otherwise messages would differ between runs.
+    """
     b_failed = threading.Event()
 
     def query(key: str) -> None:
@@ -197,13 +206,16 @@ def test_problems_have_the_order_of_the_keys() -> None:
 
 
 def test_a_cluster_can_return_anything() -> None:
-    """Code that expects something else must not end the run for the other clusters."""
+    """Check that an unexpected exception in one query only becomes a problem of that query.
+
+    Code that expects another response from a cluster must not end the run for the other clusters.
+    """
     answers, problems = query_all([1, 0], lambda key: 1 // key, 5)
     assert answers == {1: 1}
     assert str(problems[0]).startswith("its answer is invalid (ZeroDivisionError: ")
 
 
-# The table of the status
+# Advice for errors of the client
 
 
 # Reason of OpenSSL → what the advice is about.

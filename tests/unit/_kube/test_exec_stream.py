@@ -1,4 +1,4 @@
-"""The output of commands in containers while they run.
+"""Test how the output of commands in containers is read while they run.
 
 A small WebSocket server stands in for the API server, because a real one needs a node. tests/e2e has tests with one.
 """
@@ -33,14 +33,18 @@ BINARY = bytes(range(256)) * 9  # not valid as UTF-8, and longer than one size f
 
 
 def make_frame(channel: int, data: bytes) -> bytes:
+    """Return a binary WebSocket frame that has this data for a channel, such as ``STDOUT``."""
     payload = bytes([channel]) + data
     size = bytes([len(payload)]) if len(payload) < 126 else b"\x7e" + struct.pack(">H", len(payload))
     return b"\x82" + size + payload
 
 
 class Server(HTTPServer):
-    """Sends these bytes after the handshake. ``waits``: keeps the connection open afterwards. ``responds``: delays the
-    handshake."""
+    """Simulate an API server that sends ``frames`` after the WebSocket handshake.
+
+    Clear ``responds`` to delay the handshake, and ``waits`` to keep the connection open after the last frame. ``path``
+    and ``received`` have the path of the last request and the frame with its input.
+    """
 
     frames: Iterable[bytes] = ()
     waits = threading.Event()
@@ -50,9 +54,12 @@ class Server(HTTPServer):
 
 
 class Handler(BaseHTTPRequestHandler):
+    """Handle a request to run a command, as the attributes of its ``Server`` prescribe."""
+
     server: Server
 
     def do_GET(self) -> None:
+        """Complete the WebSocket handshake, read the input if there is any, and send the server's frames."""
         self.server.responds.wait()
         key = self.headers["Sec-WebSocket-Key"] + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
         self.server.path = self.path
@@ -73,6 +80,7 @@ class Handler(BaseHTTPRequestHandler):
         self.close_connection = True
 
     def read_frame(self) -> bytes:
+        """Read one WebSocket frame of at most 125 bytes from the client, and return its unmasked payload."""
         _kind, size = self.rfile.read(2)
         mask = self.rfile.read(4)
         return bytes(byte ^ key for byte, key in zip(self.rfile.read(size & 0x7F), itertools.cycle(mask), strict=False))
@@ -83,6 +91,7 @@ class Handler(BaseHTTPRequestHandler):
 
 @pytest.fixture
 def server() -> Iterator[Server]:
+    """Yield a running ``Server`` that responds at once, and closes each connection after the last frame."""
     with Server(("127.0.0.1", 0), Handler) as running:
         running.waits = threading.Event()
         running.waits.set()
@@ -95,6 +104,10 @@ def server() -> Iterator[Server]:
 
 
 def open_stream(server: Server, folder: Path, timeout: float = 20, stdin: bytes | None = None) -> ExecStream:
+    """Start a command through the simulated API server, and return the stream of its output.
+
+    The kubeconfig is written into ``folder``.
+    """
     body = {
         "clusters": [{"name": "a", "cluster": {"server": f"http://127.0.0.1:{server.server_port}"}}],
         "users": [{"name": "a", "user": {}}],
@@ -106,6 +119,7 @@ def open_stream(server: Server, folder: Path, timeout: float = 20, stdin: bytes 
 
 
 def read_all(stream: ExecStream) -> bytes:
+    """Read a stream to its end, and return the command's standard output."""
     return b"".join(iter(stream.read, b""))
 
 
@@ -127,7 +141,10 @@ def test_binary_output(server: Server, tmp_path: Path) -> None:
 
 
 def test_node_that_does_not_respond(server: Server, tmp_path: Path) -> None:
-    """The API server then waits for the node, and does not complete the handshake."""
+    """Check that starting a command times out if the node does not respond.
+
+    The API server then waits for the node, and does not complete the handshake.
+    """
     server.responds.clear()
     began = time.monotonic()
     with pytest.raises(ApiError, match="timeout after 1 s"):
@@ -159,7 +176,10 @@ def test_command_that_cannot_be_run(server: Server, tmp_path: Path) -> None:
 
 
 def test_lost_connection(server: Server, tmp_path: Path) -> None:
-    """The output so far looks complete, but the exit code shows that it is not."""
+    """Check that reading the exit code raises ApiError if the connection was lost before the command ended.
+
+    The output alone looks complete.
+    """
     server.frames = [make_frame(STDOUT, b"half")]
     stream = open_stream(server, tmp_path)
     assert read_all(stream) == b"half"
@@ -175,7 +195,10 @@ def test_no_output(server: Server, tmp_path: Path) -> None:
 
 
 def test_output_is_not_kept_in_memory(server: Server, tmp_path: Path) -> None:
-    """As many bytes as KubeBlocks' smallest Pods have memory."""
+    """Check that 128 MiB of output are read with less than 1 MiB of memory.
+
+    The output has as many bytes as KubeBlocks' smallest Pods have memory.
+    """
     frame, count = make_frame(STDOUT, bytes(32 * 1024)), 4096
     server.frames = itertools.chain(itertools.repeat(frame, count), [make_frame(STATUS, SUCCESS), CLOSE_FRAME])
     stream = open_stream(server, tmp_path)
@@ -213,7 +236,7 @@ def test_invalid_frame(server: Server, tmp_path: Path) -> None:
 
 
 def test_message_that_never_ends(server: Server, tmp_path: Path) -> None:
-    """Its length is announced as 1 GB, and a byte comes from time to time."""
+    """Check that reading times out if a message is announced as 1 GB, and only a byte comes from time to time."""
 
     def drip() -> Iterator[bytes]:
         yield b"\x82\x7f" + struct.pack(">Q", 2**30) + bytes([STDOUT])

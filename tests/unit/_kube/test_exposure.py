@@ -1,4 +1,4 @@
-"""Exposure of members: load balancers, their annotations and address pools, and Services for clients."""
+"""Test how members are exposed: load balancers, their annotations and address pools, and Services for clients."""
 
 from __future__ import annotations
 
@@ -44,23 +44,32 @@ HETZNER = "load-balancer.hetzner.cloud"
 
 
 def check_presets(*clouds: str, scope: str = INTERNAL, accepted: tuple[str, ...] = ()) -> list[Finding]:
+    """Return the findings about load balancers for peers that only have the preset annotations of these clouds."""
     return check_load_balancers("peers", clouds, scope, {}, accepted)
 
 
 def check_nodes_cloud(
     provider: str, *clouds: str, scope: str = INTERNAL, annotations: dict[str, str] | None = None
 ) -> list[Finding]:
+    """Return the findings about a cluster whose nodes are at ``provider``, if the inventory names these clouds."""
     return check_clouds(A, [provider], (clouds, scope, annotations or {}), "endpoints")
 
 
 def check_ranges(*ranges: str, other: tuple[str, ...] = (), **networks: list[str]) -> list[Finding]:
-    """Ranges of two contexts, and the networks of the second one."""
+    """Return the findings about the address pools of two contexts.
+
+    The first context has ``ranges``. The second context has the ranges in ``other``, and these ``networks``.
+    """
     return check_pools({A: ranges, B: other}, {B: networks})
 
 
 def check_controllers(
     cloud: str = "", cilium: tuple[str, ...] = (), pool: str = "10.9.0.0/24", load_balancer_class: str = ""
 ) -> list[Finding]:
+    """Return the findings about other controllers of load balancers in a cluster that is to get this address pool.
+
+    ``cloud`` is the provider of its nodes, and ``cilium`` names the address pools that its Cilium has.
+    """
     facts = {"providers": [cloud] if cloud else [], "cilium_pools": list(cilium)}
     return check_other_load_balancers(A, [pool] if pool else [], facts, load_balancer_class)
 
@@ -234,7 +243,7 @@ KUBEBLOCKS = {"app.kubernetes.io/managed-by", "app.kubernetes.io/instance", "app
 
 
 def list_services(database: Database, context: str, kind: str, **options: Any) -> dict[str, str]:
-    """Name → type."""
+    """Return the type of each Service for clients that a context gets with the exposure ``kind``, by name."""
     bodies = make_client_services(database, context, Exposure(kind, **options))
     return {body["metadata"]["name"]: body["spec"]["type"] for body in bodies}
 

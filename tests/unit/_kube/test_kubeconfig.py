@@ -1,4 +1,4 @@
-"""Kubeconfigs for kubernetes.core, which reads only one file and copies it to another directory."""
+"""Test kubeconfigs for kubernetes.core, which reads only one file and copies it to another directory."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kube
 
 
 def write(path: Path, cluster: dict[str, Any], user: dict[str, Any] | None = None) -> str:
-    """A kubeconfig with one context, which has the name of the file."""
+    """Write a kubeconfig with one context, which has the name of the file, and return its path."""
     path.parent.mkdir(exist_ok=True)
     content = {
         "clusters": [{"name": path.name, "cluster": {"server": "https://192.0.2.1", **cluster}}],
@@ -41,6 +41,7 @@ def write(path: Path, cluster: dict[str, Any], user: dict[str, Any] | None = Non
 
 @pytest.fixture
 def private(tmp_path: Path) -> Path:
+    """Return an empty directory for the kubeconfigs that the code under test writes."""
     folder = tmp_path / "private"
     folder.mkdir()
     return folder
@@ -73,7 +74,7 @@ def test_relative_paths_start_at_the_kubeconfig(tmp_path: Path, private: Path) -
 
 
 def test_several_files(tmp_path: Path, private: Path) -> None:
-    """The copy has only the entries of the context."""
+    """Check that the kubeconfig that is written from several files has only the entries of its context."""
     one = write(tmp_path / "a" / "one", {}, {"token": "1"})
     two = write(tmp_path / "b" / "two", {"certificate-authority": "ca.pem"}, {"token": "2"})
     (tmp_path / "b" / "ca.pem").touch()
@@ -88,7 +89,10 @@ def test_several_files(tmp_path: Path, private: Path) -> None:
 
 
 def write_like_kubeadm(path: Path, token: str) -> str:
-    """kubeadm gives the cluster and the user of each kubeconfig the same names."""
+    """Write a kubeconfig with one context, which has the name of the file, as kubeadm does, and return its path.
+
+    kubeadm gives the cluster and the user of each kubeconfig the same names.
+    """
     content = {
         "clusters": [{"name": "kubernetes", "cluster": {"server": "https://192.0.2.1"}}],
         "users": [{"name": "kubernetes-admin", "user": {"token": token}}],
@@ -100,7 +104,10 @@ def write_like_kubeadm(path: Path, token: str) -> str:
 
 @pytest.mark.parametrize("content", ["", "# nothing\n---\n", "null", None])
 def test_empty_file_before_another_one(tmp_path: Path, content: str | None) -> None:
-    """As after ``touch``. kubectl ignores it."""
+    """Check that an empty or missing file in a list of kubeconfigs is ignored, as kubectl ignores it.
+
+    A user may have created such a file with ``touch``.
+    """
     if content is not None:
         (tmp_path / "empty").write_text(content)
     kubeconfig = f"{tmp_path}/empty:{write(tmp_path / 'one', {}, {})}"
@@ -110,7 +117,10 @@ def test_empty_file_before_another_one(tmp_path: Path, content: str | None) -> N
 
 
 def test_token_in_a_file(tmp_path: Path, private: Path) -> None:
-    """``kubectl create token`` ends it with a new line, which no HTTP header may have."""
+    """Check that the line break at the end of a token file is removed.
+
+    ``kubectl create token`` ends the token with a line break, which no HTTP header may have.
+    """
     (tmp_path / "token").write_text("of-an-administrator\n")
     config = ClientConfig("one", write(tmp_path / "one", {}, {"tokenFile": "token"}))
     assert "Bearer of-an-administrator" in load_access(config).configuration.api_key.values()
@@ -153,7 +163,10 @@ def test_entries_with_the_same_name_in_several_files(tmp_path: Path) -> None:
 
 
 def test_contexts_with_the_same_certificates(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """All contexts are loaded at the same time. None may get the name of a file that is not written yet."""
+    """Check that contexts that are loaded at the same time all get a complete file with their CA.
+
+    No context may get the name of a temporary file that is not written yet.
+    """
 
     def open_slowly(*arguments: Any) -> Any:
         time.sleep(0.05)

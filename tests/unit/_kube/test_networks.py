@@ -1,4 +1,4 @@
-"""What a cluster returns as an address is only used if it is one."""
+"""Test that what a cluster returns as a host, a URL or an address is only used if it is valid."""
 
 from __future__ import annotations
 

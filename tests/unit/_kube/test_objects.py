@@ -1,4 +1,4 @@
-"""Differences between desired and observed objects, their display, and refused changes of a Cluster."""
+"""Test the differences between desired and observed objects, their display, and refused changes of a Cluster."""
 
 from __future__ import annotations
 
@@ -126,6 +126,7 @@ def test_restrict_to(name: str) -> None:
 
 
 def generate_values(depth: int) -> Iterator[Any]:
+    """Yield small JSON values of all shapes: strings, None, and dictionaries and lists nested up to ``depth``."""
     yield from ("x", "y", None)
     if depth:
         for one, other in itertools.product([*generate_values(depth - 1), "absent"], repeat=2):
@@ -136,7 +137,7 @@ def generate_values(depth: int) -> Iterator[Any]:
 
 
 def merge(observed: Any, desired: Any) -> Any:
-    """The reference model: the object after desired was applied to it."""
+    """Return what the reference model makes of the ``observed`` value when ``desired`` is applied to it."""
     if isinstance(observed, dict) and isinstance(desired, dict):
         written = {key: value for key, value in desired.items() if key in observed or value not in ({}, [], None)}
         return {**observed, **{key: merge(observed.get(key), value) for key, value in written.items()}}
@@ -227,7 +228,7 @@ def test_empty_options_are_omitted(option: str) -> None:
 
 @pytest.fixture
 def client(tmp_path: Path) -> Client:
-    """A client that sends no requests."""
+    """Return a client of the context ``control``, for tests that send no requests."""
     kubeconfig = tmp_path / "kubeconfig"
     entry = {"name": "control"}
     body = {
@@ -240,7 +241,7 @@ def client(tmp_path: Path) -> Client:
 
 
 def make_existing_cluster(**changed: Any) -> dict[str, Any]:
-    """The Cluster with the operator's changes and these."""
+    """Return ``CLUSTER`` as the operator has changed it, with the changes in ``metadata`` and ``component``."""
     cluster: dict[str, Any] = copy.deepcopy(CLUSTER)
     cluster["metadata"] |= {"uid": "1", **changed.get("metadata", {})}
     cluster["spec"]["componentSpecs"][0] |= {"componentDef": "etcd-3-1.0.2", **changed.get("component", {})}
@@ -291,7 +292,10 @@ def test_the_resolved_definition_is_kept() -> None:
 
 
 def test_other_settings_of_a_cluster_are_kept() -> None:
-    """The API server replaces the whole list of components. Without its version, etcd would get the newest one."""
+    """Check that a change of a Cluster keeps the settings and components that this collection does not set.
+
+    The API server replaces the whole list of components. Without its version, etcd would get the newest one.
+    """
     others = {"serviceVersion": "3.5.15", "tls": True, "stop": False, "instanceUpdateStrategy": {"type": "OnDelete"}}
     observed = make_existing_cluster(component=others)
     component = observed["spec"]["componentSpecs"][0]
@@ -315,7 +319,10 @@ def test_other_settings_of_a_cluster_are_kept() -> None:
     [("20Gi", "1Gi", "20Gi"), ("1Gi", "20Gi", "20Gi"), ("1024Mi", "1Gi", "1Gi"), ("1500Mi", "1Gi", "1500Mi")],
 )
 def test_volumes_do_not_shrink(observed: str, requested: str, expected: str) -> None:
-    """KubeBlocks would refuse that, and every later change of the database."""
+    """Check that a Cluster keeps the size of its volumes if a smaller size is requested.
+
+    KubeBlocks would refuse a smaller size, and every later change of the database.
+    """
     clusters = []
     for size in (observed, requested):
         cluster = copy.deepcopy(CLUSTER)
@@ -327,11 +334,15 @@ def test_volumes_do_not_shrink(observed: str, requested: str, expected: str) -> 
 
 
 def make_requests(size: str) -> dict[str, Any]:
+    """Return the resources of a PersistentVolumeClaim that requests this size."""
     return {"requests": {"storage": size}}
 
 
 def test_only_objects_that_a_dry_run_accepts_are_applicable() -> None:
-    """Without the role, the API server answers that the binding is not found."""
+    """Check that a dry run leaves out objects in missing namespaces, and bindings to roles that are new too.
+
+    Without the role, the API server answers that the binding is not found.
+    """
 
     def make(kind: str, name: str, namespace: str = "", role: str = "", role_kind: str = "Role") -> dict[str, Any]:
         metadata = {"name": name, **({"namespace": namespace} if namespace else {})}

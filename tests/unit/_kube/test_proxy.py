@@ -1,4 +1,7 @@
-"""Which proxy a request uses. tests/stories/api/test_proxy.py has a real one."""
+"""Test which HTTP proxy a request to an API server uses.
+
+tests/stories/api/test_proxy.py has a real HTTP proxy.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Permissions that are needed to install a chart."""
+"""Test which permissions are needed to install a chart."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ RBAC = "rbac.authorization.k8s.io"
 
 
 def make_object(api_version: str, kind: str, **more: Any) -> dict[str, Any]:
+    """Return an object of this API version and kind with the name ``x``, and with ``more`` as further fields."""
     return {"apiVersion": api_version, "kind": kind, "metadata": {"name": "x"}, **more}
 
 

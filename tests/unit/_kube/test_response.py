@@ -1,5 +1,7 @@
-"""Responses that are too large or never end. A small HTTP server stands in for the API server, as a real one sends
-neither."""
+"""Test responses that are too large or never end.
+
+A small HTTP server stands in for the API server, as a real one sends neither.
+"""
 
 from __future__ import annotations
 
@@ -21,9 +23,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kube
 
 
 class Handler(BaseHTTPRequestHandler):
-    """``/large`` has 100 kB, and ``/slow`` a byte every tenth of a second."""
+    """Simulate an API server whose responses are large or slow."""
 
     def do_GET(self) -> None:
+        """Send 100 kB at once for ``/large``, and a byte every tenth of a second for any other path."""
         parts, pause = (10, 0.0) if self.path == "/large" else (100, 0.1)
         size = 10_000 if self.path == "/large" else 1
         self.send_response(200)
@@ -40,6 +43,7 @@ class Handler(BaseHTTPRequestHandler):
 
 @pytest.fixture
 def client(tmp_path: Path) -> Iterator[Client]:
+    """Run the simulated API server, and yield a client for it with a timeout of half a second."""
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         server.daemon_threads = True
         threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()

@@ -1,6 +1,6 @@
-"""Requests that an overloaded API server rejects.
+"""Test how the client repeats requests that an overloaded API server rejects.
 
-A small HTTP server stands in for it, as a real one cannot be overloaded on purpose.
+A small HTTP server stands in for the API server, as a real one cannot be overloaded on purpose.
 """
 
 from __future__ import annotations
@@ -23,15 +23,18 @@ Answer = tuple[int, str]  # status and Retry-After
 
 
 class Overloaded(HTTPServer):
-    """Gives these answers first, and then an object."""
+    """Simulate an API server that first gives the responses in ``answers``, and then succeeds."""
 
     answers: list[Answer]
 
 
 class Handler(BaseHTTPRequestHandler):
+    """Handle the requests to an ``Overloaded`` server."""
+
     server: Overloaded
 
     def do_GET(self) -> None:
+        """Send the next status and ``Retry-After`` of the server's answers, or 200 if none is left."""
         status, retry_after = self.server.answers.pop(0) if self.server.answers else (200, "")
         body = json.dumps({"message": f"status {status}"}).encode()
         self.send_response(status)
@@ -49,6 +52,7 @@ class Handler(BaseHTTPRequestHandler):
 
 @pytest.fixture
 def server() -> Iterator[Overloaded]:
+    """Yield a running ``Overloaded`` server, whose ``answers`` the test must set."""
     with Overloaded(("127.0.0.1", 0), Handler) as running:
         threading.Thread(target=running.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()
         yield running
@@ -57,12 +61,14 @@ def server() -> Iterator[Overloaded]:
 
 @pytest.fixture(autouse=True)
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
+    """Give the client a simulated clock, so that its pauses take no time, and return that clock."""
     clock = Clock()
     monkeypatch.setattr(client_module, "time", clock)
     return clock
 
 
 def make_client(server: Overloaded, folder: Path) -> Client:
+    """Return a client for this server with a timeout of 30 seconds, whose kubeconfig is written into ``folder``."""
     address = f"http://127.0.0.1:{server.server_port}"
     body = {
         "clusters": [{"name": "a", "cluster": {"server": address}}],
@@ -94,7 +100,10 @@ def test_reads_are_repeated_once_if_a_load_balancer_reports_an_error(server: Ove
 
 @pytest.mark.parametrize("answer", [(429, ""), (429, "60"), (501, ""), (403, "1")])
 def test_other_errors_are_reported_at_once(answer: Answer, server: Overloaded, tmp_path: Path, clock: Clock) -> None:
-    """Without a pause, with one that is longer than the timeout, and if the server did not ask to try again."""
+    """Check that a request is not repeated unless the server asks for that with a pause that fits the timeout.
+
+    The cases have no pause, a pause that is longer than the timeout, and statuses that do not ask to try again.
+    """
     server.answers = [answer]
     with pytest.raises(ApiError, match=f"status {answer[0]}"):
         make_client(server, tmp_path).get("/version")

@@ -1,4 +1,4 @@
-"""Waiting: displayed lines, pauses, and the result at the timeout."""
+"""Test waiting for a condition: the displayed lines, the pauses, and the result at the timeout."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from helpers.clock import Clock
 
 
 class CheckClock(Clock):
-    """Time that passes only in sleep and in checks."""
+    """Simulate time that passes only during sleeps and checks."""
 
     def make_check(self, *results: Sequence[str], takes: float = 0.0) -> Callable[[], Sequence[str]]:
-        """Returns one result after the other, and repeats the last one."""
+        """Return a check that takes ``takes`` seconds, gives these results in turn, and repeats the last."""
         remaining = list(results)
 
         def check() -> Sequence[str]:
@@ -26,6 +26,7 @@ class CheckClock(Clock):
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> CheckClock:
+    """Give the module ``wait`` a simulated clock, and return that clock."""
     fake = CheckClock()
     monkeypatch.setattr(wait, "time", fake)
     return fake

@@ -1,4 +1,4 @@
-"""Only the copy of a Cluster in its own namespace counts, whatever a ConfigMap contains."""
+"""Test that only the copy of a Cluster in its own namespace counts, whatever a ConfigMap contains."""
 
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ CLUSTER = make_manifest(
 
 
 def make_config_map(content: Any, namespace: str = "db", name: str = "one-cluster-copy") -> dict[str, Any]:
+    """Return a ConfigMap that has ``content`` as its copy of a Cluster, in JSON unless it is a string."""
     text = content if isinstance(content, str) else json.dumps(content)
     return {"metadata": {"namespace": namespace, "name": name}, "data": {"cluster": text, "saved": "9"}}
 
@@ -27,7 +28,7 @@ def test_copy() -> None:
 
 
 def test_only_a_cluster_comes_out() -> None:
-    """The kind, and all fields that a copy does not have, are ignored."""
+    """Check that the kind in a copy of a Cluster is ignored, and so are all fields that such a copy never has."""
     more = {
         "kind": "Pod",
         "apiVersion": "v1",

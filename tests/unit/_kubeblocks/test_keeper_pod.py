@@ -1,4 +1,7 @@
-"""What a keeper decides, for all states of a member. tests/integration/test_keepers.py has real API servers."""
+"""Test what a keeper decides, for all states of a member.
+
+tests/integration/test_keepers.py has real API servers.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +26,7 @@ MEMBER = "db-postgresql-0"
 
 
 def make_object(uid: str, *, is_deleted: bool = False, phase: str = "Running", **spec: Any) -> Body:
+    """Return an object with this UID that serves as the Pod or the PersistentVolumeClaim of the member."""
     metadata = {"name": MEMBER, "uid": uid} | ({"deletionTimestamp": "now"} if is_deleted else {})
     return {"metadata": metadata, "spec": spec, "status": {"phase": phase}}
 
@@ -46,6 +50,10 @@ STEPS = {
 
 
 def select(step: Step) -> set[tuple[str, str, bool, bool]]:
+    """Return the states in which the keeper chooses this step.
+
+    A state has a key of ``CLAIMS``, a key of ``PODS``, whether a Pod is saved, and whether the keeper is paused.
+    """
     return {state for state, chosen in STEPS.items() if chosen is step}
 
 

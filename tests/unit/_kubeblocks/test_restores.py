@@ -1,4 +1,4 @@
-"""Which entries in the record of restores still belong to a database."""
+"""Test which entries in the record of restores still belong to a database."""
 
 from __future__ import annotations
 

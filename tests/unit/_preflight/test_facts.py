@@ -1,4 +1,4 @@
-"""What preflight reads from nodes and StorageClasses of different clouds and versions."""
+"""Test what preflight reads from the nodes and StorageClasses of different clouds and versions."""
 
 from __future__ import annotations
 
@@ -29,12 +29,13 @@ def test_zones(name: str) -> None:
 
 
 class StorageClient:
-    """A client of a cluster with these StorageClasses: name → annotations."""
+    """Simulate the client of a cluster with StorageClasses, which are given as their names and annotations."""
 
     def __init__(self, **classes: dict[str, str]) -> None:
         self.classes = classes
 
     def list(self, path: str, **_options: bool) -> list[dict[str, Any]]:
+        """Return the StorageClasses if the path asks for them, and otherwise no objects."""
         names = self.classes if path.endswith("storageclasses") else {}
         return [{"metadata": {"name": name, "annotations": names[name]}, "provisioner": "p"} for name in names]
 

@@ -1,4 +1,7 @@
-"""Days of random steps without a lab: no plan loses the quorum, and only what a step asked for is marked."""
+"""Test the plans for days of random steps, without a lab.
+
+No plan may lose the quorum, and only what a step asked for may be marked.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,10 @@ LARGE, SMALL = LABS
 
 
 def walk(seed: int, members: dict[str, int]) -> Iterator[tuple[State, Step, State]]:
-    """Each step with the states before and after it."""
+    """Yield the state before, the step, and the state after, for each step of the day that a seed gives.
+
+    ``members`` has the number of members in each context.
+    """
     state = State(members)
     for step in plan_day(seed, STEPS, members):
         before, state = state, apply_step(state, step)
@@ -60,7 +66,7 @@ def test_a_seed_repeats_its_day() -> None:
 
 
 def after(*steps: Step, members: dict[str, int] = LARGE) -> State:
-    """The state after these steps, each of which must be possible."""
+    """Return the state after these steps, and assert that each of them is possible."""
     state = State(members)
     for step in steps:
         assert step in list(list_steps(state)), step
@@ -125,7 +131,10 @@ def test_accepted_risks() -> None:
 
 
 def test_steps_that_need_the_operator() -> None:
-    """It does not manage databases while an unreachable context is not disabled."""
+    """Check that steps that need the operator are only offered while it manages databases.
+
+    The operator does not manage databases while an unreachable context is not disabled.
+    """
     needed = {plan.EDIT, plan.DELETE_POD, plan.DRAIN}
     for steps, is_managed in (([CUT], False), ([CUT, FAILOVER], True), ([CUT, FAILOVER, UPGRADE], False)):
         actions = {step.action for step in list_steps(after(*steps))}

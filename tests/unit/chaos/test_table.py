@@ -1,4 +1,4 @@
-"""The table of days."""
+"""Test the table that shows the days of ``make chaos``."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from fault_matrix.table import PAGE
 
 
 def make_day(**changed: Any) -> rows.Row:
+    """Return the row of a day without problems, with these changes."""
     steps = [{"step": step, "seconds": 1.0} for step in ("cut k8s-3", "failover twice", "heal k8s-3", "failback")]
     return {
         "date": "2026-01-02",
@@ -31,7 +32,7 @@ def make_day(**changed: Any) -> rows.Row:
 
 
 def test_line_of_a_day() -> None:
-    """Without the steps that restore the beginning."""
+    """Check that the line of a day leaves out the last steps, which only restore the initial state."""
     text = table.format_table([make_day()])
     assert text.endswith("| 5 | cut k8s-3, failover twice | 5 | 2.1 s | 900, 0 | as in the beginning |")
 

@@ -1,4 +1,4 @@
-"""The fault matrix without a lab: missing rows, percentiles, descriptions of what the playbooks did, and the tables."""
+"""Test the fault matrix without a lab: missing rows, percentiles, descriptions of outcomes, and the tables."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from helpers.waiting import wait_until
 
 
 def make_row(**changed: Any) -> rows.Row:
-    """A row of a run without problems."""
+    """Return the row of a run without problems, with these changes."""
     return {
         "date": "2026-01-02",
         "commit": "aaaa",
@@ -41,6 +41,7 @@ def make_row(**changed: Any) -> rows.Row:
 
 
 def make_verdict_row(fault: str, **verdicts: str) -> rows.Row:
+    """Return a row with the verdict on each context during a fault, where ``k8s_3`` stands for ``k8s-3``."""
     by_context = {name.replace("_", "-"): verdict for name, verdict in verdicts.items()}
     return make_row(kind=rows.VERDICT, fault=fault, verdicts=by_context)
 
@@ -54,7 +55,7 @@ def test_missing_rows_take_turns() -> None:
 
 
 def test_faults_with_fewest_rows_come_first() -> None:
-    """Rows of other windows and kinds do not count."""
+    """Check that the fault with the fewest rows runs first, and that rows of other windows and kinds do not count."""
     required = {("api", 10.0): 2, ("data", 10.0): 2}
     existing = [make_row(fault="api"), make_row(fault="data", window=60.0), make_verdict_row("data", k8s_3="ALIVE")]
     assert [fault for fault, _ in rows.list_missing(existing, required)] == ["data", "api", "data"]
@@ -146,7 +147,7 @@ def test_processes_in_other_groups_are_killed(tmp_path: Path) -> None:
 
 
 def _is_running(pid: int) -> bool:
-    """Zombies do not count."""
+    """Return whether a process exists and is not a zombie."""
     try:
         os.kill(pid, 0)
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
@@ -158,6 +159,7 @@ def _is_running(pid: int) -> bool:
 
 
 def get_cells(text: str, fault: str) -> list[str]:
+    """Return the cells in the line of a fault in a Markdown table, without the first cell, which names the fault."""
     (line,) = [line for line in text.splitlines() if line.startswith(f"| **{fault}**:")]
     return [cell.strip() for cell in line.strip("|").split("|")][1:]
 

@@ -1,4 +1,4 @@
-"""The list of the databases of an inventory."""
+"""Test the filter that lists the databases of an inventory."""
 
 from __future__ import annotations
 
@@ -20,6 +20,10 @@ ROLES = Path(__file__).parents[3] / "roles"
 
 
 def declare(etcd: Any = None, **postgresql: Any) -> list[dict[str, Any]]:
+    """Return the databases of an inventory with these variables of the roles for etcd and PostgreSQL.
+
+    The names of the variables lack the prefix of their role.
+    """
     empty = {"name": "", "clusters": []}
     return databases(
         {
@@ -30,6 +34,7 @@ def declare(etcd: Any = None, **postgresql: Any) -> list[dict[str, Any]]:
 
 
 def list_keys(entries: list[dict[str, Any]]) -> list[str]:
+    """Return the ``key`` of each of these databases."""
     return [each["key"] for each in entries]
 
 

@@ -1,4 +1,7 @@
-"""The variables with which a drill is undone if its run dies. Runs ansible-playbook."""
+"""Test the variables with which a drill is undone if its run dies.
+
+The test runs ansible-playbook.
+"""
 
 from __future__ import annotations
 
@@ -36,6 +39,7 @@ SECOND = {
 
 
 def run(folder: Path, play: dict[str, Any], *words: str) -> str:
+    """Run one play for the host ``east`` with these arguments, assert that it succeeds, and return its output."""
     playbook = folder / "playbook.json"
     playbook.write_text(json.dumps([play]))
     program = str(Path(sys.executable).parent / "ansible-playbook")
@@ -46,7 +50,10 @@ def run(folder: Path, play: dict[str, Any], *words: str) -> str:
 
 
 def test_undo_gets_all_variables(tmp_path: Path) -> None:
-    """Those of the command line, also from a file that is gone, and those of the role."""
+    """Check that the variables of the command line and of the role are saved for undoing a drill.
+
+    That includes the variables from a file that is gone by then.
+    """
     given = tmp_path / "given.yml"
     given.write_text("{kubeblocks_kubeconfig: /kubeconfig, cluster_mesh_version: 1.18.0}")
     words = ["-e", f"@{given}", "-e", '{"failover_names": ["k8s-2"]}', "-e", "mine='{{ inventory_hostname }}'"]

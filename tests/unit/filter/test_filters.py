@@ -1,4 +1,4 @@
-"""The filters: contexts from the inventory, and the permissions of the operator and of this collection."""
+"""Test the filters: the contexts from the inventory, and the permissions of the operator and of this collection."""
 
 from __future__ import annotations
 
@@ -173,11 +173,12 @@ def test_this_collection_has_all_permissions_that_it_grants() -> None:
 
 
 def make_cluster_wide(permission: Permission) -> Permission:
+    """Return the same permission without its namespace."""
     return Permission(permission.verb, permission.group, permission.resource, permission.subresource, permission.name)
 
 
 def is_granted(permission: Permission, permissions: set[Permission]) -> bool:
-    """Whether a permission is in the set, for its namespace or for the whole cluster."""
+    """Return whether a permission is in the set, for its namespace or for the whole cluster."""
     return permission in permissions or make_cluster_wide(permission) in permissions
 
 

@@ -1,4 +1,7 @@
-"""The page of the status. The story monitoring opens it in a browser."""
+"""Test the HTML page of the status.
+
+The story ``monitoring`` opens the page in a browser.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Misspelled variables, and values that cannot be read. One test runs playbooks, without any cluster."""
+"""Test the findings about misspelled variables, and about values that cannot be read.
+
+One test runs playbooks, without any cluster.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,10 @@ OF_OTHER_ROLES = ["postgresql_pg_hba", "postgresql_port", "etcd_data_dir", "back
 
 
 def check(name: str) -> list[str]:
-    """Return its severity on the command line, in the inventory of site, and in that of failover."""
+    """Return the severities of the finding about a variable's name in three places, with "" for no finding.
+
+    The places are the command line, the inventory in a run of ``site``, and the inventory in a run of ``failover``.
+    """
     places = [(True, False), (False, True), (False, False)]
     findings = [variables.check_name(name, read_options(), is_given=one, is_strict=other) for one, other in places]
     return [each.severity if each else "" for each in findings]
@@ -86,6 +92,10 @@ def test_all_defaults_can_be_read() -> None:
 
 
 def run(folder: Path, playbook: str, inventory: dict[str, Any]) -> str:
+    """Run a playbook without a kubeconfig, and return its output on one line.
+
+    ``inventory`` has the variables of the only data plane.
+    """
     hosts = {"control_plane": {"hosts": {"control": None}}, "data_plane": {"hosts": {"k8s-1": inventory}}}
     own = {"kubeblocks_kubeconfig": str(folder / "missing"), "ansible_python_interpreter": sys.executable}
     (folder / "hosts.yml").write_text(yaml.safe_dump({"all": {"vars": own, "children": hosts}}))

@@ -1,4 +1,4 @@
-"""The certificates of the lab's clusters."""
+"""Test the certificates of the lab's clusters."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from lab.settings import Lab
 
 
 def test_certificates_pass_strict_verification(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Python 3.13 and newer verify strictly."""
+    """Check that all certificates of a cluster pass strict verification, which Python 3.13 and newer use."""
     monkeypatch.setattr("lab.settings.STATE_ROOT", tmp_path)
     node = Lab().nodes[1]
     pki.create(node)

@@ -1,4 +1,4 @@
-"""The CRDs in MetalLB's chart, and the versions that the charts install."""
+"""Test the CRDs in the lab's chart of MetalLB, and the versions that the charts install."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from lab.inventory import CHARTS
 
 
 def make_crd(*versions: str, **more: Any) -> dict[str, Any]:
+    """Return a CRD with these versions, each of which also has the fields in ``more``."""
     return {"metadata": {"name": "a"}, "spec": {"versions": [{"name": name, **more} for name in versions]}}
 
 

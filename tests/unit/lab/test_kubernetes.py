@@ -1,4 +1,4 @@
-"""The versions of Kubernetes that the lab can use."""
+"""Test which versions of Kubernetes the lab can use."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The lab's addresses, packet rules, service mirror, package installation and cache of builds."""
+"""Test the lab's addresses, packet rules, service mirror and installation of packages."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ INVALID_OPTIONS: dict[str, dict[str, Any]] = {
 
 
 def all_labs() -> list[Lab]:
-    """One lab in every range, each of the maximum size."""
+    """Return one lab for every range of addresses, each with the maximum number of data planes."""
     return [Lab(f"lab{number}", range=number, data_planes=MAX_DATA_PLANES["pods"]) for number in range(MAX_RANGE + 1)]
 
 
@@ -89,6 +89,7 @@ def test_addresses_are_unique_and_in_their_network() -> None:
 
 
 def expand_pool(pool: str) -> set[str]:
+    """Return all IPv4 addresses of a range such as ``10.0.0.1-10.0.0.8``, including both ends."""
     first, last = map(ipaddress.IPv4Address, pool.split("-"))
     return {str(ipaddress.IPv4Address(number)) for number in range(int(first), int(last) + 1)}
 
@@ -155,7 +156,10 @@ RULE = re.compile(
 
 
 def filter_packet(rules: dict[str, list[str]], direction: str, protocol: str, *, dport: int, sport: int) -> str:
-    """Evaluates the rules like iptables: DROP, NFQUEUE or ACCEPT for a packet to or from a node."""
+    """Evaluate the rules for a packet as iptables would, and return ``DROP``, ``NFQUEUE`` or ``ACCEPT``.
+
+    ``direction`` is ``in`` for a packet to a node, and ``out`` for a packet from it.
+    """
     chains = {"in": ["LAB-IN", "LAB-API"], "out": ["LAB-OUT"]}[direction]
     verdict = "ACCEPT"
     for chain in chains:
@@ -175,6 +179,10 @@ def filter_packet(rules: dict[str, list[str]], direction: str, protocol: str, *,
 
 
 def get_expected_verdict(faults: set[tuple[str, str]], direction: str, protocol: str, *, dport: int, sport: int) -> str:
+    """Return what must happen to a packet under these faults: ``DROP``, ``NFQUEUE`` or ``ACCEPT``.
+
+    Each fault is a pair of its kind and its direction. This is the model with which the rules are compared.
+    """
     kinds = {how for how, _ in faults}
     is_api = protocol == "tcp" and API_PORT in (dport, sport)
     is_api_request = direction == "in" and protocol == "tcp" and dport == API_PORT
@@ -216,10 +224,12 @@ Slices = dict[tuple[str, str], list[dict[str, Any]]]
 
 
 def make_service(name: str, annotations: dict[str, str] | None = None) -> dict[str, Any]:
+    """Return a Service in the namespace ``etcd`` that has only this name and these annotations."""
     return {"metadata": {"namespace": "etcd", "name": name} | ({"annotations": annotations} if annotations else {})}
 
 
 def make_slice(service: str, *addresses: str, manager: str = "endpointslice-controller.k8s.io") -> dict[str, Any]:
+    """Return an EndpointSlice of a Service with these ready addresses, which belongs to the controller ``manager``."""
     labels = {"kubernetes.io/service-name": service, "endpointslice.kubernetes.io/managed-by": manager}
     return {
         "metadata": {"namespace": "etcd", "name": f"{service}-x", "labels": labels, "uid": "1"},
@@ -285,7 +295,10 @@ def test_desired_slices() -> None:
 
 
 def run_policy(policy: Path) -> int:
-    """Debian runs it before it starts a service. 0: allowed, 101: forbidden."""
+    """Run a ``policy-rc.d`` as Debian does before it starts a service, and return the exit code.
+
+    The code 0 allows the start, and 101 forbids it.
+    """
     return subprocess.run([policy, "haproxy", "start"], check=False).returncode
 
 

@@ -1,4 +1,4 @@
-"""The cache of builds."""
+"""Test the lab's cache of builds."""
 
 from __future__ import annotations
 
@@ -18,22 +18,26 @@ from lab.settings import LabError, cache_root
 
 @pytest.fixture
 def cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Make an empty directory the lab's cache, and return it."""
     monkeypatch.setenv("KUBEBLOCKS_LAB_CACHE", str(tmp_path))
     assert cache_root() == tmp_path
     return tmp_path
 
 
 def build(folder: Path) -> None:
+    """Simulate a build, by writing one file into a folder that must be empty."""
     assert list(folder.iterdir()) == []
     (folder / "file").write_text("built")
 
 
 def build_slowly(folder: Path) -> None:
+    """Simulate a build that takes a second, which is long enough to be reported."""
     build(folder)
     time.sleep(1)  # only long builds are reported
 
 
 def fail_to_build(folder: Path) -> None:
+    """Simulate a failed build, by writing a partial file and raising LabError."""
     (folder / "partial").write_text("partial")
     raise LabError("no")
 
@@ -69,7 +73,10 @@ def test_failed_build_is_repeated() -> None:
 
 
 def test_failed_build_is_removed(cache: Path) -> None:
-    """The next build has another key, so it would never remove the files of this one."""
+    """Check that a failed build leaves no files in the cache.
+
+    The next build has another key, so it would never remove the files of the failed build.
+    """
     with pytest.raises(LabError):
         build_once("kind", "name", "0" * 16, fail_to_build, print)
     assert [path.name for path in cache.rglob("*") if path.name != ".name.lock"] == ["kind"]

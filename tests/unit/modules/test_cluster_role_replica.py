@@ -1,4 +1,4 @@
-"""Differences between the ClusterRole of database Pods on a data plane and that of the control plane."""
+"""Test the differences between the ClusterRole of database Pods in a data plane and that in the control plane."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ AGGREGATION = {"clusterRoleSelectors": [{"matchLabels": {"a": "b"}}]}
 
 
 def make_existing_role(*rules: dict[str, Any], labels: dict[str, str] | None = None, **fields: Any) -> dict[str, Any]:
+    """Return the ClusterRole of database Pods as an API server has it, with these rules, labels and other fields."""
     body = make_role(POD_ROLE)
     return {**body, "metadata": {**body["metadata"], "uid": "1", "labels": labels or {}}, "rules": [*rules], **fields}
 

@@ -1,4 +1,4 @@
-"""The write check against a fake etcd that can fail: attempts, stored keys, results and messages."""
+"""Test the write check against a simulated etcd that can fail: attempts, stored keys, results and messages."""
 
 from __future__ import annotations
 
@@ -39,9 +39,11 @@ NO_RESPONSES = "a:1: no response; b:1: no response; c:1: no response"
 
 
 class FakeEtcd(Gateway):
-    """An etcd in memory with the endpoints a, b and c. ``outcomes``: of the next writes. Later writes are acknowledged.
-    ``before_read``
-    and ``before_write``: called before each request."""
+    """Simulate an etcd in memory, by default with the endpoints a, b and c.
+
+    ``outcomes`` has the outcomes of the next writes, and later writes are acknowledged. ``before_read`` and
+    ``before_write`` are called before each such request. While ``is_unreachable`` is true, no request gets a response.
+    """
 
     def __init__(self, outcomes: list[str], endpoints: str = "abc") -> None:
         super().__init__([Endpoint("http", name, 1) for name in endpoints], 1)
@@ -91,7 +93,10 @@ class FakeEtcd(Gateway):
 
 
 def write_numbers(etcd: FakeEtcd, numbers: int) -> NumberedWriter:
-    """Write until this many numbers were acknowledged, or failed through all three endpoints."""
+    """Write until this many numbers were acknowledged or have failed three times, and return the writer.
+
+    Three failures are one through each endpoint.
+    """
     writer = NumberedWriter(etcd, PREFIX)
 
     def get_stop_reason() -> str:
@@ -185,6 +190,10 @@ DEFAULTS |= {"endpoints": ["192.0.2.1:1"], "seconds": 300.0, "pause": 0.0, "most
 
 
 def run_check(monkeypatch: pytest.MonkeyPatch, etcd: FakeEtcd, check: bool = False, **options: Any) -> dict[str, Any]:
+    """Run the module ``etcd_write_check`` against a simulated etcd, and return its result.
+
+    With ``check``, the module runs in check mode.
+    """
     monkeypatch.setattr(etcd_write_check, "make_gateway", lambda _params: etcd)
     return execute(run, Module({**DEFAULTS, **options}, check))
 

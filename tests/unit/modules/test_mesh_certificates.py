@@ -1,4 +1,4 @@
-"""Which clusters get the private key of the mesh's CA."""
+"""Test which clusters get the private key of the mesh's CA."""
 
 from __future__ import annotations
 

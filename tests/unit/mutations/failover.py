@@ -1,4 +1,7 @@
-"""Mutations of which orphans are deleted: see tests/unit/test_mutations.py."""
+"""List mutations of the rules that decide which orphans are deleted.
+
+See tests/unit/test_mutations.py.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Mutations of what failback may delete, and who may elect a leader: see tests/unit/test_mutations.py."""
+"""List mutations of the rules that decide what ``failback`` may delete, and which members may elect a leader.
+
+See tests/unit/test_mutations.py.
+"""
 
 from __future__ import annotations
 

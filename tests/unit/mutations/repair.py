@@ -1,4 +1,7 @@
-"""Mutations of what repair deletes, and whom switchover chooses: see tests/unit/test_mutations.py."""
+"""List mutations of the rules that decide what ``repair`` deletes, and which member ``switchover`` chooses.
+
+See tests/unit/test_mutations.py.
+"""
 
 from __future__ import annotations
 

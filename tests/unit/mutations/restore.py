@@ -1,4 +1,7 @@
-"""Mutations of restores: see tests/unit/test_mutations.py."""
+"""List mutations of the rules for restores of etcd.
+
+See tests/unit/test_mutations.py.
+"""
 
 from __future__ import annotations
 

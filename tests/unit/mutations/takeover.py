@@ -1,4 +1,7 @@
-"""Mutations of what keeps a new control plane from deleting members: see tests/unit/test_mutations.py."""
+"""List mutations of the rules that keep a new control plane from deleting members.
+
+See tests/unit/test_mutations.py.
+"""
 
 from __future__ import annotations
 

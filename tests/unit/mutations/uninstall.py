@@ -1,4 +1,7 @@
-"""Mutations of what uninstall may delete: see tests/unit/test_mutations.py."""
+"""List mutations of the rules that decide what ``uninstall`` may delete.
+
+See tests/unit/test_mutations.py.
+"""
 
 from __future__ import annotations
 

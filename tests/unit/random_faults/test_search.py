@@ -1,4 +1,4 @@
-"""The plans of make random-faults, and the defects that it can put back."""
+"""Test the plans of ``make random-faults``, and the known defects that it can put back into the programs."""
 
 from __future__ import annotations
 

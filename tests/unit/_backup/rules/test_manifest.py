@@ -1,4 +1,4 @@
-"""Manifests of backups: which files are trusted to be ours."""
+"""Test which files are trusted to be manifests of this collection's backups."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ FILE = "db_one_etcd_20260102T030405Z_0123abcd.json"
 
 
 def change(**values: Any) -> str:
-    """The manifest with other values. None removes one."""
+    """Return the manifest of ``BACKUP`` as JSON with these values changed, where None removes a key."""
     body = {**json.loads(BACKUP.to_json()), **values}
     return json.dumps({key: value for key, value in body.items() if value is not None})
 

@@ -1,4 +1,4 @@
-"""Which backups are deleted, for all combinations of a few backups, compared with an independent model."""
+"""Test which backups are deleted, by comparing all combinations of a few backups with an independent model."""
 
 from __future__ import annotations
 
@@ -28,7 +28,10 @@ DAMAGED = "damaged"  # complete, but without its snapshot
 
 @cache  # thousands of combinations consist of the same few backups
 def make_backup(days: float, cluster_id: str = "1", revision: int = 0, state: str = COMPLETE) -> Backup:
-    """``days``: its age."""
+    """Return a backup that is ``days`` old.
+
+    The state ``DAMAGED`` gives a complete backup, because the damage only shows in the missing snapshot.
+    """
     time = (NOW - datetime.timedelta(days=days)).strftime(TIME_FORMAT)
     state = COMPLETE if state == DAMAGED else state
     return Backup(
@@ -39,12 +42,17 @@ def make_backup(days: float, cluster_id: str = "1", revision: int = 0, state: st
 def select(
     backups: Sequence[Backup], keep: int = 0, keep_days: float = 0, damaged: Sequence[Backup] = ()
 ) -> list[Backup]:
+    """Return the backups that have expired at ``NOW``, if the ``damaged`` backups have no snapshot."""
     sizes = {backup.snapshot: 1 for backup in backups if backup not in damaged}
     return select_expired(backups, sizes, keep, keep_days, NOW)
 
 
 def is_expired_in_model(index: int, states: Sequence[str], ids: Sequence[str], keep: int, keep_days: float) -> bool:
-    """``states`` and ``ids``: of backups that are 0, 1, 2 … days old. Each has more revisions than all older ones."""
+    """Return whether the independent model deletes the backup that is ``index`` days old.
+
+    ``states`` and ``ids`` have the states and the etcd cluster IDs of the backups that are 0, 1, 2 … days old. Each
+    backup has a higher revision than all older backups.
+    """
     if states[index] == DELETING:
         return True
     if states[index] == SAVING:
@@ -63,6 +71,7 @@ def is_expired_in_model(index: int, states: Sequence[str], ids: Sequence[str], k
 
 
 def list_combinations() -> Iterator[tuple[tuple[str, ...], tuple[str, ...]]]:
+    """Yield the states and the cluster IDs of every sequence of up to four backups from two etcds."""
     for count in range(5):
         for states in itertools.product((COMPLETE, SAVING, DELETING, DAMAGED), repeat=count):
             for ids in itertools.product("12", repeat=count):
@@ -88,7 +97,10 @@ def test_all_combinations(keep: int, keep_days: float) -> None:
 
 
 def test_database_that_was_created_again_with_the_same_id() -> None:
-    """Its revision starts again at 1. The last backup with the old data is kept."""
+    """Check that the last backup of the old data is kept if a database was created again with the same ID.
+
+    The revision of the new database starts again at 1.
+    """
     old = [make_backup(age, revision=1000 - age) for age in (30, 20, 10)]
     new = [make_backup(age, revision=10 - age) for age in (3, 2, 1)]
     assert select([*old, *new], keep=1) == [*old[:2], *new[:2]]
@@ -96,7 +108,7 @@ def test_database_that_was_created_again_with_the_same_id() -> None:
 
 
 def test_two_backups_with_the_same_revision() -> None:
-    """If nothing was written, the newer one is enough."""
+    """Check that only the newest backup is kept if nothing was written between the backups."""
     backups = [make_backup(age, revision=7) for age in (3, 2, 1)]
     assert select(backups, keep=1) == backups[:2]
 
@@ -110,7 +122,7 @@ def test_staging_does_not_displace_production() -> None:
     assert select([*production, *staging], keep=3) == staging[:-3]
 
 
-# Name → backups, and a part of the doubt.
+# Name → backups, and a part of the reason to doubt that the latest backup is the right one ("" if there is none).
 DOUBTS: dict[str, tuple[list[Backup], str]] = {
     "nothing was written": ([make_backup(2, revision=5), make_backup(1, revision=5)], ""),
     "restored into a new database": ([make_backup(2, "1", 5), make_backup(1, "2", 9)], ""),
@@ -128,6 +140,6 @@ def test_doubt_about_the_latest(name: str) -> None:
 
 
 def test_interrupted_run_within_a_day() -> None:
-    """It may still be running."""
+    """Check that an unfinished backup is kept for a day, because its run may still be saving it."""
     assert select([make_backup(0.9, state=SAVING)]) == []
     assert len(select([make_backup(1.1, state=SAVING)])) == 1

@@ -1,4 +1,4 @@
-"""Findings about clusters that already have a network plugin, a Cilium or a CA."""
+"""Test the findings about clusters that already have a network plugin, a Cilium or a CA."""
 
 from __future__ import annotations
 
@@ -40,6 +40,7 @@ YEAR = 365 * 86400.0
 
 
 def find(config: MeshConfig = CONFIG, **changed: Any) -> list[str]:
+    """Return the ids of the findings about a cluster that is empty except for the ``changed`` facts."""
     return [finding.id for finding in check_existing_clusters([config], {"k8s-1": {**EMPTY_CLUSTER, **changed}})]
 
 
@@ -145,6 +146,7 @@ def test_node_port_in_use() -> None:
 
 
 def make_ca(fingerprint: str = "aa", left: float = 9 * YEAR, problem: str = "") -> dict[str, Any]:
+    """Return the facts of a cluster's CA, which is valid for ``left`` more seconds."""
     return {"fingerprint": fingerprint, "left": left, "problem": problem}
 
 

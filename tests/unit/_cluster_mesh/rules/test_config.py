@@ -1,4 +1,4 @@
-"""Findings about the mesh configuration in the inventory."""
+"""Test the findings about the mesh configuration in the inventory."""
 
 from __future__ import annotations
 
@@ -26,6 +26,7 @@ KUBE_PROXY_REPLACEMENT: dict[str, Any] = {"kube_proxy_replacement": True, "api_s
 
 
 def find(*configs: MeshConfig) -> list[tuple[str, str, str]]:
+    """Return the id, context and severity of each finding about these mesh configurations."""
     return [(finding.id, finding.context, finding.severity) for finding in check_configs(configs)]
 
 
@@ -105,7 +106,7 @@ def test_one_minor_version_apart_is_a_warning() -> None:
     [("1.18.12", True, True), ("1.18.12", False, False), ("1.19.6", True, False), ("1.17.18", True, True)],
 )
 def test_shared_node_port(version: str, replaces_kube_proxy: bool, is_problem: bool) -> None:
-    """A problem before 1.19 if one of the clusters replaces kube-proxy."""
+    """Check that two clusters before Cilium 1.19 may not share a node port if one of them replaces kube-proxy."""
     changed = {"version": version, **(KUBE_PROXY_REPLACEMENT if replaces_kube_proxy else {})}
     expected = [("mesh.node_port", "k8s-2", FAIL)] if is_problem else []
     assert find(replace(A, version=version), replace(B, **changed)) == expected

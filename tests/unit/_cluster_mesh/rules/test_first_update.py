@@ -1,4 +1,4 @@
-"""The cluster in which an update of Cilium begins, for all states of three clusters."""
+"""Test in which cluster an update of Cilium begins, for all states of three clusters."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ NAMES = ("control", "k8s-1", "k8s-2")
 
 
 def test_all_states() -> None:
-    """A version that does not work reaches no second cluster, however often the playbook runs."""
+    """Check that a version of Cilium that does not work reaches no second cluster, however often the playbook runs."""
     planned = dict.fromkeys(NAMES, "new")
     for versions in itertools.product(("", "old", "new"), repeat=3):
         installed = dict(zip(NAMES, versions, strict=True))

@@ -1,4 +1,4 @@
-"""The complete values of Cilium's chart for each minor version, and the addresses in the lists of peers."""
+"""Test the complete values of Cilium's chart for each minor version, and the addresses in the lists of peers."""
 
 from __future__ import annotations
 
@@ -62,6 +62,7 @@ FEATURES = {
 def make_for_minor(
     minor: tuple[int, int], *, nodes: int = 3, settings: Settings | None = None, **changed: Any
 ) -> dict[str, Any]:
+    """Return the Helm values for a minor version of Cilium, such as ``(1, 19)``, with these changes of ``CONFIG``."""
     return make_values(replace(CONFIG, version=RELEASES[minor], **changed), nodes, PEERS, settings or Settings())
 
 
@@ -80,7 +81,7 @@ def test_values(minor: tuple[int, int]) -> None:
 
 @pytest.mark.parametrize("minor", FEATURES)
 def test_values_with_managed_certificates(minor: tuple[int, int]) -> None:
-    """The chart must make neither Jobs nor Secrets for certificates."""
+    """Check that the chart makes neither Jobs nor Secrets for certificates if this collection manages them."""
     _days, has_cache_ttl, makes_secrets = FEATURES[minor]
     ttl = {"cacheTTL": "60s"} if has_cache_ttl else {}
     tls = {"auto": {"enabled": False}, **({"enableSecrets": False} if makes_secrets else {})}
@@ -119,7 +120,10 @@ def test_kube_proxy_replacement() -> None:
 
 
 def test_another_registry() -> None:
-    """Images are set only in this case, because the chart pins its own by digest."""
+    """Check that the values name Cilium's images in another registry if one is configured.
+
+    Images are set only in this case, because the chart pins its own by digest.
+    """
     settings = Settings(registry="registry.example", digests=False)
     values = make_for_minor((1, 19), settings=settings)
     assert values["image"] == {"repository": "registry.example/cilium/cilium", "useDigest": False}
@@ -132,7 +136,7 @@ def test_another_registry() -> None:
 
 
 def test_load_balancer_with_a_dns_name() -> None:
-    """The name must be in the certificate, and the peers connect to the port of the mesh API."""
+    """Check that a load balancer's DNS name is in the certificate, and that peers use the port of the mesh API."""
     settings = Settings(service_annotations={"example.com/internal": "true"})
     name = "mesh.example.com"
     values = make_for_minor((1, 19), settings=settings, service_type=LOAD_BALANCER, endpoints=(name,))

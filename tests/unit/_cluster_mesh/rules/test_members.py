@@ -1,4 +1,4 @@
-"""Findings about the mesh configuration, compared with the networks and nodes of the clusters."""
+"""Test the findings that compare the mesh configuration with the networks and nodes of the clusters."""
 
 from __future__ import annotations
 
@@ -29,6 +29,7 @@ CLUSTERS: dict[str, dict[str, Any]] = {
 
 
 def change_cluster(context: str, **changed: Any) -> dict[str, dict[str, Any]]:
+    """Return the facts of all clusters, with these facts changed for one context."""
     return {**CLUSTERS, context: {**CLUSTERS[context], **changed}}
 
 
@@ -48,7 +49,10 @@ def test_nodes_and_load_balancers_in_the_pod_network(owner: str) -> None:
 
 
 def test_only_its_own_service_network_matters() -> None:
-    """Service networks of other clusters may overlap, because no packets are sent there."""
+    """Check that a Pod network only conflicts with the Service network of its own cluster.
+
+    Service networks of other clusters may overlap, because no packets are sent there.
+    """
     findings = check_networks([A, B], change_cluster("k8s-1", service_networks=["10.1.0.0/20"]))
     assert [finding.context for finding in findings] == ["k8s-1"]
     assert check_networks([A, B], change_cluster("k8s-2", service_networks=["10.1.0.0/20"])) == []

@@ -1,4 +1,7 @@
-"""Lists of peers while some are disconnected: entries of members are restored, others are not."""
+"""Test the lists of peers while some peers are disconnected.
+
+Entries of members of the mesh are restored later, and other entries are not.
+"""
 
 from __future__ import annotations
 
@@ -15,9 +18,9 @@ Case = tuple[dict[str, str], dict[str, str], tuple[str, ...], dict[str, str], di
 CASES: list[Case] = [
     (ENTRIES, {}, (), ENTRIES, {}),
     (ENTRIES, {}, ("one",), {"two": "2", "two-b": "b", "two.etcd-client.key": "k"}, {"one": "1"}),
-    # Its files are removed too, but not those of a peer whose name starts with the same letters.
+    # The files of the peer are removed too, but not those of a peer whose name starts with the same letters.
     (ENTRIES, {}, ("two",), {"one": "1", "two-b": "b"}, {"two": "2", "two.etcd-client.key": "k"}),
-    # It is connected again.
+    # A peer is connected again.
     ({"two": "2"}, {"one": "1"}, (), {"two": "2", "one": "1"}, {}),
     # The run was killed after the entry was kept and before it was removed.
     ({"one": "1"}, {"one": "1"}, ("one",), {}, {"one": "1"}),

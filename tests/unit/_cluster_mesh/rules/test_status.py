@@ -1,4 +1,4 @@
-"""The state of each connection in a mesh, from the output of its agents and of kvstoremesh."""
+"""Test how the state of each connection in a mesh is derived from the output of its agents and of kvstoremesh."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ ClusterState = dict[str, Any]  # a MeshState that tests can make incomplete
 
 
 def make_peer_state(name: str, cluster_id: int) -> dict[str, Any]:
-    """The state of a healthy peer, as printed by an agent and by kvstoremesh."""
+    """Return the state of a healthy peer, as a Cilium agent and kvstoremesh print it."""
     parts = ("nodes", "endpoints", "identities", "services")
     return {
         "name": name,
@@ -42,6 +42,7 @@ def make_peer_state(name: str, cluster_id: int) -> dict[str, Any]:
 
 
 def make_cluster(context: str, peer: MeshMember) -> ClusterState:
+    """Return the state of a healthy cluster with one node, which is connected to ``peer``."""
     node = f"{peer.name}/{peer.context}"
     peer_state = make_peer_state(peer.name, peer.id)
     agent = {
@@ -64,15 +65,17 @@ def make_cluster(context: str, peer: MeshMember) -> ClusterState:
 
 
 def make_healthy_mesh() -> dict[str, ClusterState]:
+    """Return the states of two healthy clusters that are connected to each other, by context."""
     return {"k8s-1": make_cluster("k8s-1", MEMBERS[1]), "k8s-2": make_cluster("k8s-2", MEMBERS[0])}
 
 
 def make_both_links(clusters: dict[str, ClusterState]) -> list[MeshLink]:
+    """Return the connection from k8s-1 to k8s-2 and the opposite one, as derived from these states."""
     return make_links(MEMBERS, cast("dict[str, MeshState]", clusters))
 
 
 def make_first_link(clusters: dict[str, ClusterState]) -> MeshLink:
-    """The connection from k8s-1 to k8s-2."""
+    """Return the connection from k8s-1 to k8s-2, as derived from these states."""
     return make_both_links(clusters)[0]
 
 
@@ -87,18 +90,19 @@ def test_healthy_mesh() -> None:
 
 
 def get_agent(cluster: ClusterState) -> dict[str, Any]:
+    """Return the first Cilium agent in the state of a cluster, so that a test can change it."""
     agent: dict[str, Any] = cluster["agents"][0]
     return agent
 
 
 def get_agent_state(cluster: ClusterState) -> dict[str, Any]:
-    """The state of the peer in the agent."""
+    """Return the state of the peer ``two`` as the first Cilium agent of a cluster reports it."""
     state: dict[str, Any] = get_agent(cluster)["clusters"]["two"]
     return state
 
 
 def get_kvstoremesh_state(cluster: ClusterState) -> dict[str, Any]:
-    """The state of the peer in kvstoremesh."""
+    """Return the state of the peer ``two`` as the kvstoremesh of a cluster reports it."""
     state: dict[str, Any] = cluster["kvstoremesh"][0]["clusters"]["two"]
     return state
 
@@ -266,7 +270,7 @@ def test_node_without_a_probe() -> None:
 
 @pytest.mark.parametrize("age", [None, math.inf], ids=["failed probe", "no probe"])
 def test_lost_node_of_the_peer(age: float | None) -> None:
-    """A node that does not respond in its own cluster either is no problem of the mesh."""
+    """Check that a peer's node is no problem of the mesh if it does not respond in its own cluster either."""
     clusters = make_healthy_mesh()
     get_agent(clusters["k8s-1"])["probes"]["two/lost"] = age
     assert not make_first_link(clusters).healthy

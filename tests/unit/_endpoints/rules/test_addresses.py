@@ -1,4 +1,4 @@
-"""Addresses of members, their order for clients, wrong addresses, and the rendered endpoints."""
+"""Test the addresses of members, their order for clients, wrong addresses, and the rendered endpoints."""
 
 from __future__ import annotations
 
@@ -40,6 +40,7 @@ DATABASE = Database("etcd", "one", "etcd", (A, B, "k8s-3"), 3)
 
 
 def make_listed_member(number: int, host: str = "") -> ListedMember:
+    """Return the entry of a voter in etcd's member list, whose URLs have ``host`` or else the name of its Pod."""
     urls = [f"http://{host or f'one-etcd-{number}'}:{port}" for port in (2380, 2379)]
     return {
         "id": str(number),
@@ -51,7 +52,10 @@ def make_listed_member(number: int, host: str = "") -> ListedMember:
 
 
 def make_sample(number: int, members: Sequence[ListedMember] = ()) -> MemberSample:
-    """``members``: the member list as read through this member, by default through the second one only."""
+    """Return the sample of a healthy member of an etcd whose second member leads.
+
+    ``members`` is the member list as read through this member. By default, only the second member returns the list.
+    """
     default_members = [make_listed_member(index) for index in range(3)] if number == 1 else []
     return {
         "context": DATABASE.placement[number],
@@ -70,7 +74,10 @@ def make_sample(number: int, members: Sequence[ListedMember] = ()) -> MemberSamp
 
 
 def make_service(number: int, kind: str = "ClusterIP", ingress: str = "", port: int = 2379) -> dict[str, Any]:
-    """A Service for peers or, depending on its labels and ``kind``, for clients."""
+    """Return a member's Service of the type ``kind``, which can be used as one for peers or for clients.
+
+    ``ingress`` is the IP address of its load balancer, or "" if it has none.
+    """
     pod = f"one-etcd-{number}"
     return {
         "metadata": {"name": pod, "namespace": "etcd", "labels": {MEMBER_LABEL: pod}},
@@ -86,12 +93,18 @@ def make_service(number: int, kind: str = "ClusterIP", ingress: str = "", port: 
 def make_cluster(
     number: int, own: list[Any] | None = None, peers: list[Any] | None = None, **changed: Any
 ) -> dict[str, Any]:
+    """Return what was read from the data plane of the member with this number.
+
+    ``own`` are this collection's Services for clients, and ``peers`` are the Services for peers.
+    """
     return {"error": "", "samples": [make_sample(number)], "own": own or [], "peers": peers or [], **changed}
 
 
 def collect(*clusters: dict[str, Any]) -> list[tuple[Any, ...]]:
-    """For each member: whether it is the leader, its error, and the kinds and targets of its addresses. Missing
-    clusters do not respond."""
+    """Return for each member whether it leads, its error, and the kind and ``host:port`` of each address.
+
+    ``clusters`` are the states of the first data planes. The remaining data planes do not respond.
+    """
     missing = [{"error": "no answer"} for _ in range(3 - len(clusters))]
     members = collect_members(DATABASE, dict(zip(DATABASE.placement, [*clusters, *missing], strict=True)), 2379)
     assert [member["context"] for member in members] == list(DATABASE.placement)
@@ -153,7 +166,10 @@ def test_members_and_their_addresses(name: str) -> None:
 
 
 def make_member(name: str, *times: float | None, leader: bool = False, context: str = A, error: str = "") -> Member:
-    """``times``: for each address, milliseconds from the host, None if it is not reachable."""
+    """Return a member with one node port address for each of ``times``.
+
+    A time is the milliseconds from the Ansible host to that address, or None if the address is not reachable.
+    """
     addresses: list[Address] = [
         {
             "kind": "node_port",
@@ -270,7 +286,10 @@ def test_problems_of_endpoints(name: str) -> None:
 
 
 def test_services_that_no_honest_api_server_returns() -> None:
-    """Names and ports would be written to files that a shell reads."""
+    """Check that a Service with an invalid name or port gives no address.
+
+    Names and ports would be written to files that a shell reads.
+    """
     named, with_port = make_service(0), make_service(0, "NodePort")
     named["metadata"]["name"] = with_port["spec"]["ports"][0]["nodePort"] = "1\n{ id; } #"
     assert collect(make_cluster(0, [named, with_port], [named]))[0] == (False, "", [])

@@ -1,4 +1,4 @@
-"""Which member saves a snapshot, and whether it can."""
+"""Test which member of an etcd saves a snapshot, and whether it has room for that."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ MIB = 1 << 20
 def make_status(
     number: int, cluster_id: str = "9", refusal: str = "", listed: Sequence[int] = (1, 2, 3)
 ) -> MemberStatus:
-    """The member with the ID 1 leads. ``refusal``: why it has no quorum. ``listed``: IDs in its member list."""
+    """Return the status of the member with the ID ``number``, in an etcd whose member 1 leads.
+
+    ``refusal`` says why the member has no quorum. Without a refusal, its member list has the IDs in ``listed``.
+    """
     members: list[ListedMember] = [
         {"id": str(each), "name": "", "learner": False, "peer_urls": [], "client_urls": []} for each in listed
     ]
@@ -52,7 +55,7 @@ def test_source(name: str) -> None:
     assert (expected in problem) if problem else (choose_source(statuses) == expected)
 
 
-# Name → free and database size in MiB, number of copies, whether there is room.
+# Name → free and database size in MiB, number of copies of the database, whether there is room.
 SPACE = {
     "enough": (260, 100, 1, True),
     "one MiB too little": (259, 100, 1, False),

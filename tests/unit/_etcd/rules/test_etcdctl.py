@@ -1,4 +1,4 @@
-"""Results and errors of etcdctl and etcdutl, from output as the programs print it."""
+"""Test how results and errors of etcdctl and etcdutl are parsed from output as the programs print it."""
 
 from __future__ import annotations
 

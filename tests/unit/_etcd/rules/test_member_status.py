@@ -1,4 +1,4 @@
-"""Answers of etcdctl about one member, in the form of etcd 3.5 and 3.6."""
+"""Test how the answers of etcdctl about one member are parsed, in the forms of etcd 3.5 and 3.6."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_status() -> None:
 
 
 def test_status_without_a_leader() -> None:
-    """etcdctl omits zeros."""
+    """Check that a status without the field ``leader`` means that there is none, because etcdctl omits zeros."""
     status = parse_status([{"Status": {key: value for key, value in STATUS.items() if key != "leader"}}])
     assert status is not None
     assert (status.leader_id, status.is_leader) == ("0", False)
@@ -72,6 +72,9 @@ def test_invalid_members(answer: Any) -> None:
 
 
 def test_alarms() -> None:
-    """etcdctl names the type with a number. Without alarms the list is missing."""
+    """Check that alarms are parsed as the numbers with which etcdctl names their types.
+
+    Without alarms, the list is missing from the output.
+    """
     assert parse_alarms({"header": HEADER, "alarms": [{"memberID": 5, "alarm": 1}, {"memberID": 6, "alarm": 1}]}) == {1}
     assert parse_alarms({"header": HEADER}) == parse_alarms(None) == set()

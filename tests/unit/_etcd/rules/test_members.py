@@ -1,4 +1,4 @@
-"""Problems of members and phases of their Pods: tables of cases, and all small combinations against a model."""
+"""Test the problems of etcd members and the phases of their Pods, with tables of cases and against a model."""
 
 from __future__ import annotations
 
@@ -25,6 +25,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 
 
 def make_member_list(*ids: int, learners: Sequence[int] = ()) -> list[ListedMember]:
+    """Return a member list of etcd with these IDs, of which those in ``learners`` do not vote."""
     return [
         {
             "id": str(number),
@@ -38,7 +39,10 @@ def make_member_list(*ids: int, learners: Sequence[int] = ()) -> list[ListedMemb
 
 
 def make_sample(number: int, **changes: Any) -> MemberSample:
-    """A healthy member, with ``changes``. Member 1 is the leader and returned the list of three members."""
+    """Return the sample of a healthy member, with these changes.
+
+    Member 1 is the leader, and only its sample has the list of the three members.
+    """
     healthy: MemberSample = {
         "context": f"k8s-{number}",
         "pod": f"etcd-{number}",
@@ -57,12 +61,13 @@ def make_sample(number: int, **changes: Any) -> MemberSample:
 
 
 def make_unavailable_sample(number: int, phase: str = "Pending") -> MemberSample:
+    """Return the sample of a member that gives no status because its Pod is in this phase."""
     no_status = {"cluster_id": "", "member_id": "", "leader_id": "0", "linearizable": False, "members": []}
     return make_sample(number, phase=phase, error=phase, **no_status)
 
 
 def make_three_samples(**changes: Any) -> list[MemberSample]:
-    """Three healthy members. ``changes`` apply to the first one."""
+    """Return the samples of three healthy members, with these changes in the first sample."""
     return [make_sample(1, **changes), make_sample(2), make_sample(3)]
 
 
@@ -129,6 +134,7 @@ RUNNING = {"name": "etcd", "state": {"running": {"startedAt": "now"}}}
 
 
 def make_waiting_status(reason: str | None, name: str = "etcd") -> dict[str, Any]:
+    """Return the status of a container that waits for this reason, or without a reason if it is None."""
     return {"name": name, "state": {"waiting": {"reason": reason} if reason else {"message": "?"}}}
 
 
@@ -188,14 +194,20 @@ def test_member_problems(name: str) -> None:
 
 
 def test_duplicate_member_ids() -> None:
-    """After a disk was copied, three Pods answer, but they are only two of the three voters."""
+    """Check that two Pods with the same member ID are reported.
+
+    After a disk was copied, three Pods answer, but they are only two of the three voters.
+    """
     assert find_member_problems([make_sample(1), make_sample(2), make_sample(3, member_id="2")], 3) == [
         "several Pods have the same member ID: was a disk copied?"
     ]
 
 
 def is_healthy(samples: Sequence[MemberSample], replicas: int) -> bool:
-    """The model: the expected number of voters, all of them have a quorum, and they agree about cluster and leader."""
+    """Return whether the model finds an etcd healthy.
+
+    That needs the expected number of voters, all of which have a quorum and agree about the cluster ID and the leader.
+    """
     if any(each["error"] for each in samples) or len({each["pod"] for each in samples}) < replicas:
         return False
     views = {(each["cluster_id"], each["leader_id"]) for each in samples}
@@ -250,7 +262,10 @@ def test_phase_of_a_terminated_container() -> None:
 
 
 def make_output(leader: str, *, reads: bool) -> str:
-    """What the script prints in the container of member 1f."""
+    """Return what the script that reads a member's state prints in the container of member ``1f``.
+
+    ``leader`` is the hexadecimal ID of the leader, and ``reads`` says whether the read succeeded.
+    """
     members = [
         {"id": 0x1F, "peerURLs": ["http://a:2380"], "name": "etcd-0", "clientURLs": ["http://b:2379"]},
         {"id": 2},
@@ -293,14 +308,17 @@ def test_member_state() -> None:
 
 
 def test_alarms() -> None:
-    """Each member reports those of all members."""
+    """Check that an alarm is reported once, although each member reports the alarms of all members."""
     assert find_alarms(make_three_samples()) == []
     (line,) = find_alarms([*make_three_samples(alarm="NOSPACE"), make_sample(2, alarm="NOSPACE")])
     assert line.startswith("alarm NOSPACE is active")
 
 
 def test_member_list_of_a_hostile_client() -> None:
-    """Any client can change the URLs. What is left out is never written to a file or a script."""
+    """Check that invalid names and URLs in the member list are left out, since any client can change the URLs.
+
+    What is left out is never written to a file or a script.
+    """
     urls = ["http://a:2380?|;1e COMMAND;#", "http://b:2380"]
     entry = {"id": 1, "name": "a\nforce-new-cluster: true", "peerURLs": urls, "clientURLs": urls[:1]}
     assert parse_member(entry) == {

@@ -1,4 +1,7 @@
-"""Which failures a placement survives: tables, and a model that removes each domain and counts the other members."""
+"""Test which failures a placement survives, with tables and against a model.
+
+The model removes each failure domain in turn, and counts the other members.
+"""
 
 from __future__ import annotations
 
@@ -55,16 +58,20 @@ DECLARED: dict[str, tuple[list[str], dict[str, str], dict[str, int]]] = {
 
 
 def make_names(count: int) -> list[str]:
+    """Return this many names of contexts."""
     return [f"context-{number}" for number in range(count)]
 
 
 def find_majority(voters: int) -> int:
-    """The model: the first number that is greater than the number of the others."""
+    """Return the model's majority: the smallest number of voters that is greater than the number of the others."""
     return next(count for count in itertools.count() if count > voters - count)
 
 
 def count_survivors(replicas: int, domain_ids: list[int]) -> list[int]:
-    """The model: the number of remaining members for each domain that may fail. ``domain_ids``: one per context."""
+    """Return for each failure domain how many members the model has left after that domain has failed.
+
+    ``domain_ids`` has the failure domain of each context. The members are spread over the contexts in turn.
+    """
     members = list(itertools.islice(itertools.cycle(domain_ids), replicas))
     return [sum(1 for domain in members if domain != lost) for lost in set(domain_ids)]
 

@@ -1,4 +1,4 @@
-"""Findings about placements, the effect of each loss, and suggested changes, against a search by brute force."""
+"""Test the findings about placements, and compare losses and suggested changes with a search by brute force."""
 
 from __future__ import annotations
 
@@ -92,7 +92,10 @@ test_messages = make_message_test(CASES, MESSAGES)
 
 
 def make_partitions(count: int) -> list[tuple[int, ...]]:
-    """All ways to assign contexts to domains, except those that differ only in the numbers of the domains."""
+    """Return all ways to assign ``count`` contexts to failure domains, each as one domain number per context.
+
+    Ways that differ only in the numbering of the domains are returned once.
+    """
     partitions: list[tuple[int, ...]] = [()]
     for _ in range(count):
         partitions = [
@@ -102,7 +105,7 @@ def make_partitions(count: int) -> list[tuple[int, ...]]:
 
 
 def count_quorums(replicas: int, domain_ids: tuple[int, ...], lost: int) -> int:
-    """By brute force: the number of sets of remaining members that are a majority of all."""
+    """Count by brute force the sets of members that are a majority of all, after the failure domain ``lost`` fails."""
     alive = [number for number in range(replicas) if domain_ids[number % len(domain_ids)] != lost]
     sizes = (size for size in range(len(alive) + 1) if size > replicas - size)
     return sum(1 for size in sizes for _ in itertools.combinations(alive, size))

@@ -1,4 +1,4 @@
-"""The Cluster of an etcd carries the user's labels and annotations, beside those of other programs."""
+"""Test that the Cluster of an etcd carries the user's labels and annotations, beside those of other programs."""
 
 from __future__ import annotations
 
@@ -16,12 +16,14 @@ METADATA = {"labels": {"team": "shop"}, "annotations": {"linkerd.io/inject": "en
 
 
 def change(cluster: dict[str, Any], **settings: Any) -> dict[str, Any]:
+    """Return a copy of a Cluster to which these Pod settings were applied."""
     changed = deepcopy(cluster)
     add_pod_settings(changed, settings)
     return changed
 
 
 def get_component(cluster: dict[str, Any]) -> dict[str, Any]:
+    """Return the spec of the first component of a Cluster."""
     return dict(cluster["spec"]["componentSpecs"][0])
 
 
@@ -36,7 +38,10 @@ def test_only_our_entries_are_removed() -> None:
 
 
 def test_each_change_gives_the_members_new_pods() -> None:
-    """The operator replaces a Pod whose variables differ."""
+    """Check that each change of labels or annotations also changes the environment variables of the members.
+
+    The operator replaces a Pod whose variables differ.
+    """
     labelled = change(PLAIN, metadata=METADATA)
     clusters = [PLAIN, labelled, change(labelled, metadata={"labels": {"team": "bank"}}), change(labelled)]
     variables = [get_component(each)["env"] for each in clusters]

@@ -1,4 +1,4 @@
-"""Which NetworkPolicies leave the agent of KubeBlocks open."""
+"""Test which NetworkPolicies leave the port of KubeBlocks' agent open."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ OWN = ports.make_policy(ETCD)
 
 
 def make_policy(**spec: Any) -> dict[str, Any]:
+    """Return a NetworkPolicy that denies all ingress to all Pods, unless ``spec`` changes that."""
     return {"metadata": {"name": "other"}, "spec": {"podSelector": {}, "policyTypes": ["Ingress"], **spec}}
 
 

@@ -1,4 +1,4 @@
-"""The settings of etcd for any distance, compared with etcd's own limits and advice."""
+"""Test the settings of etcd for any distance between its members, against etcd's own limits and advice."""
 
 from __future__ import annotations
 
@@ -31,6 +31,7 @@ ROUND_TRIPS = [0.0, 0.3, 1.0, 20.0, 80.0, 99.0, 100.0, 101.0, 150.0, 240.0, 400.
 
 
 def make_settings(heartbeat: int = 100, election: int = 1000) -> dict[str, str]:
+    """Return the default settings of etcd with this heartbeat interval and election timeout, in milliseconds."""
     return {**DEFAULTS, HEARTBEAT: str(heartbeat), ELECTION: str(election)}
 
 
@@ -49,7 +50,7 @@ def test_automatic_settings_follow_the_distance() -> None:
         # Nothing changes again, also not if the next measurement is a little different.
         for next_round_trip in (round_trip, 0.8 * round_trip, 1.2 * round_trip):
             if next_round_trip != round_trip and new_heartbeat == heartbeat:
-                continue  # it may have been just good enough
+                continue  # the unchanged heartbeat may have been just good enough
             assert choose_settings(chosen, AUTOMATIC, next_round_trip) == chosen, (current, round_trip)
 
 
@@ -88,14 +89,17 @@ def test_settings_with_which_etcd_does_not_start(problem: str) -> None:
 
 
 def test_round_trip_to_the_farthest_member() -> None:
-    """A short disturbance does not count, and neither does a member that cannot be reached."""
+    """Check that the longest round trip ignores a short disturbance, and a member that cannot be reached."""
     assert get_round_trip({"a": [1.0, 1.1, 900.0], "b": [80.0, 81.0, 79.0, 500.0, 80.5], "c": []}) == 80.5
     assert get_round_trip({"a": []}) == get_round_trip({}) == 0
 
 
 @pytest.mark.parametrize("volume", ["1.5Gi", "2G", "2Gi", "2.5Gi", "4Gi", "5Gi", "1Ti"])
 def test_database_is_full_before_its_volume(volume: str) -> None:
-    """With six files of the log, the public addon's programs and a second copy of the database, on ext4."""
+    """Check that an etcd reaches its quota before its volume is full.
+
+    The volume has ext4, and also holds six WAL files, the public addon's programs and a second copy of the database.
+    """
     units = {"Mi": 2**20, "G": 10**9, "Gi": 2**30, "Ti": 2**40}
     number, unit = volume.rstrip("GMTi"), volume.lstrip("0123456789.")
     quota = choose_quota(volume) or 2 * 2**30

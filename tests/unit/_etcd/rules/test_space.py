@@ -1,4 +1,4 @@
-"""How much of its quota an etcd uses, from its metrics."""
+"""Test how the share of its quota that an etcd uses is derived from its metrics."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def test_sizes() -> None:
 
 
 def test_room_for_a_copy() -> None:
-    """And for one more file of the log."""
+    """Check that a defragmentation needs room for a copy of the database and for one more WAL file."""
     assert has_room_to_defragment(164 * 2**20, 100 * 2**20)
     assert not has_room_to_defragment(164 * 2**20 - 1, 100 * 2**20)
 

@@ -1,4 +1,4 @@
-"""Which versions of etcd can follow each other, compared with etcd's own rules."""
+"""Test which versions of etcd can follow each other, against etcd's own rules."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Evaluation of numbered test writes: outcomes, gaps, missing values and the summary. Tables, and a model."""
+"""Test the evaluation of numbered test writes: outcomes, gaps, missing values and the summary.
+
+The tests use tables of cases, and compare random histories with a model.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,10 @@ REASONS = {A: "", R: "no", U: "no response"}
 
 
 def make_attempts(*entries: tuple[int, float, float, str]) -> list[Attempt]:
-    """Attempts from number, began, ended and outcome, through three endpoints in turn."""
+    """Return attempts that go through three endpoints in turn.
+
+    Each entry has the number that was written, the start and end of the attempt in seconds, and its outcome.
+    """
     return [
         Attempt(number, f"e{position % 3}", began, ended, outcome, REASONS[outcome])
         for position, (number, began, ended, outcome) in enumerate(entries)
@@ -36,7 +42,7 @@ def make_attempts(*entries: tuple[int, float, float, str]) -> list[Attempt]:
 
 
 def make_steady_entries(count: int, first: int = 0) -> list[tuple[int, float, float, str]]:
-    """Entries for ``count`` numbers, one per second, each acknowledged after 0.5 s."""
+    """Return entries for ``make_attempts`` with ``count`` numbers, one per second, each acknowledged after 0.5 s."""
     return [(number, number, number + 0.5, A) for number in range(first, first + count)]
 
 
@@ -130,7 +136,10 @@ FAILED = make_attempts((0, 0, 1, A), (1, 1, 2, R), (2, 2, 3, U), (3, 3, 4, U), (
 
 
 def make_stored(*numbers: int, **others: StoredValue) -> dict[int, StoredValue]:
-    """Stored values: ``numbers`` as they were written, and for example ``n1`` as the value of number 1."""
+    """Return the values that an etcd has, by number.
+
+    ``numbers`` have the values that were written. An argument such as ``n1`` gives another value to number 1.
+    """
     stored = {number: StoredValue(make_value(number)) for number in numbers}
     return stored | {int(name.removeprefix("n")): entry for name, entry in others.items()}
 
@@ -241,6 +250,7 @@ def test_last_reason_of_an_endpoint() -> None:
 
 
 def make_random_history(rng: random.Random) -> tuple[list[Attempt], float, dict[int, StoredValue]]:
+    """Return up to eight random attempts, the time at which their run ended, and random stored values."""
     now, number, attempts = float(rng.randrange(5)), 0, []
     for _ in range(rng.randrange(1, 9)):
         began = now + rng.randrange(3)
@@ -257,6 +267,7 @@ def make_random_history(rng: random.Random) -> tuple[list[Attempt], float, dict[
 
 
 def find_gaps(attempts: Sequence[Attempt], ended: float) -> Gaps:
+    """Return the gaps between acknowledged writes as the model finds them, by trying all pairs of moments."""
     acknowledged = {attempt.ended for attempt in attempts if attempt.outcome == A}
     last_failed = attempts[-1].outcome != A
     finish = ended if last_failed else max(acknowledged)
@@ -284,7 +295,10 @@ def find_gaps(attempts: Sequence[Attempt], ended: float) -> Gaps:
 
 
 def evaluate_number(number: int, attempts: Sequence[Attempt], stored: dict[int, StoredValue]) -> tuple[str, set[str]]:
-    """The outcome of a number, and its differences from the stored value."""
+    """Return the outcome of a number in the model, and what is wrong with its stored value.
+
+    The second part is a set of the words ``lost``, ``altered``, ``rewritten`` and ``unexpected``.
+    """
     outcomes = {attempt.outcome for attempt in attempts if attempt.number == number}
     outcome = R if outcomes == {R} else U if A not in outcomes else A
     entry = stored.get(number)

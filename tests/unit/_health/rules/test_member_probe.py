@@ -1,4 +1,4 @@
-"""Parsing and merging the output of the script that runs in members' Pods."""
+"""Test how the output of the script that runs in the members' Pods is parsed and merged."""
 
 from __future__ import annotations
 
@@ -24,6 +24,7 @@ MEMBERS = [
 
 
 def make_list_line(view: str, *members: Any) -> str:
+    """Return the line of the script's output that begins with the word ``view`` and has this member list."""
     return f"{view} X-Etcd-Cluster-Id: 11 {json.dumps(members)}"
 
 
@@ -125,6 +126,7 @@ def test_unstarted_member_counts_as_a_voter() -> None:
 
 
 def make_view(*voters: str, reads: bool = True, by_quorum: bool = False, cluster_id: str = "1") -> MemberView:
+    """Return what a member reports of an etcd with these voters, and with ``one-etcd-2`` as a learner."""
     listed = {name: {"id": name[-1], "peer_url": f"http://{name}:2380"} for name in (*voters, "one-etcd-2")}
     return {
         **EMPTY_VIEW,
@@ -162,7 +164,7 @@ def test_merge_member_views() -> None:
 
 
 def test_member_of_another_etcd_is_not_healthy() -> None:
-    """A member of a deleted database has the same name as a current one."""
+    """Check that a member of a deleted database is not taken for the current member of the same name."""
     views = {
         "one-etcd-0": make_view("one-etcd-0", "one-etcd-1", by_quorum=True),
         "one-etcd-1": make_view("one-etcd-1", cluster_id="2"),
@@ -172,7 +174,10 @@ def test_member_of_another_etcd_is_not_healthy() -> None:
 
 @pytest.mark.parametrize("first", ["one-etcd-0", "one-etcd-1"])
 def test_two_etcds_with_a_quorum(first: str) -> None:
-    """One was restored from the remaining member, and then the other members returned, with the old quorum."""
+    """Check that no member counts as healthy if two different etcds have a quorum.
+
+    One etcd was restored from the remaining member, and then the other members returned with the old quorum.
+    """
     restored = {"one-etcd-0": make_view("one-etcd-0", by_quorum=True, cluster_id="2")}
     old = {
         name: make_view("one-etcd-0", "one-etcd-1", "one-etcd-3", by_quorum=True)

@@ -1,4 +1,4 @@
-"""The first line of status, its table, and when it ends with an error."""
+"""Test the first line of ``status``, its table, and when it ends with an error."""
 
 from __future__ import annotations
 
@@ -52,6 +52,10 @@ CASES: dict[str, tuple[list[Any], list[str], str, bool]] = {
 
 
 def make(changes: Sequence[Any], marked: Sequence[str] = ()) -> tuple[DatabaseStatus, dict[str, Any]]:
+    """Return the status of an etcd with three members, and the state of each context.
+
+    ``changes`` has for each member the fields that differ from a healthy member, or None if its cluster is dead.
+    """
     operator = {
         "operator_ready": True,
         "operator_contexts": CONTEXTS,
@@ -75,10 +79,12 @@ def make(changes: Sequence[Any], marked: Sequence[str] = ()) -> tuple[DatabaseSt
 
 
 def summarize(statuses: list[DatabaseStatus], states: dict[str, Any]) -> list[str]:
+    """Return the first lines of ``status``: the actions to take, and then the summary of the databases."""
     return list_actions(statuses, states) + overview.summarize_databases(overview.list_databases(statuses, {}, {}, 0))
 
 
 def format_status(statuses: list[DatabaseStatus], states: dict[str, Any]) -> list[str]:
+    """Return the lines of the table that ``status`` prints for these databases and contexts."""
     return overview.format_status(
         overview.list_clusters(states, statuses), overview.list_databases(statuses, {}, {}, 0)
     )
@@ -94,7 +100,10 @@ def test_first_line(case: str) -> None:
 
 
 def test_timeouts_are_no_facts() -> None:
-    """Of all combinations, only those without a member that works, and with a possible quorum, are unknown."""
+    """Check that a timeout leads to the verdict ``unknown``, and never to the advice to repair the slow member.
+
+    Of all combinations, only those without a member that works, and with a possible quorum, are unknown.
+    """
     for changes in product([{}, ALONE, CRASH, SLOW, DEAD], repeat=3):
         status, states = make(changes)
         may_work = changes.count(SLOW) + changes.count(DEAD)
@@ -110,7 +119,10 @@ def test_timeouts_are_no_facts() -> None:
 
 
 def test_only_a_marked_cluster_can_write() -> None:
-    """Its member may belong to an earlier database."""
+    """Check that a database counts as unable to write if only its member in a marked cluster has a quorum.
+
+    That member may belong to an earlier database.
+    """
     status, states = make([ALONE, {}, ALONE], ["k8s-2"])
     assert find_failures([status], states) == ["etcd/e cannot write"]
 
@@ -158,7 +170,10 @@ def test_member_that_has_started_alone_on_a_full_volume(number: int) -> None:
 
 
 def test_unknown_stays_unknown() -> None:
-    """The first member leads. Nothing says whether the others reach each other, or what the dead cluster has."""
+    """Check that the overview shows None for connections and members about which nothing is known.
+
+    The first member leads. Nothing says whether the others reach each other, or what the dead cluster has.
+    """
     status, states = make([{}, {}, DEAD])
     assert [each["works"] for each in overview.list_links(states, [status])] == [True, None, None]
     (member,) = overview.list_clusters(states, [status])[-1]["members"]

@@ -1,4 +1,4 @@
-"""Verdicts on contexts and the state of a quorum: tables, and all small cases against models."""
+"""Test the verdicts on contexts and the state of a quorum, with tables and against models of all small cases."""
 
 from __future__ import annotations
 
@@ -39,8 +39,12 @@ Y, N, U = True, False, None
 
 
 def make_sample(at: float = 0.0, host_reaches: bool | None = Y, isolated: str = "", **answers: Any) -> Sample:
-    """``answers``: vantage → whether the API server and the members of k8s-2 respond to it. ``host_reaches``: whether
-    the other clusters respond to this host. They respond to all other vantages, except to ``isolated``."""
+    """Return a sample of what each vantage reaches, taken at the second ``at``.
+
+    ``answers`` maps a vantage to whether the API server and the members of k8s-2 respond to it, where None means not
+    checked. ``host_reaches`` says whether the other clusters respond to the Ansible host. They respond to all other
+    vantages, except to ``isolated``.
+    """
     views: dict[str, dict[str, Reachability]] = {
         vantage.replace("_", "-"): {B: {"api": api, "data": data}} for vantage, (api, data) in answers.items()
     }
@@ -53,7 +57,7 @@ def make_sample(at: float = 0.0, host_reaches: bool | None = Y, isolated: str = 
 
 
 def make_samples(count: int = 5, step: float = 15.0, **answers: Any) -> list[Sample]:
-    """Equal samples, ``step`` seconds apart."""
+    """Return ``count`` equal samples that are ``step`` seconds apart."""
     return [make_sample(number * step, **answers) for number in range(count)]
 
 
@@ -116,6 +120,7 @@ CASES: dict[str, tuple[list[Sample], str]] = {
 
 
 def get_verdict(samples: list[Sample], has_members: bool = True) -> str:
+    """Return the verdict on k8s-2 that these samples give."""
     return determine_verdict(B, samples, ALL, control=ALL[0], has_members=has_members).verdict
 
 
@@ -144,7 +149,10 @@ def test_isolated_host(count: int, reached: int, isolated: bool) -> None:
 
 
 def test_vantage_without_a_route_to_api_servers() -> None:
-    """Pods may have no route to the API servers. Their view of the APIs is ignored, but not that of the members."""
+    """Check that a vantage that reaches no API server does not make a cluster look dead.
+
+    Pods may have no route to the API servers. Their view of the API servers is ignored, but not that of the members.
+    """
     view: dict[str, Reachability] = {context: {"api": N, "data": Y} for context in (B, C)}
     views = {vantage: views for vantage, views in make_sample(**ALL_UP)["views"].items() if vantage != "control"}
     samples: list[Sample] = [{"at": 15.0 * number, "views": {**views, A: view}} for number in range(5)]
@@ -152,7 +160,10 @@ def test_vantage_without_a_route_to_api_servers() -> None:
 
 
 def test_verdicts_against_a_model() -> None:
-    """All combinations of answers to four vantages, for a whole window. DEAD requires that nothing responds."""
+    """Check the verdicts for all combinations of answers to four vantages that last for a whole window.
+
+    The verdict ``DEAD`` requires that nothing responds.
+    """
     covered: set[str] = set()
     for answers in itertools.product((Y, N, U), repeat=6):
         host, control, one, one_data, three, three_data = answers
@@ -179,7 +190,10 @@ def test_verdicts_against_a_model() -> None:
 
 
 def make_partitions(total: int, parts: int, largest: int | None = None) -> Iterator[tuple[int, ...]]:
-    """All ways to spread members over domains, the largest domain first."""
+    """Yield all ways to spread ``total`` members over ``parts`` failure domains, with the largest domain first.
+
+    A domain may be empty, and has at most ``largest`` members.
+    """
     largest = total if largest is None else largest
     if parts == 0:
         if total == 0:
@@ -191,6 +205,10 @@ def make_partitions(total: int, parts: int, largest: int | None = None) -> Itera
 
 
 def make_members(spread: tuple[int, ...], healthy: tuple[int, ...], learners: int = 0) -> list[Member]:
+    """Return the members of an etcd, with ``learners`` healthy learners in the first failure domain.
+
+    ``spread`` has the number of voters in each failure domain, and ``healthy`` how many of them are healthy.
+    """
     voters: list[Member] = [
         {"name": f"m{domain}-{number}", "domain": f"d{domain}", "voter": True, "healthy": number < healthy[domain]}
         for domain, count in enumerate(spread)
@@ -202,12 +220,15 @@ def make_members(spread: tuple[int, ...], healthy: tuple[int, ...], learners: in
 
 
 def has_quorum(healthy: int, voters: int) -> bool:
-    """The model of a majority."""
+    """Return whether the healthy members are more than half of the voters."""
     return 2 * healthy > voters
 
 
 def test_quorum_against_a_model() -> None:
-    """Up to 9 voters, 2 learners and 5 domains, with all numbers of healthy members, and up to two lost domains."""
+    """Check the state of the quorum against a model, for up to 9 voters, 2 learners and 5 failure domains.
+
+    The cases have all numbers of healthy members, and up to two lost domains.
+    """
     cases = 0
     for voters, learners in itertools.product(range(1, 10), range(3)):
         for spread in make_partitions(voters, 5):
@@ -221,6 +242,10 @@ def test_quorum_against_a_model() -> None:
 
 
 def check_quorum(spread: tuple[int, ...], healthy: tuple[int, ...], learners: int, lost: tuple[int, ...]) -> None:
+    """Assert that ``calculate_quorum`` agrees with the model if the failure domains in ``lost`` have failed.
+
+    The other arguments are those of ``make_members``.
+    """
     voters = sum(spread)
     state = calculate_quorum(make_members(spread, healthy, learners), {f"d{domain}" for domain in lost})
     remaining = [count for domain, count in enumerate(healthy) if domain not in lost]
@@ -235,7 +260,11 @@ def check_quorum(spread: tuple[int, ...], healthy: tuple[int, ...], learners: in
 
 
 def test_loss_of_a_declared_failure_domain() -> None:
-    """Up to 7 voters in up to 4 contexts, which are in any failure domains, without the smallest."""
+    """Check that the message only says that one more cluster may fail if its whole failure domain may.
+
+    The cases have up to 7 voters in up to 4 contexts, which are in any failure domains. The smallest context is already
+    lost.
+    """
     promises = set()
     for voters in range(1, 8):
         for spread, numbers in itertools.product(make_partitions(voters, 4), itertools.product(range(4), repeat=4)):

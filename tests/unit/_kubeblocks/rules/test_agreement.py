@@ -1,4 +1,4 @@
-"""When something that data planes return is written to other clusters: all small cases."""
+"""Test for all small cases when something that data planes return may be written to other clusters."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ CONTEXTS = ("k8s-1", "k8s-2", "k8s-3", "k8s-4")
 
 @pytest.mark.parametrize("expected", [1, 2, 3, 4])
 def test_one_data_plane_never_decides(expected: int) -> None:
-    """``a`` is right. Whatever one hostile data plane has, only ``a`` can be chosen."""
+    """Check that a version is only chosen if at least two data planes, and a majority of all, have it.
+
+    The version ``a`` is right. Whatever one hostile data plane has, only ``a`` can be chosen.
+    """
     for contents in product("ab ", repeat=expected):
         own = {context: content for context, content in zip(CONTEXTS, contents, strict=False) if content != " "}
         versions = list_versions(own)

@@ -1,4 +1,4 @@
-"""The identity of clusters and their failure domains."""
+"""Test the checks of the identities of clusters, and how their failure domains are found."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ PLANES = {"control": "control", A: "data", B: "data", C: "data"}
 
 
 def make_facts(**uids: str) -> dict[str, dict[str, str]]:
-    """``uids``: context → UID of its cluster."""
+    """Return the facts of contexts whose clusters have these UIDs, where ``k8s_1`` stands for ``k8s-1``."""
     return {name.replace("_", "-"): {"context": name.replace("_", "-"), "uid": uid} for name, uid in uids.items()}
 
 
@@ -188,6 +188,7 @@ def test_all_duplicates_of_four_contexts() -> None:
 
 
 def make_domain_facts(**changed: list[str]) -> dict[str, Any]:
+    """Return a cluster's facts about its machines, zones and storage, which are empty except for ``changed``."""
     return {"boot_ids": [], "machine_ids": [], "zones": [], "backends": [], **changed}
 
 
@@ -203,6 +204,7 @@ def test_ties() -> None:
 
 
 def make_entry(uid: str, **changed: str) -> dict[str, str]:
+    """Return the identity of a cluster as the record of contexts has it, with this UID and these changes."""
     return {"uid": uid, "server": "https://a", "ca_hash": "a", **changed}
 
 
@@ -260,8 +262,11 @@ def test_address_doubts(name: str) -> None:
 
 
 def test_unreachable_cluster_is_never_taken_for_another() -> None:
-    """Three recorded clusters, each with a CA of its own or one of the company. The context of the first leads to any
-    of them, by the recorded address or by another one."""
+    """Check that an unreachable context is only trusted if its address or its CA identifies the recorded cluster.
+
+    Each of three recorded clusters has a CA of its own or that of the company. The context of the first cluster leads
+    to any of them, by the recorded address or by another one.
+    """
     for companies, target, is_recorded in itertools.product(
         itertools.product((True, False), repeat=3), range(3), (True, False)
     ):
@@ -315,7 +320,10 @@ def test_failure_domains(name: str) -> None:
 
 
 def test_domains_of_all_ties_between_four_contexts() -> None:
-    """Compared with an independent implementation: two contexts have the same domain if ties connect them."""
+    """Check that two contexts have the same failure domain exactly if a chain of ties connects them.
+
+    The result is compared with an independent implementation.
+    """
     names = ["a", "b", "c", "d"]
     pairs = list(itertools.combinations(names, 2))
     for chosen in itertools.product([False, True], repeat=len(pairs)):

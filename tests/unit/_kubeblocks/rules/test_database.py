@@ -1,4 +1,4 @@
-"""Services that exist only in the context of their member, and to which Pod a volume belongs."""
+"""Test which Services exist only in the context of their member, and to which Pod a volume belongs."""
 
 from __future__ import annotations
 

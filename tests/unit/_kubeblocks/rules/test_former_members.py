@@ -1,4 +1,4 @@
-"""Clusters that were deleted while a context was marked."""
+"""Test how Clusters that were deleted while a context was marked are recognised, and what follows from them."""
 
 from __future__ import annotations
 
@@ -18,11 +18,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 
 
 def make_record(uid: str | None, *keys: str) -> dict[str, Any]:
-    """The record of a marked context. ``uid``: of the Cluster of each database."""
+    """Return a context's entry in the record of marks, with these databases, whose Clusters all have this UID."""
     return {"databases": {key: {"cluster": {"uid": uid}} for key in keys}}
 
 
 def make_cluster(uid: str) -> dict[str, Any]:
+    """Return a Cluster that has only this UID."""
     return {"metadata": {"uid": uid}}
 
 
@@ -76,7 +77,10 @@ def test_pods_of_former_clusters() -> None:
 
 
 def test_token_is_not_replaced_by_a_start_script() -> None:
-    """The start script of the public addon replaces the settings that it knows."""
+    """Check that the key ``initial-cluster-token`` is quoted in etcd's configuration, so that its value stays.
+
+    The start script of the public addon replaces the settings that it knows.
+    """
     text = make_config_map("db", "one", "one-1234", has_tls=False)["data"]["etcd.conf"]
     replaced = ("name", "initial-cluster-token", "initial-cluster", "listen-peer-urls", "listen-client-urls")
     lines = [line for line in text.splitlines() if not line.startswith(tuple(f"{name}:" for name in replaced))]

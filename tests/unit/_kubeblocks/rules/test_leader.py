@@ -1,4 +1,4 @@
-"""Which member leads next: single cases with their messages, and all small cases against a model."""
+"""Test which member leads next, in single cases with their messages, and in all small cases against a model."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 def make_candidate(
     number: int, *, leads: bool = False, votes: bool = True, ready: bool = True, problem: str = ""
 ) -> Candidate:
+    """Return the member ``etcd-<number>`` as a candidate for the leader, by default a healthy follower."""
     return Candidate(f"etcd-{number}", f"k8s-{number + 1}", str(number + 1), leads, votes, ready, problem)
 
 
@@ -95,8 +96,10 @@ def test_choice(name: str) -> None:
 
 
 def test_all_small_cases() -> None:
-    """A new leader always votes, is ready, responds, and is in no context to avoid. If such a member exists and the
-    leader has to move, one is found."""
+    """Check that a new leader always votes, is ready, responds, and is in no context to avoid.
+
+    If such a member exists and the leader has to move, one is found.
+    """
     kinds = list(itertools.product((True, False), repeat=3))  # votes, ready, responds
     moved = 0
     for size in (1, 2, 3):

@@ -1,4 +1,4 @@
-"""Where links lead, and what status says of them."""
+"""Test where links lead, and what ``status`` says about them."""
 
 from __future__ import annotations
 
@@ -20,10 +20,12 @@ LINK = Link(Database("ns", "db", "postgresql"), "db-postgresql-0", "a", {"port":
 
 
 def index(*bodies: dict[str, Any]) -> dict[Key, dict[str, Any]]:
+    """Return these objects in a dictionary by their keys, as the rules for links expect them."""
     return {get_key(body): body for body in bodies}
 
 
 def make_balancer(*ingress: dict[str, str]) -> dict[Key, dict[str, Any]]:
+    """Return the objects of a member's own cluster: only its load balancer, which has these addresses."""
     return index(make_local_link(LINK) | {"status": {"loadBalancer": {"ingress": list(ingress)}}})
 
 

@@ -1,4 +1,4 @@
-"""Differences between the record of marks and the operator, and stand-in Services for unavailable members."""
+"""Test the differences between the record of marks and the operator, and the rules for stand-in Services."""
 
 from __future__ import annotations
 
@@ -93,6 +93,7 @@ def test_active_marks() -> None:
 
 
 def make_deployment(*disabled: str) -> dict[str, Any]:
+    """Return a Deployment of the operator in which these contexts are disabled."""
     arguments = [f"--multi-cluster-contexts-disabled={','.join(disabled)}"]
     container = {"name": "manager", "args": arguments}
     return {"metadata": {"name": "kubeblocks"}, "spec": {"template": {"spec": {"containers": [container]}}}}
@@ -211,6 +212,7 @@ def test_superfluous_stand_ins() -> None:
 
 
 def make_cluster(**changed: Any) -> dict[str, Any]:
+    """Return a Cluster whose component ``etcd`` has a load balancer for each member, with these changes of it."""
     service = {
         "name": "peer",
         "podService": True,

@@ -1,4 +1,4 @@
-"""Objects that a new cluster needs, and that the operator created only in the others."""
+"""Test which objects are copied to a new cluster because the operator created them only in the other clusters."""
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ CONTEXTS = ("k8s-1", "k8s-2", "k8s-3")
 
 
 def make(kind: str, name: str, context: str, spec: dict[str, Any] | None = None, **annotations: str) -> dict[str, Any]:
+    """Return an object that the operator has created in a context, with ``spec`` or else with some data."""
     metadata = {
         "namespace": "db",
         "name": name,
@@ -37,6 +38,10 @@ def make(kind: str, name: str, context: str, spec: dict[str, Any] | None = None,
 
 
 def plan(objects: Objects, *accept: str, clusters: int = 3, has_unique_services: bool = False) -> Any:
+    """Return the objects to copy, each with its target context, and the messages about those that are not copied.
+
+    ``objects`` has the objects of each context, and ``accept`` the accepted risks.
+    """
     copies, doubts = plan_copies(objects, [OWNER], clusters, accept, has_unique_services=has_unique_services)
     return copies, [*doubts.values()]
 
@@ -48,7 +53,10 @@ def test_complete_clusters_get_nothing() -> None:
 
 @pytest.mark.parametrize("has_unique_services", [False, True])
 def test_services_of_members(has_unique_services: bool) -> None:
-    """Members with load balancers have a Service only in their own context."""
+    """Check that the Service of a member is copied to a new cluster, unless the members have load balancers.
+
+    Members with load balancers have a Service only in their own context.
+    """
     service = make("Service", "one-etcd-0", "", {"selector": {POD_NAME_LABEL: "one-etcd-0"}})
     objects = [service, make("ConfigMap", "env", "")]
     copies, doubts = plan({"k8s-1": objects, "k8s-2": objects, "k8s-3": []}, has_unique_services=has_unique_services)
@@ -58,7 +66,10 @@ def test_services_of_members(has_unique_services: bool) -> None:
 
 
 def test_new_cluster_gets_what_the_others_have() -> None:
-    """Addresses, and what other controllers have added in one cluster, are left out."""
+    """Check that a new cluster gets the objects that it lacks and the other clusters have.
+
+    Addresses, and what other controllers have added in one cluster, are left out.
+    """
     headless = {"clusterIP": "None", "clusterIPs": ["None"], "ports": [{"port": 1}]}
 
     def make_objects(context: str, number: int) -> list[dict[str, Any]]:
@@ -99,7 +110,11 @@ def test_new_cluster_gets_what_the_others_have() -> None:
 
 
 def test_object_of_one_cluster_is_not_copied() -> None:
-    """Somebody has copied a Service to debug, and changed its type. Or the others were lost, and it is right."""
+    """Check that an object that only one cluster has is not copied until exactly that content is accepted.
+
+    Somebody may have copied a Service to debug, and changed its type. Or the objects in the other clusters were lost,
+    and this one is right.
+    """
     objects = {context: [make("ConfigMap", "env", context)] for context in CONTEXTS}
     objects["k8s-1"].append(make("Service", "debug", "k8s-1", {"type": "LoadBalancer", "ports": []}))
     copies, (doubt,) = plan(objects)

@@ -1,4 +1,4 @@
-"""Marks in the operator's Deployments, and the progress of its rollout."""
+"""Test the marks in the operator's Deployments, and the progress of the operator's rollout."""
 
 from __future__ import annotations
 
@@ -35,6 +35,7 @@ KubeObjects = list[dict[str, Any]]
 
 
 def make_deployment(name: str, *marked: str, **changed: Any) -> dict[str, Any]:
+    """Return a ready Deployment of the operator with these contexts marked, and these changes of its container."""
     args = ["--leader-elect", CONTEXTS, *([DISABLED_FLAG + ",".join(marked)] if marked else []), "--user-agent=x"]
     container = {"name": "manager", "image": "kubeblocks:1.0.2", "args": args, **changed}
     return {
@@ -47,10 +48,12 @@ def make_deployment(name: str, *marked: str, **changed: Any) -> dict[str, Any]:
 
 
 def make_config_map(value: str = "one") -> dict[str, Any]:
+    """Return a ConfigMap of the operator's Helm release with this value."""
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "config"}, "data": {"key": value}}
 
 
 def make_release(*marked: str) -> KubeObjects:
+    """Return the objects of the operator's Helm release: two Deployments with these marks, and a ConfigMap."""
     return [*(make_deployment(name, *marked) for name in DEPLOYMENTS), make_config_map()]
 
 
@@ -196,11 +199,13 @@ def test_unpack_chart(tmp_path: Path) -> None:
 
 
 def make_pod(name: str, *marked: str) -> dict[str, Any]:
+    """Return a Pod of the operator's Deployment ``name``, in which these contexts are marked."""
     body = make_deployment(name, *marked)["spec"]["template"]
     return {"metadata": {"name": f"{name}-5c6d-x7"}, "spec": body["spec"]}
 
 
 def make_pods_with_proxy() -> list[dict[str, Any]]:
+    """Return the operator's Pods with k8s-2 marked, each with a container that Istio has added."""
     pods = [make_pod(name, "k8s-2") for name in DEPLOYMENTS]
     for pod in pods:
         pod["spec"]["containers"].append({"name": "istio-proxy", "args": ["proxy", "sidecar"]})
@@ -208,6 +213,7 @@ def make_pods_with_proxy() -> list[dict[str, Any]]:
 
 
 def make_rollout(**changed: Any) -> dict[str, Any]:
+    """Return the state of a complete rollout of the mark for k8s-2, with these changes."""
     rollout = {
         "deployments": [make_deployment(name, "k8s-2") for name in DEPLOYMENTS],
         "pods": [make_pod(name, "k8s-2") for name in DEPLOYMENTS],
@@ -220,7 +226,7 @@ def make_rollout(**changed: Any) -> dict[str, Any]:
 
 
 def make_rolling_deployments(**status: int) -> KubeObjects:
-    """``status``: of the second Deployment."""
+    """Return the operator's two Deployments with k8s-2 marked, and these changes in the status of the second."""
     deployments = [make_deployment(name, "k8s-2") for name in DEPLOYMENTS]
     deployments[1]["status"] |= status
     return deployments

@@ -1,4 +1,4 @@
-"""What temporary Pods copy from the operator's Pods."""
+"""Test which settings temporary Pods take from the operator's Pods and from the user."""
 
 from __future__ import annotations
 
@@ -75,7 +75,10 @@ def test_other_cluster() -> None:
 
 
 def test_settings_of_the_user() -> None:
-    """The control plane may lack the nodes and the class of the databases."""
+    """Check that a temporary Pod only gets the user's node selector and PriorityClass in a data plane.
+
+    The control plane may lack the nodes and the PriorityClass of the databases.
+    """
     everywhere = {"imagePullSecrets": [{"name": "mine"}], "tolerations": [*TOLERATIONS, {"key": "own"}]}
     of_data_planes = {"nodeSelector": {"db": "true"}, "priorityClassName": "high"}
     assert adapt_pod_settings(SETTINGS, OWN, in_control_plane=True) == SETTINGS | everywhere

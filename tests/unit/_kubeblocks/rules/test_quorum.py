@@ -1,4 +1,4 @@
-"""A database with a coordinator, against a model: it writes while both have a majority."""
+"""Test the quorum of a database with a coordinator, against a model that writes while both have a majority."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ PLACEMENTS = [each for size in (1, 2, 3, 5) for each in combinations_with_replac
 
 
 def has_majority(placement: Sequence[str], lost: Collection[str]) -> bool:
+    """Return whether most members are outside the ``lost`` contexts, given the context of each member."""
     return 2 * sum(context not in lost for context in placement) > len(placement)
 
 

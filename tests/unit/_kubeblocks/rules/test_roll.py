@@ -1,4 +1,4 @@
-"""The next step of a roll, for all states of three members."""
+"""Test the next step of a roll, for all states of three members."""
 
 from __future__ import annotations
 
@@ -27,6 +27,10 @@ STATES = {
 
 
 def make_view(states: tuple[str, ...], reasons: tuple[str, ...]) -> RollView:
+    """Return what a roll sees of members in these ``STATES``, with the reason why each needs a new Pod, or "".
+
+    If there are fewer than three states, the remaining members are in marked clusters.
+    """
     members = [
         replace(STATES[state], pod=pod, reason=reason)
         for pod, state, reason in zip(PODS, states, reasons, strict=False)

@@ -1,4 +1,4 @@
-"""The order of the steps with certificates, against a model of programs that load their files at any time."""
+"""Test the order of the steps that change certificates, against a model of programs that load them at any time."""
 
 from __future__ import annotations
 
@@ -16,19 +16,22 @@ ALL_FACTS = [tls.Facts(*values) for values in product((False, True), repeat=len(
 
 
 class Files(NamedTuple):
+    """Describe one version of the TLS files: the CA that signed the certificate, and the CAs that are trusted."""
+
     signer: str
     trusted: frozenset[str]
 
 
 class World(NamedTuple):
-    """``running``: all versions of the files that a program may still use."""
+    """Describe a state of the model: the TLS files that were written, and those that programs may still use."""
 
     written: Files
-    running: frozenset[Files]
-    is_pending: bool = False
+    running: frozenset[Files]  # all versions of the files that a program may still use
+    is_pending: bool = False  # files were written, and the programs have not been made to load them yet
 
 
 def take_step(world: World, ca: str, *, is_outdated: bool, has_marked: bool) -> World:
+    """Return the state of the model after the next step that the rules choose on the way to the CA ``ca``."""
     signer, trusted = world.written
     facts = tls.Facts(
         signer == ca, ca in trusted, trusted != {ca}, True, is_outdated, False, world.is_pending, has_marked
@@ -45,7 +48,10 @@ def take_step(world: World, ca: str, *, is_outdated: bool, has_marked: bool) -> 
 
 
 def list_worlds() -> Iterator[World]:
-    """Runs are killed after any step, and people put any of three CAs into the Secret in between."""
+    """Yield every state that the model can reach.
+
+    Runs are killed after any step, and people put any of three CAs into the Secret in between.
+    """
     first = Files("a", frozenset("a"))
     waiting = [World(first, frozenset([first]))]
     seen = {*waiting}

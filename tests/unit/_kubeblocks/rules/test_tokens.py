@@ -1,4 +1,4 @@
-"""Findings about the operator's tokens."""
+"""Test the findings about the operator's tokens."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ EXPIRES = "token.expires"
 
 
 def check(left: float, lifetime: float, *marked: str) -> list[Finding]:
+    """Return the findings about a token for k8s-1 that has ``left`` of its ``lifetime`` seconds left."""
     return check_operator_tokens({A: {"left": left, "lifetime": lifetime}}, marked)
 
 

@@ -1,4 +1,4 @@
-"""What can be restored from an archive, and what expires."""
+"""Test what can be restored from an archive, what expires, and when and where a base backup is taken."""
 
 from __future__ import annotations
 
@@ -26,31 +26,45 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     Vote,
 )
 
-START = 20000 * DAY  # the segment with the number N ends N days later
+START = 20000 * DAY  # in seconds since the epoch. The WAL segment with the number N ends N days later
 
 
 def make_segment(number: int, timeline: int = 1, content: str = "a") -> dict[str, int]:
+    """Return the path of an uploaded WAL segment, mapped to the time at which it was stored.
+
+    That time is ``number`` days after ``START``. ``content`` is one hexadecimal digit from which the checksum is made,
+    so another digit gives a different copy of the same segment.
+    """
     name, written = f"{timeline:08X}{number // 256:08X}{number % 256:08X}", START + number * DAY
     return {make_copy_path(name, written, 64 * content, "db-0"): written}
 
 
 def make_base(number: int, timeline: int = 1) -> Base:
-    """It ends in the middle of this segment."""
+    """Return a base backup that ends within the WAL segment ``number``, half a day before that segment ends."""
     ended, end = START + number * DAY - DAY // 2, Position(timeline, number * SEGMENT_BYTES + 100)
     return Base(ended, ended - 60, "db-1", 18, number, end)
 
 
 def make_objects(bases: list[Base], *segments: dict[str, int]) -> dict[str, int]:
+    """Return the objects of an archive with these base backups and WAL files, as paths with their times.
+
+    Each base backup gives its tar file and its completion marker, both stored when the backup ended.
+    """
     objects = {path: each.ended for each in bases for path in (each.mark, each.tar)}
     return objects | {path: stored for each in segments for path, stored in each.items()}
 
 
 def make_history(timeline: int) -> dict[str, int]:
+    """Return the path of this timeline's uploaded history file, mapped to the time ``START``."""
     return {make_copy_path(f"{timeline:08X}.history", START, 64 * "f", "db-0"): START}
 
 
 def test_no_source_crosses_a_hole() -> None:
-    """All archives with five segments and up to two base backups."""
+    """Check that a time can be restored exactly if no WAL segment is missing between a base backup and it.
+
+    The test tries each subset of five segments, with each pair of base backups, and with a single base backup in the
+    first or the last segment.
+    """
     for present, numbers in product(product((False, True), repeat=5), [*combinations(range(5), 2), (0,), (4,)]):
         segments = [make_segment(number) for number in range(5) if present[number]]
         archive = Archive(make_objects([*map(make_base, numbers)], *segments), "")
@@ -71,7 +85,10 @@ def test_segments_go_on_after_number_255() -> None:
 
 
 def test_only_the_way_to_the_latest_timeline_counts() -> None:
-    """Timeline 1 ends in segment 2, but its primary has gone on alone, and has taken a backup."""
+    """Check that a restore ignores base backups and WAL that are not in the history of the latest timeline.
+
+    Timeline 1 ends in segment 2, but its primary has continued to write by itself, and has taken a base backup.
+    """
     ghosts = [make_segment(2), make_segment(2, content="b"), make_segment(3), make_segment(4)]
     segments = [make_segment(1), make_segment(2, 102), make_segment(3, 102), *ghosts]
     objects = make_objects([make_base(1), make_base(4)], *segments)
@@ -84,7 +101,11 @@ def test_only_the_way_to_the_latest_timeline_counts() -> None:
 
 @pytest.mark.parametrize(("timeline", "target", "is_earlier"), [(101, -1, True), (101, 0, False), (2, -1, False)])
 def test_members_that_were_given_up_have_the_time_before(timeline: int, target: int, is_earlier: bool) -> None:
-    """In an election, the WAL that is left behind has no acknowledged commit."""
+    """Check that a restore to a time before a member went on alone uses the WAL of the members given up.
+
+    That does not apply after an election, because the WAL that an election leaves behind has no acknowledged commit.
+    ``target`` is in seconds after the new timeline began.
+    """
     earlier = make_objects([make_base(1)], make_segment(1), make_segment(2))
     later = make_objects([make_base(3, timeline)], make_segment(2, timeline), make_history(timeline))
     history = "1\t0/2000500\tno recovery target\n"
@@ -109,7 +130,10 @@ def test_expiry_keeps_each_second_of_the_days(days: float) -> None:
 
 @pytest.mark.parametrize(("member_ahead", "store_ahead"), [(0, 0), (99, 0), (0, 99), (99, None)])
 def test_one_clock_that_is_ahead_deletes_nothing(member_ahead: int, store_ahead: int | None) -> None:
-    """The clocks are ahead by these days. With None, the store does not list the new backup yet."""
+    """Check that no backup expires early if only the member's clock or only the store's clock is ahead.
+
+    The parameters say by how many days each clock is ahead. None means that the store does not list the new backup yet.
+    """
     new = make_base(3)
     objects = make_objects([make_base(1), make_base(2)], *map(make_segment, range(1, 4)))
     if store_ahead is not None:

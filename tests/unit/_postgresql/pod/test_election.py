@@ -1,4 +1,7 @@
-"""The rules of the election. The story postgresql_elections searches more states."""
+"""Test the rules by which the guards elect a primary, with examples and with a search through a model.
+
+The story ``postgresql_elections`` searches more states of the model.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +61,10 @@ def test_history(position: tuple[int, int], expected: bool) -> None:
 
 
 def test_history_that_goes_back() -> None:
-    """PostgreSQL writes it if it is promoted before it has reached the timeline that it was about to follow."""
+    """Check that a position is not in a primary's history if a later timeline has ended before that position.
+
+    PostgreSQL writes such a history if it is promoted before it has reached the timeline that it was about to follow.
+    """
     primary = LEADER._replace(forks=(Position(1, 300), Position(3, 200)))
     assert [election.is_on_history(Position(1, lsn), primary) for lsn in (200, 201)] == [True, False]
 
@@ -86,7 +92,8 @@ def test_copied_volume_gets_no_vote() -> None:
 
 DEAF, ALSO_DEAF = (each._replace(unreachable=("m-0",)) for each in (REPLICA, OTHER))
 WINNER = LEADER._replace(role=PROMOTING, is_replaying=True)
-# This member, the others and the holder → seconds until it takes the leader key.
+# Each case has the state of a member, the states of the others that answer, the holder of the leader key, and the
+# seconds until the member takes the key. None means that it does not take the key.
 DELAYS: dict[str, tuple[State, list[State], str, float | None]] = {
     "all is well": (REPLICA, [LEADER, OTHER], "m-0", None),
     "neither hears it": (DEAF, [ALSO_DEAF], "m-0", 0),

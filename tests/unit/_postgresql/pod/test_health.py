@@ -1,4 +1,7 @@
-"""Whether a primary makes progress, and what its replicas and the proxies make of that."""
+"""Test how a guard measures the progress of a primary, and what replicas and proxies conclude from it.
+
+The tests also cover when a guard restarts Patroni, and which WAL files a replica needs.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 LEADER = State("m-0", Vote(4, "m-0"), PRIMARY, Position(4, 900), progress=Progress(is_confirmed=True), oldest_lsn=500)
 REPLICA = State("m-1", Vote(4, "m-0"), STANDBY, Position(4, 900))
 STALLED = LEADER._replace(progress=Progress(stalled=11))
-# The LSN on its disk, the confirmed one, and whether a process writes, by the second → the progress after 20 s.
+# Each case has a function of the second, and the progress that is expected after 20 seconds. The function returns the
+# LSN on the primary's disk, the LSN that a replica has confirmed, and whether a process is writing WAL.
 HISTORIES: dict[str, tuple[Callable[[int], tuple[int, int, bool]], Progress]] = {
     "idle": (lambda _second: (100, 100, False), Progress(0, 0, True)),
     "busy": (lambda second: (100 + second, 100 + second, True), Progress(0, 0, True)),
@@ -88,7 +92,8 @@ def test_probe_of_an_idle_volume_hangs() -> None:
 
 
 CALM = Contact(LEADER, unheard=0, quiet=2.5, idle=100, blocked=0)
-# What differs → whether the primary is given up, and whether this replica has one.
+# Each case has the fields that differ from CALM, whether the replica gives its primary up, and whether the replica
+# counts as having a primary.
 CONTACTS: dict[str, tuple[dict[str, Any], bool, bool]] = {
     "all is well": ({}, False, True),
     "nothing is heard": ({"said": None, "unheard": 3.25, "quiet": 3.1}, True, False),
@@ -126,7 +131,11 @@ def test_routes() -> None:
 
 
 def count_checks(patience: Patience, others: list[State]) -> tuple[int, Patience]:
-    """Count the checks that a Patroni which never starts its server fails until the guard acts."""
+    """Count the checks until a guard restarts a Patroni that never starts its server.
+
+    Returns the count, and the patience after the last check. ``others`` are the states of the other members. Fails the
+    test if the guard has not acted after 99 checks.
+    """
     for count in range(1, 100):
         patience = patience.count_check(others, is_serving=False, is_kept_stopped=True)
         if patience.is_over:
@@ -189,7 +198,11 @@ def test_replicas_that_are_too_far_behind_take_turns(role: str) -> None:
     ],
 )
 def test_oldest_position_from_which_a_replica_can_stream(files: list[tuple[int, int]], oldest: int) -> None:
-    """Timeline 2 has begun within segment 5, and has just reached segment 7. A file is a timeline and a segment."""
+    """Check that the oldest position for streaming is where the unbroken sequence of WAL files begins.
+
+    Timeline 2 has begun within segment 5, and has just reached segment 7. Each file is given as its timeline and the
+    number of its segment.
+    """
     names = [f"{timeline:08X}{segment:016X}" for timeline, segment in files]
     forks = [Position(1, 5 * SEGMENT_BYTES + 40)]
     assert find_oldest_lsn(names, Position(2, 7 * SEGMENT_BYTES), forks) == oldest * SEGMENT_BYTES
@@ -213,7 +226,10 @@ def test_end_of_a_record(start: int, length: int, is_switch: bool, end: int) -> 
 
 @pytest.mark.parametrize(("segment", "timeline"), [(1, 1), (2, 3), (3, 3), (4, 6), (5, 6)])
 def test_replicas_need_the_file_of_the_last_timeline_in_a_segment(segment: int, timeline: int) -> None:
-    """The timelines 1 and 2 end inside of segment 2, and timeline 3 ends exactly where segment 4 begins."""
+    """Check that only the file of the latest timeline that reaches into a WAL segment is replayed.
+
+    The timelines 1 and 2 end inside of segment 2, and timeline 3 ends exactly where segment 4 begins.
+    """
     forks = [Position(1, 0x2000100), Position(2, 0x2000200), Position(3, 0x4000000)]
     assert [each for each in range(1, 8) if is_replayed(f"{each:08X}{segment:016X}", 6, forks)] == [timeline]
 
@@ -222,7 +238,7 @@ def test_replicas_need_the_file_of_the_last_timeline_in_a_segment(segment: int, 
     ("state", "expected"),
     [
         (LEADER, True),
-        (LEADER._replace(progress=Progress(waiting=600)), True),  # it may be waiting for this very member
+        (LEADER._replace(progress=Progress(waiting=600)), True),  # it may be waiting for the member to be rewound
         (STALLED, False),
         (LEADER._replace(vote=Vote(5, "m-1")), False),
         (REPLICA, False),

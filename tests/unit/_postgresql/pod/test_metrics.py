@@ -1,4 +1,4 @@
-"""What a guard tells Prometheus."""
+"""Test the metrics that a guard gives to Prometheus."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The turns of members that are evicted, in all orders in which their questions and answers can happen."""
+"""Test that evicted members take turns to stop, in all orders in which they can ask and answer each other."""
 
 from __future__ import annotations
 
@@ -27,28 +27,39 @@ Rule = Callable[[State, Sequence[State]], Step]
 
 
 def make_state(name: str, primary: str = "db-0", **fields: Any) -> State:
+    """Return the state of a serving member that has voted for ``primary`` and has all its WAL.
+
+    The member is a standby unless it is that primary. The keywords replace fields of the state.
+    """
     role = PRIMARY if name == primary else STANDBY
     return State(name, Vote(1, primary), role, Position(1, LSN), is_serving=True)._replace(**fields)
 
 
 class Hook(NamedTuple):
-    """The hook of one member. It reads its own state and those of the others one after the other, and then acts."""
+    """Describe how far the hook that runs before an evicted member stops has got.
 
-    is_leaving: bool = False
-    is_gone: bool = False
-    is_done: bool = False  # its new Pod serves
-    answers: tuple[State | None, ...] = ()
+    The hook reads the state of its own member and then those of the two others, one at a time, and then acts.
+    """
+
+    is_leaving: bool = False  # the member has announced that it will stop
+    is_gone: bool = False  # the member has stopped, and has no new Pod yet
+    is_done: bool = False  # the member's new Pod serves
+    answers: tuple[State | None, ...] = ()  # the states read for the next step. None is from a member that was gone
 
 
 class World(NamedTuple):
+    """Describe one state of the model: which member is the primary, and the hook of each member in ``NAMES``."""
+
     primary: str
     hooks: tuple[Hook, ...]
 
     def ask(self, name: str) -> State | None:
+        """Return the state that the guard of this member would report now, or None if the member has stopped."""
         hook = self.hooks[NAMES.index(name)]
         return None if hook.is_gone else make_state(name, self.primary, is_leaving=hook.is_leaving)
 
     def change(self, name: str, **fields: Any) -> World:
+        """Return a world like this one, in which the hook of the named member has these fields replaced."""
         hooks = [
             hook._replace(**fields) if each == name else hook for each, hook in zip(NAMES, self.hooks, strict=True)
         ]
@@ -56,6 +67,11 @@ class World(NamedTuple):
 
 
 def list_next_worlds(world: World, name: str, rule: Rule) -> Iterator[World]:
+    """Yield each world that can follow when the named member takes one step.
+
+    A member that has stopped gets its new Pod, and takes no step after that. Any other member reads one more state, or
+    acts as ``rule`` decides once it has read all three. A handover yields one world for each possible new primary.
+    """
     hook = world.hooks[NAMES.index(name)]
     others = [each for each in NAMES if each != name]
     if hook.is_gone:
@@ -73,7 +89,10 @@ def list_next_worlds(world: World, name: str, rule: Rule) -> Iterator[World]:
 
 
 def explore(rule: Rule, primary: str) -> dict[World, set[World]]:
-    """Return each world that can be reached after all three were evicted, with those that can follow it."""
+    """Return each world that can be reached after all three members were evicted, with its successors.
+
+    ``rule`` chooses the steps of the members, and ``primary`` is the primary at the start.
+    """
     graph: dict[World, set[World]] = {}
     pending = [World(primary, 3 * (Hook(),))]
     while pending:
@@ -84,6 +103,7 @@ def explore(rule: Rule, primary: str) -> dict[World, set[World]]:
 
 
 def is_stopped(world: World) -> bool:
+    """Return whether writes have stopped, because the primary or more than one member is away."""
     return sum(hook.is_gone for hook in world.hooks) > 1 or world.ask(world.primary) is None
 
 

@@ -1,4 +1,4 @@
-"""The options of backups, and what status says of them."""
+"""Test the rules for the backups of a PostgreSQL: options, changes of the store, restores and status."""
 
 from __future__ import annotations
 
@@ -79,6 +79,10 @@ def test_backups_are_on_or_off() -> None:
 
 
 def make_setup(days: float, **s3: str) -> Setup:
+    """Return a setup whose backups are kept for ``days`` days, or for ever if that is 0.
+
+    The keywords replace settings of the store, such as ``bucket`` or ``prefix``.
+    """
     return record_store(SETUP, {"s3": {**S3, "endpoint_url": None, **s3}, "keep_days": days})
 
 
@@ -96,7 +100,7 @@ OFF = replace(make_setup(30), backup_image="")
         (make_setup(3), make_setup(3, prefix="other/"), ["other_store=pg/db:"]),
         (make_setup(3), make_setup(1, endpoint_url="https://s3.example"), ["fewer_days=", "other_store="]),
         (make_setup(30), OFF, ["no_backups=pg/db"]),
-        (OFF, make_setup(3), ["fewer_days=pg/db:30-3"]),  # its old backups are still there
+        (OFF, make_setup(3), ["fewer_days=pg/db:30-3"]),  # the store still has the earlier backups
         (replace(SETUP, backup_image=""), make_setup(3), []),
     ],
 )
@@ -110,7 +114,10 @@ def test_change_of_the_store_is_shown_and_its_risks_name_one_database(
 
 
 def list_risks_of_changes(*setups: Setup) -> list[str]:
-    """Return the ids of all risks on the way from the first of these setups to the last."""
+    """Change a database from each of these setups to the next, and return the ids of all risks that arise.
+
+    Also asserts after each change that applying the same setup again does not count as another change.
+    """
     existing = setups[0]
     ids = []
     for requested in setups[1:]:
@@ -195,7 +202,7 @@ def test_invalid_answer_of_a_member(answer: object) -> None:
         (6, True, "", ["its latest WAL is not in the store"]),
         (7, False, "a hole", ["a hole"]),  # the WAL of the old primary may still come
         (7, True, "no backup reaches that time", []),
-        (7, False, "", []),  # the hole is after the target
+        (7, False, "", []),  # the hole is after the time to restore
     ],
 )
 def test_what_a_living_origin_may_still_archive(last: int, is_whole: bool, refusal: str, missing: list[str]) -> None:

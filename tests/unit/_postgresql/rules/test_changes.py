@@ -1,4 +1,4 @@
-"""When a member may lose its data, and which parameters it needs a restart for."""
+"""Test when a member of a PostgreSQL may lose its data, how it is repaired, and when it needs a restart."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ PRIMARY = Report(
 REPLICA = Report("r", "scope", "1", is_streaming=True, timeline=5, lsn=100, guard=GuardReport("standby", 5))
 STOPPED = Report("s", guard=GuardReport("stopped", 5))
 SAFE = {each.pod: each for each in (PRIMARY, REPLICA, STOPPED)}
-# Each is one reason alone.
+# Each entry changes the report of one Pod in SAFE. Each change is enough for the member "s" to keep its data.
 DOUBTS: list[tuple[str, dict[str, Any]]] = [
     ("p", {"is_primary": False}),
     ("p", {"leader": "r"}),
@@ -144,7 +144,7 @@ def test_member_that_confirms_commits_has_not_stopped_whatever_its_pod_says() ->
 
 
 def make_members(*states: tuple[Report, int]) -> Members:
-    """Each with the MiB that are free of a GiB."""
+    """Return members with volumes of 1 GiB, from pairs of a member's report and its free space in MiB."""
     samples: list[Any] = [{"free": free * 2**20, "capacity": 2**30} for _report, free in states]
     pairs = zip(states, samples, strict=True)
     return Members({report.pod: Member(report.pod, sample=sample, report=report) for (report, _free), sample in pairs})
@@ -233,7 +233,10 @@ def test_slow_start_is_not_broken_data(scopes: list[str], is_refused: bool, cure
     [([7, 7, 7], NEW_COPY), ([7, 0, 7], NEW_COPY), ([7, 0, 8], ""), ([0, 7, 0], ""), ([7, 0, 0], ""), ([0, 0, 0], "")],
 )
 def test_standby_that_is_too_busy_to_answer_keeps_its_data(positions: list[int], cure: str) -> None:
-    """The position is 0 if its server has not answered in time."""
+    """Check that a standby's data is only copied again if it has repeatedly reported the same WAL position.
+
+    The position is 0 if the standby's server has not answered in time.
+    """
     reports = [Report("s", lsn=lsn, guard=GuardReport("standby", 5, heard={"p": True})) for lsn in positions]
     history = [Members({"p": Member("p", report=PRIMARY), "s": Member("s", report=each)}) for each in reports]
     assert choose_cure("s", history, is_named=False)[0] == cure
@@ -256,6 +259,10 @@ def test_new_pods_come_first_and_members_with_a_vote_last() -> None:
 
 
 def make_member(report: Report, memory: str, state: str = "running") -> Member:
+    """Return a member with this report, whose container has this memory limit and is in this state.
+
+    ``state`` is a state of a container in Kubernetes, such as ``running`` or ``waiting``.
+    """
     spec = {"containers": [{"name": "postgresql", "resources": {"limits": {"memory": memory}}}]}
     status = {"containerStatuses": [{"name": "postgresql", "state": {state: {"reason": "ContainerCreating"}}}]}
     return Member(report.pod, {"metadata": {"uid": "1"}, "spec": spec, "status": status}, report=report)

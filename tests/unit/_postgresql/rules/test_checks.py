@@ -1,4 +1,4 @@
-"""Why a PostgreSQL is refused, and how its settings are changed."""
+"""Test the checks that refuse the options, image or coordinator of a PostgreSQL, and how settings change."""
 
 from __future__ import annotations
 
@@ -52,7 +52,8 @@ from helpers.kubeblocks import make_cluster
 
 SETUP = Setup("db-1", "etcd/etcd", [], {}, 18, "", "1Gi", {"limits": {"memory": "2Gi"}}, "image", "proxy", [], {}, 3)
 DATABASE = Database("db", "db", "postgresql", "abc", 3)
-# Contexts of etcd's members, of the healthy ones, more of its component → a part of the message.
+# Each case has the contexts of the etcd's members (one letter each), the contexts of the healthy members, further
+# fields of the etcd's component, and a part of the expected message. "" means that the etcd is accepted.
 ETCDS: dict[str, tuple[str, str, dict[str, Any], str]] = {
     "healthy": ("abc", "abc", {}, ""),
     "five, and one is down": ("abcde", "abcd", {}, ""),
@@ -266,7 +267,7 @@ def test_pods_get_all_programs() -> None:
     delivered = {name for name in read_programs() | read_pooler() if name.endswith(".py")}
     assert delivered | {"trial.py"} == {path.name for path in paths}
     for path in paths:
-        ast.parse(path.read_text(), feature_version=(3, 10))  # as in Spilo
+        ast.parse(path.read_text(), feature_version=(3, 10))  # the image Spilo has Python 3.10
 
 
 def test_patch_keeps_a_pause_and_removes_parameters() -> None:

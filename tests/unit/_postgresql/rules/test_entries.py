@@ -1,4 +1,4 @@
-"""Which users, databases and slots are refused, and how own passwords change."""
+"""Test the rules for users, SQL databases, slots, extensions and the members' own passwords."""
 
 from __future__ import annotations
 
@@ -64,11 +64,11 @@ def test_no_two_users_have_the_same_secret() -> None:
     ("owned", "named", "recorded", "is_new", "expected"),
     [
         (["archive", "shop"], "", "", True, "archive"),
-        (["archive", "shop"], "", "shop", False, "shop"),  # another one was added above it
-        (["shpo"], "", "shop", False, "shop"),  # a typo in its name
+        (["archive", "shop"], "", "shop", False, "shop"),  # a SQL database was added above the recorded one
+        (["shpo"], "", "shop", False, "shop"),  # the inventory has a typo in the name of the SQL database
         (["archive", "shop"], "archive", "shop", False, "archive"),
         (["shop"], "", "", False, "shop"),
-        (["archive", "shop"], "", "", False, ""),  # after a restore, nothing says which one the application has used
+        (["archive", "shop"], "", "", False, ""),  # after a restore, nothing says which SQL database was in use
     ],
 )
 def test_database_of_a_secret(owned: list[str], named: str, recorded: str, is_new: bool, expected: str) -> None:

@@ -1,4 +1,4 @@
-"""When the member in a replaced cluster is locked out."""
+"""Test the rules that decide when the old member in a replaced cluster can be fenced."""
 
 from __future__ import annotations
 
@@ -23,7 +23,11 @@ def test_only_another_uid_counts_as_a_replacement() -> None:
 
 
 def make_members(leader: str = "db-0", confirming: Sequence[str] = ("db-1",), *, is_alone: bool = False) -> Members:
-    """Return db-0 as the only member that answers. It is the primary if it is the leader."""
+    """Return the members of a database in which only ``db-0`` answers.
+
+    ``leader`` is the member that has the leader key, and ``db-0`` is the primary if it has the key. ``confirming``
+    names the replicas that confirm its commits, and ``is_alone`` says that it has gone on alone.
+    """
     guard = GuardReport("primary" if leader == "db-0" else "standby", 1, is_alone=is_alone)
     report = Report("db-0", is_primary=leader == "db-0", leader=leader, confirming=confirming, guard=guard)
     return Members({"db-0": Member("db-0", report=report)})

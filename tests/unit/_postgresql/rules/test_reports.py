@@ -1,4 +1,4 @@
-"""What the members of a PostgreSQL say, and what is wrong with them."""
+"""Test how the reports of a PostgreSQL's members are parsed, and which findings and offers follow from them."""
 
 from __future__ import annotations
 
@@ -43,10 +43,12 @@ CHANGES: dict[str, dict[str, Any]] = {
 
 
 def make_samples(*reports: Report) -> Any:
+    """Return a sample for each report, as if its member had answered without an error in the context ``c``."""
     return [{**make_state(each), "context": "c", "pod": each.pod, "error": ""} for each in reports]
 
 
 def find(*reports: Report) -> list[str]:
+    """Return the problems that these reports show in a database of three members, of which one is unavailable."""
     return find_member_problems(make_samples(*reports), 3, 1)
 
 
@@ -146,14 +148,18 @@ def test_warnings(warning: str) -> None:
 
 
 def make_answer(*members: dict[str, Any], **changed: Any) -> str:
-    """Of a primary. ``members``: as etcd lists them."""
+    """Return the raw output of a member, which by default says that the member is a running primary.
+
+    ``members`` are the entries of Patroni's list of members, which comes from the coordinator. The keywords replace or
+    add fields of what the member's Patroni says about itself.
+    """
     own = {"state": "running", "role": "primary", "patroni": {"scope": "db-1"}, **changed}
     return f"patroni {json.dumps(own)}\ncluster {json.dumps({'members': members})}"
 
 
 LEADER = {"name": "db-0", "role": "leader"}
 STREAM = {"application_name": "db-1", "state": "streaming", "sync_state": "quorum"}
-# The answer of db-0 → whether it is healthy, and whether its commits are confirmed.
+# Each case has the answer of db-0, whether db-0 is then healthy, and whether a replica confirms its commits.
 ANSWERS = {
     "leader": (make_answer(LEADER, replication=[STREAM]), True, True),
     "another reader of the WAL": (make_answer(LEADER, replication=[STREAM | {"application_name": "x"}]), True, False),
@@ -212,5 +218,8 @@ def test_slots_of_others_are_named() -> None:
 
 @pytest.mark.parametrize("separator", ["\x85", "\u2028", "\u2029"])
 def test_name_of_a_database_cannot_end_a_line(separator: str) -> None:
-    """PostgreSQL does not escape these characters in JSON."""
+    """Check that Unicode's line separators in the name of a SQL database do not split a member's output.
+
+    PostgreSQL does not escape these characters in JSON.
+    """
     assert split_output(f'server "a{separator}held b"\n') == {"server": f'"a{separator}held b"'}

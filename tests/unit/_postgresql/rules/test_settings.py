@@ -1,4 +1,7 @@
-"""What others can put into the dynamic configuration of Patroni, which stores any JSON."""
+"""Test how settings that others put into Patroni's dynamic configuration are reported and removed.
+
+Patroni stores any JSON there, so a setting can have any type.
+"""
 
 from __future__ import annotations
 
@@ -14,10 +17,15 @@ OWN = settings.make_settings({"work_mem": "4MB"}, 3)
 
 
 def change(**below: Any) -> dict[str, Any]:
+    """Return the collection's own configuration of Patroni with these keys set in its section ``postgresql``."""
     return OWN | {"postgresql": OWN["postgresql"] | below}
 
 
 def read_details(observed: dict[str, Any]) -> dict[str, Any]:
+    """Return the details of the state that is parsed from a primary with this dynamic configuration.
+
+    Fails the test if the configuration makes the member count as one that does not respond.
+    """
     own = {"state": "running", "role": "primary", "patroni": {"scope": "db-1"}}
     state = parse_state("db-0", f"patroni {json.dumps(own)}\nconfig {json.dumps(observed)}")
     assert state, "the member counts as one that does not respond"

@@ -1,4 +1,4 @@
-"""All checks of preflight together, the order of findings, and the failure of an invalid inventory."""
+"""Test all checks of preflight together, the order of the findings, and the failure of an invalid inventory."""
 
 from __future__ import annotations
 
@@ -33,6 +33,7 @@ LOOPBACK = [("server.loopback", A, FAIL)]
 
 
 def make_release(status: str, *, interrupted: bool) -> dict[str, Any]:
+    """Return the facts of the operator's Helm release with this status, while no run is changing it."""
     changing = {"interrupted": interrupted, "in_progress": None}
     return {"name": "kubeblocks", "namespace": "kb-system", "status": status, **changing}
 
@@ -60,7 +61,7 @@ PARAMS: dict[str, Any] = {
 
 
 def make_context_facts(name: str, **changed: Any) -> dict[str, Any]:
-    """The facts of a healthy context."""
+    """Return the facts of a healthy context, with these changes."""
     facts: dict[str, Any] = {"error": None, "uid": f"uid of {name}", "server": f"https://{name}:6443", "denied": []}
     facts |= {"version": "v1.34.4", "namespaces": {"kb-system": "Active"}, "pod_role": [{"verbs": ["get"]}]}
     facts |= {"clock_offset": 0.2, "authority_left": 300 * DAY, "credential_left": None}
@@ -74,6 +75,7 @@ def make_context_facts(name: str, **changed: Any) -> dict[str, Any]:
 
 
 def make_facts(**changed: dict[str, Any]) -> dict[str, dict[str, Any]]:
+    """Return the facts of four healthy contexts by name, with changes such as ``k8s_1={"uid": "x"}``."""
     facts = {name: make_context_facts(name, **changed.get(name.replace("-", "_"), {})) for name in PLANES}
     return {name: {"api_endpoint": {"server": entry["server"], "ca": ""}, **entry} for name, entry in facts.items()}
 
@@ -81,6 +83,7 @@ def make_facts(**changed: dict[str, Any]) -> dict[str, dict[str, Any]]:
 def run_all_checks(
     params: dict[str, Any], facts: dict[str, dict[str, Any]], tool_problems: Sequence[dict[str, str]]
 ) -> list[Finding]:
+    """Return the findings of all checks of preflight, for options that describe one etcd."""
     return all_checks.run_all_checks(
         move_into_databases(params), cast("dict[str, ContextFacts]", facts), tool_problems, {"etcd": Etcd()}
     )
@@ -354,7 +357,10 @@ SHARED_PARAMS = {
 
 
 def make_shared_cluster_facts(**changed: Any) -> dict[str, dict[str, Any]]:
-    """k8s-1 is the control plane's own cluster, with the same CRDs, networks and nodes."""
+    """Return facts in which k8s-1 is the control plane's own cluster, with its CRDs, networks and nodes.
+
+    ``changed`` applies to k8s-1.
+    """
     same: dict[str, Any] = {"uid": "uid of control", "boot_ids": ["one"]}
     same |= {"pod_networks": ["10.0.0.0/16"], "node_addresses": ["10.9.0.1"]}
     own = {"server": "https://127.0.0.1:1", "crds": {"x.kubeblocks.io": ""}}

@@ -1,4 +1,4 @@
-"""Findings about a single cluster, the inventory and the tools, their messages, and which can be accepted."""
+"""Test the findings about a single cluster, the inventory and the tools, and which of them can be accepted."""
 
 from __future__ import annotations
 
@@ -31,24 +31,25 @@ A = "k8s-1"
 
 
 def make_inventory(*planes: str) -> list[dict[str, str]]:
+    """Return an inventory with one host for each of these planes, which are ``control`` or ``data``."""
     return [
         {"name": f"host-{number}", "context": f"host-{number}", "plane": plane} for number, plane in enumerate(planes)
     ]
 
 
 def make_servers(server: str) -> list[dict[str, str]]:
-    """An inventory whose data plane has this ``kubeblocks_server``."""
+    """Return an inventory whose data plane has this ``kubeblocks_server``."""
     control, data = make_inventory("control", "data")
     return [control, {**data, "server": server}]
 
 
 def make_named(requested: str, name: str = A) -> list[dict[str, str]]:
-    """An inventory with a data plane for which a name was requested. ``name``: the one that it has."""
+    """Return an inventory with a data plane for which the name ``requested`` was requested, and that has ``name``."""
     return [*make_inventory("control"), {"name": A, "context": name, "plane": "data", "operator_name": requested}]
 
 
 def make_sources(*kubeconfigs: str) -> list[dict[str, str]]:
-    """An inventory with a context called x in each of these kubeconfigs."""
+    """Return an inventory with one data plane for each of these kubeconfigs, whose context there is ``x``."""
     return [
         *make_inventory("control"),
         *(
@@ -59,7 +60,10 @@ def make_sources(*kubeconfigs: str) -> list[dict[str, str]]:
 
 
 def make_operator_account(*denied: str, exists: bool = True) -> dict[str, Any]:
-    """The operator's ServiceAccount on a data plane, if the user manages it."""
+    """Return the facts of the operator's ServiceAccount in a data plane, where the user manages it.
+
+    ``denied`` are the permissions that the ServiceAccount lacks.
+    """
     return {"account": "kb-system/kubeblocks-operator", "exists": exists, "denied": list(denied)}
 
 
@@ -204,7 +208,10 @@ test_messages = make_message_test(CASES, MESSAGES)
 
 @pytest.mark.parametrize("server", ["https://0.0.0.0:6443", "https://[::]:6443"])
 def test_unspecified_addresses_of_servers(server: str) -> None:
-    """k3d writes such a server into kubeconfigs."""
+    """Check that an unspecified address of an API server is refused like a loopback address.
+
+    k3d writes such a server into kubeconfigs.
+    """
     assert summarize(check_server(A, server)) == LOOPBACK
 
 

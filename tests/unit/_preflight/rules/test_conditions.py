@@ -1,4 +1,4 @@
-"""Checks of versions, networks, clocks, expiry, chart values and orphans."""
+"""Test preflight's checks of versions, networks, clocks, expiry, chart values and orphans."""
 
 from __future__ import annotations
 
@@ -50,11 +50,12 @@ IPV6 = [("address.ipv6", A, FAIL)]
 
 
 def make_networks(**networks: str) -> dict[str, dict[str, list[str]]]:
-    """Pod networks of contexts."""
+    """Return the facts of contexts that have one Pod network each, where ``k8s_1`` stands for ``k8s-1``."""
     return {name.replace("_", "-"): {"pod_networks": [text]} for name, text in networks.items()}
 
 
 def check_values(**values: str) -> Callable[[], list[Finding]]:
+    """Return a function that gives the findings about these ``multiCluster`` values of the operator's chart."""
     return lambda: check_operator_values({"multiCluster": values}, ABC)
 
 

@@ -1,4 +1,4 @@
-"""Checks of the results from inside the clusters, and parsing of the probe Pods' logs."""
+"""Test the checks of the results from inside the clusters, and how the logs of the probe Pods are parsed."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ PLANES = "data planes"
 
 
 def check_trips(*milliseconds: float, unreachable: bool = False) -> Callable[[], list[Finding]]:
-    """A fast pair, one with these round trips, and optionally a third that is not reached."""
+    """Return a function that gives the findings about these round trips from k8s-2 to k8s-1.
+
+    The opposite direction is fast. With ``unreachable``, k8s-1 also fails to reach k8s-3.
+    """
     return lambda: check_round_trips({(A, B): [1.0, 1.0], (B, A): milliseconds} | ({(A, C): []} if unreachable else {}))
 
 

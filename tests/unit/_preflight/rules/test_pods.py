@@ -1,4 +1,4 @@
-"""Whether namespaces accept the Pods of the operator and the members, and which NetworkPolicies isolate them."""
+"""Test whether namespaces accept the Pods of the operator and the members, and which NetworkPolicies isolate them."""
 
 from __future__ import annotations
 
@@ -52,20 +52,23 @@ def test_refusals(name: str) -> None:
 
 
 def make_pods(refusal: str = "", owner: str = "etcd/etcd", *policies: dict[str, Any]) -> dict[str, Any]:
+    """Return the facts of the Pods of ``owner``: why their namespace refuses them, if so, and its NetworkPolicies."""
     labels = {"app.kubernetes.io/instance": "etcd"}
     return {"owner": owner, "namespace": "etcd", "labels": labels, "refusal": refusal, "policies": list(policies)}
 
 
 def make_policy(**spec: Any) -> dict[str, Any]:
+    """Return a NetworkPolicy that denies all ingress to all Pods, unless ``spec`` changes that."""
     return {"metadata": {"name": "deny"}, "spec": {"podSelector": {}, "policyTypes": ["Ingress"], **spec}}
 
 
 def check_policies(*policies: dict[str, Any], owner: str = "etcd/etcd") -> Any:
+    """Return a function that gives the findings about these NetworkPolicies for the Pods of ``owner``."""
     return lambda: check_network_policies(A, make_pods("", owner, *policies), [6443])
 
 
 def check_proxies(**spec: Any) -> Any:
-    """The policy only selects the proxies."""
+    """Return a function that gives the findings about a NetworkPolicy that only selects a PostgreSQL's proxies."""
     labels = {"kubeblocks.multicluster/postgresql": "db"}
     pods = make_pods("", "postgresql/db", make_policy(podSelector={"matchLabels": labels}, **spec))
     pods |= {"others": [{"kind": PROXIES, "labels": labels}], "proxy_ports": PostgreSQL.proxy_ports}
@@ -73,6 +76,7 @@ def check_proxies(**spec: Any) -> Any:
 
 
 def allow(*ports: int) -> list[dict[str, int]]:
+    """Return these ports in the form that a rule of a NetworkPolicy has."""
     return [{"port": port} for port in ports]
 
 

@@ -1,4 +1,4 @@
-"""Findings about Helm releases, and about a KubeBlocks that is installed already."""
+"""Test the findings about Helm releases, and about a KubeBlocks that is installed already."""
 
 from __future__ import annotations
 
@@ -19,16 +19,21 @@ OTHER_RELEASE, NEWER = [("operator.other_release", A, FAIL)], [("operator.newer"
 
 
 def make_release(status: str, **changed: Any) -> dict[str, Any]:
+    """Return the facts of the operator's Helm release with this status and these changes."""
     release = {"name": "kubeblocks", "namespace": "kb-system", "status": status}
     return {**release, "interrupted": False, "in_progress": None, **changed}
 
 
 def check(*releases: dict[str, Any]) -> Sequence[Finding]:
+    """Return the findings about these Helm releases in the control plane."""
     return check_releases(A, releases)
 
 
 def check_operator(place: str, version: str, to_install: str = "1.0.2") -> Sequence[Finding]:
-    """``place``: namespace/release of the installed one."""
+    """Return the findings about an installed operator of this version, if ``to_install`` is to be installed.
+
+    ``place`` is the ``namespace/release`` of the installed operator. The inventory has ``kb-system/kubeblocks``.
+    """
     namespace, release = place.split("/")
     operator = {"namespace": namespace, "release": release, "version": version}
     return check_installed_operators(A, [operator], ("kb-system", "kubeblocks"), to_install)

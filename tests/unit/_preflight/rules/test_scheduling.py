@@ -1,4 +1,4 @@
-"""Which nodes take a Pod, and what all Pods need together."""
+"""Test which nodes accept a Pod, and how many resources all Pods need together."""
 
 from __future__ import annotations
 
@@ -42,10 +42,12 @@ def test_taints_that_need_no_toleration(changed: dict[str, str]) -> None:
 
 
 def make_demand(count: int, resources: dict[str, Any], **settings: Any) -> Demand:
+    """Return the demand of ``count`` members that have one container with these resources, and these Pod settings."""
     return Demand("members", "ns", count, {"containers": [{"resources": resources}], **settings})
 
 
 def make_node(*taints: dict[str, str], **labels: str) -> dict[str, Any]:
+    """Return the facts of a node with these taints and labels, which can allocate 1.9 CPUs and 4 GiB."""
     return {"labels": labels, "taints": taints, "allocatable": {"cpu": "1900m", "memory": "4194304Ki"}}
 
 

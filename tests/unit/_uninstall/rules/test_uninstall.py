@@ -1,4 +1,4 @@
-"""In which clusters uninstall deletes, and what."""
+"""Test in which clusters ``uninstall`` deletes, and what it deletes."""
 
 from __future__ import annotations
 

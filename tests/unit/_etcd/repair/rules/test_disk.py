@@ -1,4 +1,7 @@
-"""IDs in the data of a member, from the first bytes of a WAL file. tests/etcd/test_repair.py reads real ones."""
+"""Test how the IDs in the data of a member are read from the first bytes of a WAL file.
+
+tests/etcd/test_repair.py reads real WAL files.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +26,7 @@ EMPTY = Disk("http://a:2380", {"etcd-0": "http://a:2380", "etcd-1": "http://b:23
 
 
 def encode_number(value: int) -> bytes:
+    """Return a number as a varint of Protocol Buffers."""
     encoded = b""
     while value >= 0x80:
         encoded += bytes([value & 0x7F | 0x80])
@@ -31,7 +35,7 @@ def encode_number(value: int) -> bytes:
 
 
 def encode_record(kind: int, data: bytes = b"") -> bytes:
-    """A record as etcd writes it: its length, the record, and zeros up to a multiple of eight bytes."""
+    """Return a WAL record as etcd writes it: its length, its content, and zeros up to a multiple of eight bytes."""
     record = b"\x08" + encode_number(kind) + b"\x10" + encode_number(5)
     record += b"\x1a" + encode_number(len(data)) + data if data else b""
     padding = -len(record) % 8
@@ -44,6 +48,11 @@ WAL = encode_record(4) + encode_record(1, IDENTITY) + encode_record(5, b"\x08\x0
 
 
 def make_output(wal: bytes | None, end: str = "end: yes\n", more: str = "") -> str:
+    """Return what the script that inspects a member's disk would print.
+
+    ``wal`` is the beginning of the WAL file, or None if there is none. ``more`` has additional lines of the
+    configuration, and ``end`` is the line that shows that the output is complete.
+    """
     return CONFIGURATION + more + (f"wal: {base64.b64encode(wal).decode()}\n" if wal is not None else "") + end
 
 
@@ -78,7 +87,10 @@ def test_empty_start(state: str, expected: bool) -> None:
 
 
 def test_incomplete_configuration() -> None:
-    """The start script has copied the template, and not set all addresses yet."""
+    """Check that a disk counts as unknown while the configuration does not have the member's own address.
+
+    The start script has then copied the template, and not set all addresses yet.
+    """
     assert parse_disk(make_output(None), "etcd-1") is None
     assert parse_disk(make_output(None), "etcd-2") is None
 
@@ -89,7 +101,10 @@ def test_unknown_disks(name: str) -> None:
 
 
 def test_earlier_data_is_found_by_its_id() -> None:
-    """The clock of the node was wrong when the newer folder got its name."""
+    """Check that a folder with earlier data is chosen by its cluster ID, and not by the time in its name.
+
+    The clock of the node may have been wrong when the newer folder got its name.
+    """
     other = encode_record(1, b"\x08" + encode_number(MEMBER) + b"\x10" + encode_number(CLUSTER + 1))
     wals = {"before-2000": WAL, "before-2026": other, "before-2027": b"no log", "before-2028": b""}
     folders = [(base64.b64encode(wal).decode(), folder) for folder, wal in wals.items()]

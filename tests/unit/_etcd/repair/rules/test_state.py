@@ -1,4 +1,4 @@
-"""What is wrong with single members, and the messages about them."""
+"""Test how a repair finds what is wrong with single members of an etcd, and the messages about them."""
 
 from __future__ import annotations
 
@@ -36,6 +36,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 
 
 def make_entry(number: int, **changes: Any) -> ListedMember:
+    """Return the entry of a voter in etcd's member list, with these changes."""
     entry: ListedMember = {
         "id": str(number),
         "name": f"etcd-{number}",
@@ -48,6 +49,7 @@ def make_entry(number: int, **changes: Any) -> ListedMember:
 
 
 def make_member(number: int, **changes: Any) -> MemberFacts:
+    """Return the facts of a healthy member, with these changes."""
     healthy = MemberFacts(
         f"etcd-{number}", f"k8s-{number}", peer_url=f"http://{number}:2380", data_id=str(number), is_healthy=True
     )
@@ -55,7 +57,10 @@ def make_member(number: int, **changes: Any) -> MemberFacts:
 
 
 def make_facts(*, entry: dict[str, Any] | None = None, **member: Any) -> EtcdFacts:
-    """Two healthy members and a third one with these changes. ``entry``: changes of its entry, None if it has none."""
+    """Return the facts of an etcd with two healthy members, and a third member with the changes in ``member``.
+
+    ``entry`` has the changes of the third member's entry in the member list. With None, that member is not listed.
+    """
     listed = [make_entry(1), make_entry(2), *([make_entry(3, **entry)] if entry is not None else [])]
     return EtcdFacts([make_member(1), make_member(2), make_member(3, **member)], listed)
 
@@ -84,12 +89,18 @@ def test_state(name: str) -> None:
 
 
 def test_copies_are_left_alone() -> None:
-    """Nobody knows which of the two disks is the original one."""
+    """Check that no repair is planned if two members have the same data.
+
+    Nobody knows which of the two disks is the original one.
+    """
     assert find_next_step(STATES[state.COPIED]) is None
 
 
 def test_copy_that_runs_in_place_of_the_original() -> None:
-    """The first member has lost its disk, and the second one runs with a copy of it. So the first entry is alive."""
+    """Check that no repair is planned if a member has lost its disk, and another runs with a copy of that disk.
+
+    The entry of the first member in the member list is then still alive.
+    """
     members = [make_member(1, **LOST), make_member(2, data_id="1"), make_member(3)]
     assert find_next_step(EtcdFacts(members, [make_entry(1), make_entry(2), make_entry(3)])) is None
 
@@ -102,13 +113,16 @@ def test_learner_in_a_marked_context_is_only_removed_for_others() -> None:
 
 
 def make_voters(count: int, healthy: int, **first: Any) -> EtcdFacts:
-    """``first``: changes of the first member."""
+    """Return the facts of an etcd with ``count`` voters, of which the first ``healthy`` are healthy.
+
+    ``first`` has changes of the first member.
+    """
     members = [make_member(number, is_healthy=number <= healthy) for number in range(1, count + 1)]
     return EtcdFacts([replace(members[0], **first), *members[1:]], [make_entry(each) for each in range(1, count + 1)])
 
 
 def test_safe_changes() -> None:
-    """A quorum is more than half of the voters."""
+    """Check when a removal and a promotion are safe, given that a quorum is more than half of the voters."""
     for count in range(1, 8):
         for healthy in range(1, count + 1):
             facts = make_voters(count, healthy)
@@ -121,14 +135,20 @@ def test_safe_changes() -> None:
 
 
 def test_address_of_a_member_with_another_name() -> None:
-    """Load balancers can exchange their addresses. A name counts more."""
+    """Check that a member is matched with the member list by its name rather than by its address.
+
+    Load balancers can exchange their addresses.
+    """
     facts = make_facts(entry={}, peer_url="http://2:2380")
     assert facts.list_entries(facts.members[2]) == [make_entry(3)]
     assert facts.find_own_entry(replace(facts.members[2], data_id="9")) is None
 
 
 def test_addresses_of_others_do_not_match() -> None:
-    """A member that never started is only known by its address."""
+    """Check that an entry without a name and with another address is not taken for a member's own entry.
+
+    A member that never started is only known by its address.
+    """
     facts = make_facts(entry={**UNSTARTED, "peer_urls": ["http://9:2380"]}, **LOST)
     assert describe_member(facts, facts.members[2]) == state.NOT_ADDED
     assert find_next_step(facts) is None  # etcd allows one learner, and this one belongs to somebody else
@@ -136,7 +156,10 @@ def test_addresses_of_others_do_not_match() -> None:
 
 
 def test_new_address() -> None:
-    """A new load balancer has another address. The old entry is known by its name."""
+    """Check that a member whose new load balancer has another address is added again with that address.
+
+    Its old entry in the member list is known by its name.
+    """
     facts = make_facts(entry={}, peer_url="http://new:2380", **LOST)
     steps, after = plan_steps(facts)
     assert steps[0] == Step(REMOVE, "etcd-3", "3")
@@ -165,7 +188,10 @@ def test_open_problems(name: str) -> None:
 
 
 def test_members_that_would_cost_the_quorum() -> None:
-    """Two of four are lost. The other two are no majority, so etcd lists nothing, and nothing can be done."""
+    """Check that no repair is planned if two of four members are lost.
+
+    The other two are no majority, so etcd lists nothing, and nothing can be done.
+    """
     members = [make_member(1), make_member(2), make_member(3, **LOST), make_member(4, **LOST)]
     facts = EtcdFacts(members, [make_entry(number) for number in range(1, 5)])
     assert find_next_step(facts) is None
@@ -204,6 +230,7 @@ def test_tables() -> None:
 
 # Wrong data
 
+# Name → hash and compacted revision of each member, number of voters, damaged members, whether that is certain.
 HASHES = {
     "all equal": ({"a": (1, 5), "b": (1, 5), "c": (1, 5)}, 3, set(), True),
     "one differs": ({"a": (1, 5), "b": (2, 5), "c": (1, 5)}, 3, {"b"}, True),

@@ -1,4 +1,4 @@
-"""The steps of a repair, compared with a second, independent implementation (the model) for all small etcds.
+"""Compare the steps of a repair with a second, independent implementation (the model) for all small etcds.
 
 In the model an etcd is the sorted list of its members' kinds. The model knows which operations are safe, and finds out
 by search which etcds can be repaired with them. After each step the rules see a newly observed state, as after a run
@@ -56,17 +56,17 @@ State = tuple[str, ...]
 
 
 def has_quorum(state: State, more_voters: int = 0) -> bool:
-    """Whether more than half of the voters are healthy."""
+    """Return whether more than half of the voters are healthy, after ``more_voters`` is added to their number."""
     return 2 * (state.count(HEALTHY) + state.count(JOINED)) > sum(kind in VOTERS for kind in state) + more_voters
 
 
 def can_answer(state: State) -> bool:
-    """Whether etcd gives its member list. Members with damaged data help it to do so."""
+    """Return whether etcd can give its member list, for which members with damaged data count as healthy."""
     return 2 * sum(kind in (HEALTHY, JOINED, DAMAGED) for kind in state) > sum(kind in VOTERS for kind in state)
 
 
 def list_safe_operations(state: State) -> Iterator[tuple[str, str, str]]:
-    """Action, kind of the member, and its kind afterwards."""
+    """Yield each operation that is safe in a state, as its action, the kind of its member, and the kind afterwards."""
     if not has_quorum(state):
         return
     kinds, voters = {*state}, sum(kind in VOTERS for kind in state)
@@ -86,17 +86,19 @@ def list_safe_operations(state: State) -> Iterator[tuple[str, str, str]]:
 
 
 def change(state: State, before: str, after: str) -> State:
+    """Return the state in which one member of the kind ``before`` has become one of the kind ``after``."""
     kinds = list(state)
     kinds[kinds.index(before)] = after
     return tuple(sorted(kinds))
 
 
 def is_done(state: State) -> bool:
+    """Return whether an etcd has a quorum, and no member that a repair could still help."""
     return has_quorum(state) and {*state} <= DONE
 
 
 def find_repairable(states: set[State]) -> set[State]:
-    """The states from which safe operations lead to one in which all available members vote."""
+    """Return the states from which safe operations lead to a state in which all available members vote."""
     sources: dict[State, set[State]] = defaultdict(set)
     for state in states:
         for _action, before, after in list_safe_operations(state):
@@ -111,7 +113,10 @@ def find_repairable(states: set[State]) -> set[State]:
 
 
 def list_states(size: int) -> set[State]:
-    """All etcds of this size, regardless of order, with at most one learner. Above five members with fewer kinds."""
+    """Return all etcds with this number of members and at most one learner, regardless of the members' order.
+
+    Above five members, fewer kinds are used.
+    """
     others = sorted(VOTERS | {OLD, EMPTIED, AWAY_UNLISTED})
     learners = sorted(LEARNERS)
     if size > 5:
@@ -128,7 +133,7 @@ def list_states(size: int) -> set[State]:
 
 
 def make_facts(state: State) -> EtcdFacts:
-    """The same etcd as the rules see it."""
+    """Return the facts that the rules would see of an etcd in this state of the model."""
     members, listed = [], []
     for number, kind in enumerate(state):
         pod, url, member_id = f"etcd-{number}", f"http://{number}:2380", f"id {number}"
@@ -169,7 +174,10 @@ def test_all_small_etcds(size: int) -> None:
     lengths: dict[State, int] = {}
 
     def follow(state: State) -> State:
-        """Do all steps, and return the last state. Each step must be safe, and none may repeat."""
+        """Take all steps from a state, and return the last state.
+
+        Each step must be safe, and no state may repeat.
+        """
         path: list[State] = []
         while state not in ends:
             assert state not in path, f"endless: {path}"

@@ -1,4 +1,4 @@
-"""A volume is only deleted if the other members have all writes."""
+"""Test that the volume of a member is only deleted if the other members have all writes."""
 
 from __future__ import annotations
 

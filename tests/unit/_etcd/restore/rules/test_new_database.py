@@ -1,4 +1,4 @@
-"""Into which databases a backup may be restored."""
+"""Test into which databases a backup of etcd may be restored."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The steps of a restore, also after an interruption at any of them."""
+"""Test the steps of a restore of etcd, also after an interruption at any of them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""When an etcd may be continued from one member: all combinations, compared with an independent model."""
+"""Test when an etcd may be continued from one member, by comparing all combinations with an independent model."""
 
 from __future__ import annotations
 
@@ -26,11 +26,16 @@ STATES = (QUORUM, ALONE, UNCLEAR, LEARNER, LOST)
 
 
 def make_voters(states: Sequence[str], cut_off: bool = True) -> list[Voter]:
+    """Return one member for each of these states, each in a context of its own."""
     return [Voter(f"etcd-{number}", f"k8s-{number}", state, is_cut_off=cut_off) for number, state in enumerate(states)]
 
 
 def is_allowed_in_model(states: Sequence[str], named: set[int]) -> bool:
-    """A minority is left, all of it is known to be without a quorum, and the rest was named."""
+    """Return whether the model allows a restore if the members at the positions in ``named`` are given up.
+
+    It does if some voters but no majority are left, all of them are known to be without a quorum, and exactly the lost
+    members were named.
+    """
     left = [number for number, state in enumerate(states) if state != LOST]
     lost = {number for number, state in enumerate(states) if state == LOST}
     left = [number for number in left if states[number] != LEARNER]
@@ -83,7 +88,10 @@ def test_findings(name: str) -> None:
 
 
 def test_lost_clusters_must_be_marked() -> None:
-    """Those that respond need no mark, because their Pods can be stopped."""
+    """Check that a restore is refused while the cluster of a lost member is not marked.
+
+    Clusters that respond need no mark, because their Pods can be stopped.
+    """
     findings = check_restore("db/one", make_voters((ALONE, LOST, LOST), cut_off=False), ("etcd-1", "etcd-2"))
     assert [(finding.id, finding.context) for finding in findings] == [
         ("restore.not_marked", "k8s-1"),
@@ -105,7 +113,10 @@ STARTS: dict[str, tuple[list[tuple[str, bool]], list[str]]] = {
 
 @pytest.mark.parametrize("name", STARTS)
 def test_lost_members_that_may_start(name: str) -> None:
-    """A quorum of them would answer clients. The survivor's own cluster cannot be marked."""
+    """Check that clusters must be marked if the lost members that may start could form a quorum.
+
+    Such a quorum would answer clients. The survivor's own cluster cannot be marked.
+    """
     lost, expected = STARTS[name]
     voters = [Voter(f"etcd-{n}", context, LOST, may_start=starts) for n, (context, starts) in enumerate(lost, 1)]
     findings = check_restore("db/one", [Voter("etcd-0", "k8s-0", ALONE), *voters], find_lost(voters))
@@ -115,20 +126,26 @@ def test_lost_members_that_may_start(name: str) -> None:
 
 
 def test_members_that_were_given_up_before() -> None:
-    """Two of the three voters are lost. The others belong to a former etcd."""
+    """Check that members that an earlier restore gave up do not count for the size of the quorum.
+
+    Two of the three voters are lost. The other lost members belong to a former etcd.
+    """
     members = make_voters((ALONE, LOST, LOST, LOST, LOST))
     members = [replace(member, may_start=member.pod in ("etcd-1", "etcd-2")) for member in members]
     names = find_lost(members)
     assert check_restore("db/one", members, names) == []
     findings = check_restore("db/one", members, names, former=("etcd-3", "etcd-4"))
     assert [finding.context for finding in findings] == ["k8s-1", "k8s-2"]
-    # What the member that is left knows counts more than the record.
+    # The peers that the survivor knows count more than the record of restores.
     members[0] = replace(members[0], peers=("etcd-0", "etcd-1", "etcd-2", "etcd-3", "etcd-4"))
     assert check_restore("db/one", members, names, former=("etcd-1", "etcd-2", "etcd-3", "etcd-4")) == []
 
 
 def test_members_of_another_etcd() -> None:
-    """They cannot form a quorum with the survivor, which has the higher revision."""
+    """Check that a member of another etcd counts as lost if the survivor has the higher revision.
+
+    Such a member cannot form a quorum with the survivor.
+    """
     states = ((ALONE, 9, "new"), (ALONE, 5, "old"), (LEARNER, 0, "new"), (LOST, 0, ""))
     members = [Voter(f"etcd-{n}", "k8s", state, "", revision, etcd) for n, (state, revision, etcd) in enumerate(states)]
     assert [member.state for member in give_up_others(members)] == [ALONE, LOST, LEARNER, LOST]
